@@ -113,6 +113,8 @@ export interface MachineFacts {
   readonly hasEtcdData: boolean;
   /** `etcd` and `kube-apiserver`, if they run. */
   readonly running: readonly string[];
+  /** When its scheduler and controller-manager started, by its clock, in milliseconds since the Unix epoch. */
+  readonly startedMs?: Readonly<Record<string, number>>;
   /** Whether the image that its Cilium agent runs from has Envoy. Absent while no agent runs. */
   readonly hasEnvoy?: boolean;
   readonly backup?: BackupState;

@@ -2,11 +2,12 @@
 // parsing.
 import type { MachineFacts } from '../../src/node/facts.ts';
 
-/** Every record but `now`, which tells the clock at the moment of asking. */
+/** Every record but those of `clockText`, which change with each look. */
 export function factsText(facts: MachineFacts): string {
   const records = [
     ...Object.entries(plainFacts(facts)).map(([name, value]) => ['fact', name, value]),
     ...facts.running.map((name) => ['running', name]),
+    ...Object.entries(facts.startedMs ?? {}).map(([name, atMs]) => ['started', name, ticks(atMs)]),
     ...Object.entries(facts.etcdFlags).map(([name, value]) => ['etcd', name, value]),
     ['address', 'lo', '127.0.0.1/8'],
     ...facts.addresses.map((address) => ['address', facts.interface, `${address}/24`]),
@@ -31,10 +32,13 @@ export function factsText(facts: MachineFacts): string {
   return `${records.map((record) => record.join('\t')).join('\n')}\n`;
 }
 
-/** The record that the script prints first. `atMs` is milliseconds since the Unix epoch. */
+/** The records that the script prints first. `atMs` is milliseconds since the Unix epoch. */
 export function clockText(atMs: number): string {
-  return `fact\tnow\t${atMs}000000\n`;
+  return `fact\tnow\t${atMs}000000\nstarted\tself\t${ticks(atMs)}\n`;
 }
+
+/** As on a machine that booted at the Unix epoch. */
+const ticks = (atMs: number): number => Math.floor(atMs / 10);
 
 function plainFacts(facts: MachineFacts): Record<string, string | number> {
   return {

@@ -310,6 +310,9 @@ function factsOf(
     backends: asksApiServers ? Object.fromEntries(controlPlanes(spec).map(({ name }) => [name, 'UP'])) : {},
     hasEtcdData: isMember,
     running: [...(isMember ? ['etcd'] : []), ...(machine.role === 'control-plane' ? ['kube-apiserver'] : [])],
+    ...(machine.role === 'control-plane'
+      ? { startedMs: { 'kube-controller-manager': now - 60_000, 'kube-scheduler': now - 60_000 } }
+      : {}),
     etcdFlags: isMember ? initialFlags(etcdFlags(spec, machine, bootstrap)) : {},
   };
 }

@@ -16,7 +16,7 @@ export interface Condition {
   readonly id: string;
   /** Reads after "waiting for": `etcd members agree on the leader`. */
   readonly title: string;
-  /** true: decided from Observed.kube alone, so waiting for it does not need a look at the machines. */
+  /** true: Observed.kube alone can show that it fails, so waiting for it does not need a look at the machines. */
   readonly needsKubeOnly?: boolean;
   /** true: it is about something that has ended. No run can make it hold, so none waits for it. */
   readonly isAboutPast?: boolean;

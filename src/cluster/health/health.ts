@@ -222,6 +222,18 @@ export function freeLeases({ kube, takenAtMs }: Observed): Readonly<Record<strin
   return Object.fromEntries(free);
 }
 
+/** A lease outlives its holder by 15 s. In that time it looks held, and no program leads. */
+function abandonedLeases({ kube, machines }: Observed): Readonly<Record<string, string>> {
+  const abandoned = COMPONENT_LEASES.flatMap((name): [string, string][] => {
+    const lease = kube?.leases[name];
+    const facts = lease && machines[lease.holder]?.facts;
+    if (!lease || !facts) return [];
+    const isAlive = (facts.startedMs?.[name] ?? Number.POSITIVE_INFINITY) <= lease.renewedMs;
+    return isAlive ? [] : [[name, `the leading ${name} on ${lease.holder} has exited`]];
+  });
+  return Object.fromEntries(abandoned);
+}
+
 const leasesHeld: Condition = {
   id: 'leases',
   needsKubeOnly: true,
@@ -230,7 +242,7 @@ const leasesHeld: Condition = {
     const { kube, kubeError } = observed;
     if (!kube) return silent(kubeError);
     return expectNone(
-      Object.values(freeLeases(observed)),
+      Object.values({ ...abandonedLeases(observed), ...freeLeases(observed) }),
       COMPONENT_LEASES.map((name) => `${name}: ${kube.leases[name]?.holder}`).join(', '),
     );
   },
@@ -248,7 +260,11 @@ const nodesReady: Condition = {
     const others = wanted.flatMap(({ name }) => {
       const node = findByName(kube.nodes, name);
       if (!node) return [`${name} is not registered`];
-      return node.ready || waiting.includes(name) ? [] : [`${name}: ${node.reason ?? 'not Ready'}`];
+      if (!node.ready) return waiting.includes(name) ? [] : [`${name}: ${node.reason ?? 'not Ready'}`];
+      // After a quick reboot, the API still shows the node and its pods as they were before it.
+      const bootId = observed.machines[name]?.facts?.bootId;
+      const isStale = bootId && node.bootId && bootId !== node.bootId;
+      return isStale ? [`${name}: the kubelet has not reported since the machine started`] : [];
     });
     const problems = [
       ...(waiting.length === 0 ? [] : [`no pod network on ${waiting.join(', ')}: install ${networkToInstall(spec)}`]),

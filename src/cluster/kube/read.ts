@@ -173,6 +173,7 @@ export function toNode(node: V1Node): ObservedNode {
     ),
     version: node.status?.nodeInfo?.kubeletVersion ?? '',
     address: node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '',
+    ...(node.status?.nodeInfo?.bootID ? { bootId: node.status.nodeInfo.bootID } : {}),
     ...(node.spec?.providerID ? { providerID: node.spec.providerID } : {}),
     labels,
     taints: (node.spec?.taints ?? []).map(({ key, value, effect }) => ({

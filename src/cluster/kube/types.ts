@@ -10,6 +10,8 @@ export interface ObservedNode {
   readonly roles: readonly string[];
   readonly version: string;
   readonly address: string;
+  /** The boot of the machine that its kubelet last reported from. */
+  readonly bootId?: string;
   /** The cloud's ID of the machine. */
   readonly providerID?: string;
   readonly labels: Readonly<Record<string, string>>;

@@ -44,6 +44,8 @@ const rehearsalState: z.ZodType<RehearsalState> = z.object({
 
 /** Bit of CAP_SYS_RESOURCE in a capability mask (linux/capability.h). */
 const CAP_SYS_RESOURCE = 24n;
+/** The unit of times in /proc/PID/stat (USER_HZ is 100 on amd64 and arm64). */
+const TICK_MS = 10;
 /** uname -m in Go's words. */
 const GO_ARCH: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' };
 
@@ -114,10 +116,23 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
     hasEtcdData: facts['etcd-data'] === 'yes',
     ...renewalOf(of('renewal')[0]?.[0]),
     running: [...new Set(of('running').map(([name = '']) => name))],
+    ...parseStarts(of('started'), number('now') / 1e6),
     ...(facts.envoy === undefined ? {} : { hasEnvoy: facts.envoy === 'yes' }),
     ...parseBackup(of('backup')),
     etcdFlags: Object.fromEntries(of('etcd').map(([name = '', value = '']) => [name, value])),
   };
+}
+
+/** Counts back from the script's own start, so that a clock that was set since the boot does not matter. */
+function parseStarts(records: string[][], nowMs: number): Pick<MachineFacts, 'startedMs'> {
+  const nowTicks = Number(records.find(([name]) => name === 'self')?.[1]);
+  const startedMs: Record<string, number> = {};
+  for (const [name = '', ticks] of records.filter(([name]) => name !== 'self')) {
+    const atMs = Math.round(nowMs - (nowTicks - Number(ticks)) * TICK_MS);
+    // A pod may run a second scheduler. The oldest process is the one that could hold an old lease.
+    startedMs[name] = Math.min(atMs, startedMs[name] ?? atMs);
+  }
+  return Object.keys(startedMs).length === 0 ? {} : { startedMs };
 }
 
 /** A user without a group of the same name does not count. */

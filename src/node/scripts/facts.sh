@@ -9,11 +9,19 @@ fact() { printf 'fact\t%s\t%s\n' "$1" "$2"; }
 first_line() { value=; [ -r "$2" ] && read -r value < "$2"; fact "$1" "$value"; }
 # encoded RECORD FILE
 encoded() { [ -f "$2" ] && printf '%b\t' "$1" && base64 -w0 < "$2" && echo; }
+# started NAME STAT_FILE: in clock ticks since the boot
+started() {
+  read -r stat < "$2" || return
+  # shellcheck disable=SC2086 # its fields
+  set -- "$1" ${stat##*) }
+  printf 'started\t%s\t%s\n' "$1" "${21}"
+}
 
 paths=
 while [ "$#" -gt 0 ] && [ "$1" != -- ]; do [ -e "$1" ] && paths="$paths $1"; shift; done
 shift
 fact now "$(date +%s%N)"
+started self /proc/$$/stat
 first_line hostname /proc/sys/kernel/hostname
 first_line kernel /proc/sys/kernel/osrelease
 fact arch "$(uname -m)"
@@ -49,6 +57,9 @@ for file in /proc/[0-9]*/comm; do
   read -r program < "$file"
   case $program in
     etcd | kube-apiserver) printf 'running\t%s\n' "$program" ;;
+    kube-scheduler) started kube-scheduler "${file%comm}stat" ;;
+    # The kernel cuts names after 15 characters.
+    kube-controller) started kube-controller-manager "${file%comm}stat" ;;
     cilium-agent)
       image=${file%comm}root/usr/bin
       # One that has just ended says nothing.

@@ -54,6 +54,26 @@ describe('the health conditions', () => {
     ]);
   });
 
+  it.each([
+    ['has restarted', { 'kube-scheduler': 500 }],
+    ['does not run', {}],
+  ])('see a fresh lease whose holder %s', (_how, agesMs: Readonly<Record<string, number>>) => {
+    const facts = healthy.machines.cp2?.facts ?? expect.fail('answers');
+    const startedMs = Object.fromEntries(Object.entries(agesMs).map(([name, age]) => [name, healthy.takenAtMs - age]));
+    const cp2 = { name: 'cp2', state: 'running' as const, facts: { ...facts, startedMs } };
+    expect(failing({ ...healthy, machines: { ...healthy.machines, cp2 } })).toEqual([
+      ['leases', 'the leading kube-scheduler on cp2 has exited'],
+    ]);
+  });
+
+  it('see a node that was Ready before its machine restarted', () => {
+    const kube = healthy.kube ?? expect.fail('answers');
+    const nodes = kube.nodes.map((node) => ({ ...node, bootId: node.name === 'w1' ? 'former' : 'b' }));
+    expect(failing({ ...healthy, kube: { ...kube, nodes } })).toEqual([
+      ['nodes', 'w1: the kubelet has not reported since the machine started'],
+    ]);
+  });
+
   it('see both DNS replicas on one node', () => {
     const kube = healthy.kube ?? expect.fail('answers');
     expect(failing({ ...healthy, kube: { ...kube, dnsNodes: ['w1', 'w1'] } })).toEqual([['dns-spread', 'on w1']]);

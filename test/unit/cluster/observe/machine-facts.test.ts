@@ -169,6 +169,26 @@ describe('machine facts', () => {
     if (existsSync('/usr/bin/dpkg-query')) expect(real.packages).toContain('util-linux');
   });
 
+  it.skipIf(!canMount)('has the start of a controller-manager that runs', () => {
+    const withProgram = `
+      directory=$(mktemp -d)
+      cp "$(command -v sleep)" "$directory/kube-controller-manager"
+      "$directory/kube-controller-manager" 600 &
+      until [ "$(cat /proc/$!/comm)" = kube-controller ]; do sleep 0.01; done
+      sleep 1
+      sh -c "$0" facts -- 2>/dev/null
+      kill $!
+      rm -r "$directory"`;
+    const fromMs = Date.now();
+    const text = execFileSync('unshare', [...PRIVATE, 'sh', '-c', withProgram, FACTS_SCRIPT], { encoding: 'utf8' });
+    const toMs = Date.now();
+    const { startedMs = {} } = parseMachineFacts(text, '127.0.0.1', { fromMs, toMs });
+    expect(Object.keys(startedMs)).toEqual(['kube-controller-manager']);
+    // Times in /proc are exact to 10 ms.
+    expect(startedMs['kube-controller-manager']).toBeGreaterThanOrEqual(fromMs - 10);
+    expect(startedMs['kube-controller-manager']).toBeLessThanOrEqual(toMs - 990);
+  });
+
   it.skipIf(!canMount)("looks into the image that Cilium's agent runs from", () => {
     // A process with this name, and with files of its own.
     const inImage = (files: string) => `
