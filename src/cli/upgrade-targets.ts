@@ -1,5 +1,5 @@
 // The releases that a cluster can be upgraded to, as `quorate upgrade` lists them.
-import { requiredArtifacts, supportedKubernetesVersions } from '../artifacts/catalog.ts';
+import { type ClusterNeeds, requiredArtifacts, supportedKubernetesVersions } from '../artifacts/catalog.ts';
 import { listArtifacts } from '../artifacts/list.ts';
 import { learnedReleases } from '../artifacts/releases/store.ts';
 import { DEFAULT_KUBERNETES_VERSION, endedOn, minorOf, minorRelease } from '../spec/releases.ts';
@@ -9,7 +9,7 @@ export interface UpgradeTarget {
   readonly version: string;
   readonly ok: boolean;
   readonly reason: string;
-  /** cached: this host has everything that a cluster of this version needs. */
+  /** cached: this host has everything that the cluster needs at this version. */
   readonly availability: 'cached' | 'released';
   /** The last day with security fixes: 2027-06-28. */
   readonly endOfLife: string;
@@ -22,6 +22,7 @@ export interface UpgradeTarget {
  * installed from here. `from`: what the cluster runs, if that is known.
  */
 export async function upgradeTargets(
+  needs: ClusterNeeds,
   from: string | undefined,
   releases: readonly string[],
   today: string,
@@ -36,7 +37,7 @@ export async function upgradeTargets(
       async (version): Promise<UpgradeTarget> => ({
         version,
         ...verdictOn(current, version),
-        availability: (await isCached(version)) ? 'cached' : 'released',
+        availability: (await isCached({ ...needs, kubernetesVersion: version })) ? 'cached' : 'released',
         endOfLife: minorRelease(version)?.endOfLife ?? '',
         ...(version === recommended ? { recommended: true } : {}),
       }),
@@ -78,7 +79,7 @@ function recommendedFrom(from: Version, shown: readonly string[], today: string)
   return best && shown.find((text) => text === `${minorOf(best)}.${best.patch}`);
 }
 
-async function isCached(kubernetesVersion: string): Promise<boolean> {
-  const listed = await listArtifacts(requiredArtifacts({ kubernetesVersion }));
+async function isCached(needs: ClusterNeeds): Promise<boolean> {
+  const listed = await listArtifacts(requiredArtifacts(needs));
   return listed.every(({ state }) => state === 'cached');
 }

@@ -122,7 +122,7 @@ export async function upgradeReport(
     ...(record?.rollingBackTo === undefined ? {} : { rollingBackTo: record.rollingBackTo }),
     ...(previous === undefined ? {} : { previous }),
     nodes: (observed.kube?.nodes ?? []).map((node) => ({ name: node.name, version: node.version })),
-    targets: await upgradeTargets(version, upstream.versions, today),
+    targets: await upgradeTargets(spec, version, upstream.versions, today),
     ...(upstream.checkedAt === undefined ? {} : { releasesCheckedAt: upstream.checkedAt }),
     ...(upstream.problem === undefined ? {} : { releasesProblem: upstream.problem }),
   };

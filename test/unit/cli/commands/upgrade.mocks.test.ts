@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { Artifact } from '../../../../src/artifacts/types.ts';
 import type { ChangeOptions, ChangeReport } from '../../../../src/change/change-cluster.ts';
 import { renderVersions, upgrade, upgradeReport } from '../../../../src/cli/commands/upgrade.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
@@ -18,6 +19,11 @@ import { makeSpec } from '../../../helpers/spec.ts';
 
 const seen = vi.hoisted(() => ({ observed: undefined as unknown, wanted: [] as string[], changes: 0, fails: false }));
 vi.mock('../../../../src/change/open-cluster.ts', () => ({ openCluster: async () => ({ observed: seen.observed }) }));
+// The cache has ordinary builds, without those for monitoring.
+vi.mock('../../../../src/artifacts/list.ts', () => ({
+  listArtifacts: async (artifacts: readonly Artifact[]) =>
+    artifacts.map(({ name, fips }) => ({ state: fips || name === 'prometheus' ? 'missing' : 'cached' })),
+}));
 vi.mock('../../../../src/cli/commands/up.ts', () => ({
   up: async (_ctx: unknown, { kubernetesVersion }: ClusterSpec, { confirm }: ChangeOptions) => {
     seen.wanted.push(kubernetesVersion);
@@ -136,6 +142,16 @@ describe('the report of versions', () => {
     expect(await recommended('v1.35.4', '2027-03-01')).toEqual(['v1.36.9']);
     expect(await recommended('v1.35.12', today)).toEqual(['v1.36.9']);
     expect(await recommended(DEFAULT_KUBERNETES_VERSION.replace(/\d+$/, '99'), today)).toEqual([]);
+  });
+
+  it('calls a release cached only if this host has the builds that the cluster needs', async () => {
+    const availability = async (needs: Partial<ClusterSpec>) => {
+      const { targets } = await upgradeReport(ctx, { ...spec, ...needs }, { releases, today });
+      return targets.find(({ version }) => version === 'v1.36.3')?.availability;
+    };
+    expect(await availability({})).toBe('cached');
+    expect(await availability({ fips: true })).toBe('released');
+    expect(await availability({ monitoring: { ...spec.monitoring, enabled: true } })).toBe('released');
   });
 
   it('says since when it knows the releases if upstream does not answer', async () => {
