@@ -7,7 +7,7 @@ import { writeAtomic } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { sha256File } from '../core/file.ts';
-import { withLock } from '../core/lock.ts';
+import { type WhenBusy, withLock } from '../core/lock.ts';
 import { cacheDir } from '../core/paths.ts';
 import { bytes } from '../core/terminal/format.ts';
 import type { Artifact, FipsModule } from './types.ts';
@@ -172,17 +172,17 @@ export async function makeStaging(name: string): Promise<string> {
 }
 
 /**
- * Runs `work` as the only process that adds to the cache. Others wait. Unfinished files are removed before and after.
- * Throws DISK_FULL and ABORTED too.
+ * Runs `work` as the only process that adds to the cache. Others wait, or throw LOCKED with `busy: 'fail'`. Unfinished
+ * files are removed before and after. Throws DISK_FULL and ABORTED too.
  */
-export async function withCacheLock<T>(ctx: Context, work: () => Promise<T>): Promise<T> {
+export async function withCacheLock<T>(ctx: Context, work: () => Promise<T>, busy: WhenBusy = 'wait'): Promise<T> {
   const clearStaging = () => rm(stagingDir(), { recursive: true, force: true });
-  return await orDiskFull(artifactsDir(), () =>
-    withLock(ctx, join(artifactsDir(), '.lock'), 'the artifact cache', async () => {
-      await clearStaging();
-      return await work().finally(clearStaging);
-    }),
-  );
+  const locked = async () => {
+    await clearStaging();
+    return await work().finally(clearStaging);
+  };
+  const path = join(artifactsDir(), '.lock');
+  return await orDiskFull(artifactsDir(), () => withLock(ctx, path, 'the artifact cache', locked, busy));
 }
 
 /** Turns ENOSPC, EDQUOT and what commands say about a full disk into DISK_FULL. */

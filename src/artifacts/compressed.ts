@@ -17,10 +17,12 @@ const LEVEL = 1;
 
 /** Copies that are being made: machines want the same ones at the same time. */
 const pending = new Map<string, Promise<string | undefined>>();
+/** The copy that was started last. One is made at a time, so that they do not find the cache busy with each other. */
+let last: Promise<unknown> = Promise.resolve();
 
 /**
  * The path of an archive's gzip copy in the cache, which is made once. Undefined if the archive itself should be sent:
- * it is small or compressed already, or the cache has no place for a copy. Throws ABORTED.
+ * it is small or compressed already, or the cache is full or busy. Throws ABORTED.
  */
 export async function compressedArchive(ctx: Context, cached: CachedArtifact): Promise<string | undefined> {
   if (cached.sizeBytes < MIN_BYTES || !(await isPackedHere(cached.path))) return undefined;
@@ -38,8 +40,14 @@ async function findOrMake(ctx: Context, cached: CachedArtifact): Promise<string 
     const found = await lookUp(key, [cached.sha256]);
     return found.state === 'cached' ? found.entry.path : undefined;
   };
+  // A build can hold the cache for many minutes, far longer than the copy saves.
+  const add = () => withCacheLock(ctx, async () => (await find()) ?? (await make(ctx, cached, key)), 'fail');
   try {
-    return (await find()) ?? (await withCacheLock(ctx, async () => (await find()) ?? (await make(ctx, cached, key))));
+    const found = await find();
+    if (found !== undefined) return found;
+    const copy = last.then(add, add);
+    last = copy;
+    return await copy;
   } catch {
     throwIfAborted(ctx);
     return undefined;

@@ -12,6 +12,8 @@ interface Owner extends ProcessIdentity {
   readonly since: number;
 }
 
+export type WhenBusy = 'wait' | 'fail';
+
 /** Longer than a cold build of everything on a slow machine. */
 const DEADLINE_MS = 2 * 60 * 60_000;
 const OWNER_GONE = 'its last owner has exited';
@@ -25,7 +27,7 @@ export async function withLock<T>(
   path: string,
   what: string,
   work: () => Promise<T>,
-  busy: 'wait' | 'fail' = 'wait',
+  busy: WhenBusy = 'wait',
 ): Promise<T> {
   await mkdir(dirname(path), { recursive: true });
   const claim = `${path}.${process.pid}.${Math.random().toString(36).slice(2)}`;
@@ -43,7 +45,7 @@ export async function withLock<T>(
   }
 }
 
-async function take(ctx: Context, claim: string, path: string, what: string, busy: 'wait' | 'fail'): Promise<void> {
+async function take(ctx: Context, claim: string, path: string, what: string, busy: WhenBusy): Promise<void> {
   let reason = await tryLock(claim, path);
   // The first attempt removed the lock of a dead process.
   if (reason === OWNER_GONE) reason = await tryLock(claim, path);

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { layerEntries } from '../../../src/artifacts/build/images.ts';
-import { cachePath, fileKey } from '../../../src/artifacts/cache.ts';
+import { cachePath, fileKey, withCacheLock } from '../../../src/artifacts/cache.ts';
 import { compressedArchive } from '../../../src/artifacts/compressed.ts';
 import { imageArchive, storeArchive, textEntry } from '../../../src/artifacts/oci.ts';
 import type { CachedArtifact, ImageArtifact } from '../../../src/artifacts/types.ts';
@@ -19,11 +19,11 @@ const ARTIFACT: ImageArtifact = {
 const LARGE = 9 * 1024 * 1024;
 
 /** An image with one file, as quorate packs it into the cache. */
-async function pack(content: string): Promise<CachedArtifact> {
-  const config = { reference: ARTIFACT.reference, architecture: 'amd64', entrypoint: ['/agent'] };
+async function pack(content: string, artifact = ARTIFACT): Promise<CachedArtifact> {
+  const config = { reference: artifact.reference, architecture: 'amd64', entrypoint: ['/agent'] };
   const { entries } = await imageArchive(config, layerEntries([textEntry('agent', content)]));
   const { ctx } = recordingContext();
-  return { artifact: ARTIFACT, ...(await storeArchive(ctx, ARTIFACT, entries, { source: 'pack', tookMs: 0 })) };
+  return { artifact, ...(await storeArchive(ctx, artifact, entries, { source: 'pack', tookMs: 0 })) };
 }
 
 describe('the compressed copy of an archive', () => {
@@ -62,6 +62,19 @@ describe('the compressed copy of an archive', () => {
     const archive = await pack('x'.repeat(LARGE));
     process.env.QUORATE_CACHE_DIR = join(cachePath(fileKey(ARTIFACT)), 'a-file-is-no-directory');
     expect(await compressedArchive(ctx, archive)).toBeUndefined();
+  });
+
+  it('is left out while a build holds the cache, so that up does not wait', async () => {
+    const archive = await pack('x'.repeat(LARGE));
+    expect(await withCacheLock(ctx, () => compressedArchive(ctx, archive))).toBeUndefined();
+    expect(await compressedArchive(ctx, archive)).toMatch(/\.gz$/);
+  });
+
+  it('is made for each of several archives that are wanted at once', async () => {
+    const other = { ...ARTIFACT, name: 'cilium-operator' };
+    const archives = [await pack('x'.repeat(LARGE)), await pack('y'.repeat(LARGE), other)];
+    const paths = await Promise.all(archives.map((archive) => compressedArchive(ctx, archive)));
+    expect(paths).toEqual(archives.map(({ path }) => `${path}.gz`));
   });
 
   it('is given up when the run is stopped', async () => {
