@@ -27,7 +27,7 @@ export interface FaultsHere {
 /** `imitated`: more shell functions in place of programs. They add what they do to the file $did. */
 export function faultsHere(spec: ClusterSpec, imitated = ''): FaultsHere {
   const root = mkdtempSync(join(tmpdir(), 'faults-'));
-  const moved = (text: string) => text.replace(/(?<![\w/])\/(var|etc|run|proc\/uptime)\b/g, `${root}/$1`);
+  const moved = (text: string) => text.replace(/(?<![\w/])\/(var|etc|run|usr\/local|proc\/uptime)\b/g, `${root}/$1`);
   const bin = join(root, 'bin');
   for (const directory of [bin, join(root, 'run/lock')]) mkdirSync(directory, { recursive: true });
   for (const name of HARMLESS)

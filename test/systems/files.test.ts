@@ -122,7 +122,8 @@ describe.each(RELEASES)('the programs of %s', (release) => {
 
   it('do what the unit tests of scripts expect', async () => {
     const tests = [...SCRIPT_TESTS, ...(hasOldHaproxy(release) ? [] : ['node/programs.test.ts'])];
-    const vitest = 'cd "$1"; shift; exec node node_modules/vitest/vitest.mjs run --project unit --reporter=dot "$@"';
+    const vitest =
+      'cd "$1"; shift; export NO_COLOR=1; exec node node_modules/vitest/vitest.mjs run --project unit --reporter=dot "$@"';
     const { exitCode, said } = await run(vitest, ROOT, ...tests.map((name) => `test/unit/${name}`));
     expect(exitCode, said).toBe(0);
     expect(said).toMatch(/Tests .*passed/);

@@ -3,9 +3,9 @@
 . lib/component.sh
 
 # Restarted, because components read their certificates again only some time later.
-# etcd reads copies of them.
 restart() {
-  [ ! -x "$PREPARE_ETCD_PATH" ] || "$PREPARE_ETCD_PATH" etcd etcd
+  # etcd reads copies of them.
+  if [ "$COMPONENT" = etcd ] && [ -x "$PREPARE_ETCD_PATH" ]; then "$PREPARE_ETCD_PATH" etcd etcd; fi
   signal TERM || true
 }
 

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { generateSharedMaterial } from '../../../../src/certificates/pki/shared.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { certificateExpired } from '../../../../src/drills/faults/certificate.ts';
+import { PREPARE_ETCD_PATH, SCRIPTS_DIR } from '../../../../src/node/paths.ts';
 import { type FaultsHere, faultsHere } from '../../../helpers/faults-here.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -29,6 +30,8 @@ describe.each([
     mkdirSync(pathOf('etcd'), { recursive: true });
     for (const pair of pairs)
       for (const end of ['crt', 'key']) writeFileSync(pathOf(`${pair}.${end}`), `good ${pair}.${end}`);
+    mkdirSync(here.at(SCRIPTS_DIR), { recursive: true });
+    writeFileSync(here.at(PREPARE_ETCD_PATH), '#!/bin/sh\necho copied >>"$did"\n', { mode: 0o755 });
     const tools = { ...here.tools, shared: async () => material };
     await certificateExpired.prepare?.(ctx, tools, fault);
     await certificateExpired.inject(ctx, tools, fault);
@@ -41,6 +44,11 @@ describe.each([
     for (const text of certificates) expect(Date.parse(new X509Certificate(text).validTo)).toBeLessThan(Date.now());
     await certificateExpired.heal(ctx, here.tools, fault);
     expect(read()).toEqual(good);
+  });
+
+  it('updates the copies that etcd reads, only if the certificates are its own', async () => {
+    await certificateExpired.heal(ctx, here.tools, fault);
+    expect(here.did().filter((line) => line === 'copied')).toHaveLength(component === 'etcd' ? 2 : 0);
   });
 
   it('keeps what was renewed meanwhile', async () => {
