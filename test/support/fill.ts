@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import https from 'node:https';
 import { kubeconfigPath } from './kubectl.ts';
 import { credentialsOf } from './load-client.ts';
+import { until } from './wait.ts';
 
 /** An object may have a mebibyte; name and quotes take some of it. */
 const CHUNK_BYTES = 1_000_000;
@@ -55,7 +56,12 @@ export async function createMany(
   const lane = async () => {
     while (next < count) {
       const index = next++;
-      const status = await post(make(index));
+      // On a busy host, the load balancer drops connections to an API server that answers late.
+      const status = await until(`${path} takes object ${index}`, async () => {
+        const answer = await post(make(index));
+        if (answer === 429 || answer >= 500) throw new Error(`HTTP ${answer}`);
+        return answer;
+      });
       // 409: an attempt that got no answer had been taken.
       if (status !== 201 && status !== 409) throw new Error(`${path} ${index}: HTTP ${status}`);
     }
