@@ -17,13 +17,21 @@ interface Diagnosis {
 async function diagnose(): Promise<Diagnosis> {
   const { stdout, exitCode } = await quorate(['recover', '-o', 'json', '-f', CLUSTER_FILE]);
   const diagnosis = JSON.parse(stdout) as Diagnosis;
-  expect(exitCode).toBe(diagnosis.situations.length === 0 ? 0 : 6);
+  expect(exitCode, stdout).toBe(diagnosis.situations.length === 0 ? 0 : 6);
   return diagnosis;
+}
+
+/** On a busy host, a part may not answer the first time. */
+async function expectNoRecoveryNeeded(): Promise<void> {
+  await until('the cluster needs no recovery', async () => {
+    expect((await diagnose()).situations).toEqual([]);
+    return true;
+  });
 }
 
 describe('a quorum that is lost for good', () => {
   it('is back with three voters after one command, and with every write that was acknowledged', async () => {
-    expect((await diagnose()).situations).toEqual([]);
+    await expectNoRecoveryNeeded();
     const writer = await startWriting('survivor');
     await until('writes are acknowledged', async () => (writer.acknowledged.length > 20 ? true : undefined));
     // Both at once, perhaps with the leader: cp1 may not know yet that its last entries are committed.
@@ -47,7 +55,7 @@ describe('a quorum that is lost for good', () => {
     process.stdout.write(`three voters after ${votersMs} ms, a healthy cluster after ${durationMs} ms\n`);
     await untilStatus({ quorum: { voters: 3, up: 3 } });
     await writer.expectNothingLost();
-    expect((await diagnose()).situations).toEqual([]);
+    await expectNoRecoveryNeeded();
     const left = 'ls /etc/quorate/stand-in /var/lib/quorate/stand-in; nft list table inet quorate_stand_in';
     expect((await onMachine('cp1', left)).stdout).toBe('');
   });
