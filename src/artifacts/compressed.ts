@@ -17,7 +17,7 @@ const LEVEL = 1;
 
 /** Copies that are being made: machines want the same ones at the same time. */
 const pending = new Map<string, Promise<string | undefined>>();
-/** The copy that was started last. One is made at a time, so that they do not find the cache busy with each other. */
+/** The copy that was started last. Copies queue here, so that one does not fail on the lock of another. */
 let last: Promise<unknown> = Promise.resolve();
 
 /**

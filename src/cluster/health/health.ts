@@ -222,7 +222,7 @@ export function freeLeases({ kube, takenAtMs }: Observed): Readonly<Record<strin
   return Object.fromEntries(free);
 }
 
-/** A lease outlives its holder by 15 s. In that time it looks held, and no program leads. */
+/** After its holder exits, a lease looks held until it expires, although no program leads. */
 function abandonedLeases({ kube, machines }: Observed): Readonly<Record<string, string>> {
   const abandoned = COMPONENT_LEASES.flatMap((name): [string, string][] => {
     const lease = kube?.leases[name];

@@ -10,7 +10,7 @@ export interface ObservedNode {
   readonly roles: readonly string[];
   readonly version: string;
   readonly address: string;
-  /** The boot of the machine that its kubelet last reported from. */
+  /** The boot ID in the last report of its kubelet. */
   readonly bootId?: string;
   /** The cloud's ID of the machine. */
   readonly providerID?: string;
