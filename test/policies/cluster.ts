@@ -1,12 +1,6 @@
 // The cluster of this suite: built before the first file, removed after the last one.
 import { join } from 'node:path';
-import { mustRun, ROOT } from '../support/cli.ts';
+import { ROOT } from '../support/cli.ts';
+import { buildForSuite } from '../support/suite-cluster.ts';
 
-const FILE = join(ROOT, 'test/policies/cluster.yaml');
-
-export async function setup(): Promise<() => Promise<void>> {
-  await mustRun(['up', '--yes', '-f', FILE]);
-  return async () => {
-    if (process.env.QUORATE_TEST_KEEP === undefined) await mustRun(['down', '--yes', '-f', FILE]);
-  };
-}
+export const setup = () => buildForSuite('policies', join(ROOT, 'test/policies/cluster.yaml'));

@@ -1,0 +1,21 @@
+// A cluster that lasts as long as a suite. QUORATE_TEST_KEEP=1 keeps it, so that the next run starts at once.
+import { mustRun } from './cli.ts';
+import { traces } from './host-state.ts';
+
+/** Builds the cluster and returns the function that removes it. */
+export async function buildForSuite(name: string, file: string): Promise<() => Promise<void>> {
+  const remove = async () => {
+    if (process.env.QUORATE_TEST_KEEP !== undefined) return;
+    await mustRun(['down', '--yes', '-f', file]);
+    const left = await traces(name);
+    if (left.length > 0) throw new Error(`quorate down has left:\n${left.join('\n')}`);
+  };
+  try {
+    await mustRun(['up', '--yes', '-f', file]);
+  } catch (error) {
+    // Vitest has no teardown for a setup that failed.
+    await remove().catch((failure: unknown) => process.stderr.write(`${String(failure)}\n`));
+    throw error;
+  }
+  return remove;
+}
