@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HOST_PACKAGES } from '../../src/machines/packages.ts';
-import { mustRun } from '../support/cli.ts';
+import { mustRun, PREVIOUS_MINOR, VERSION } from '../support/cli.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 
 const NAME = 'e2e-offline';
-const [OLD, NEW] = ['v1.36.3', 'v1.37.3'] as const;
+const [OLD, NEW] = [PREVIOUS_MINOR, VERSION] as const;
 /** No member of the cluster. */
 const OPERATOR = 'w2';
 const MEMBERS = ['cp1', 'w1'] as const;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Document } from 'yaml';
-import { CLUSTER, CONTROL_PLANES, mustOnMachine, mustRun, VERSION, WORKERS } from '../support/cli.ts';
+import { CLUSTER, CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, VERSION, WORKERS } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { get, kubectl, type List } from '../support/kubectl.ts';
@@ -17,7 +17,7 @@ import { runningVersions } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 
-const BEFORE = 'v1.36.1';
+const BEFORE = PREVIOUS_MINOR;
 /** For pods of all namespaces. */
 const SELECTOR = { clusterDefaultNodeSelector: 'kubernetes.io/os=linux' };
 

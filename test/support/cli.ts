@@ -18,6 +18,8 @@ const { metadata, spec } = parse(readFileSync(CLUSTER_FILE, 'utf8')) as {
 export const CLUSTER = metadata.name;
 /** Of the shared cluster. */
 export const VERSION = 'v1.37.3';
+/** Where upgrades to VERSION start. Suites share it, because each further version may have to be compiled. */
+export const PREVIOUS_MINOR = 'v1.36.3';
 export const ENDPOINT = `https://${spec.controlPlaneEndpoint}`;
 /** An address in the /24 of the cluster. */
 export const addressOf = (host: number) => spec.controlPlaneEndpoint.replace(/\d+:\d+$/, String(host));

@@ -3,14 +3,23 @@
 // too. A client reads and writes all the while.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, mustRun, quorate, start } from '../support/cli.ts';
+import {
+  CLUSTER_FILE,
+  CONTROL_PLANES,
+  mustOnMachine,
+  mustRun,
+  PREVIOUS_MINOR,
+  quorate,
+  start,
+  VERSION,
+} from '../support/cli.ts';
 import { interrupt, type Place } from '../support/interrupt.ts';
 import { underLoad } from '../support/load.ts';
 import { firstToRoll, rollOrder, runningVersions } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
 
-const FROM = 'v1.36.3';
-const TO = 'v1.37.3';
+const FROM = PREVIOUS_MINOR;
+const TO = VERSION;
 const file = await variant(() => {});
 
 /** As people edit it, with a comment of theirs. */

@@ -1,6 +1,6 @@
 // A cluster goes to the next patch release while a client reads and writes. First with an API server that crashes.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CONTROL_PLANES, mustOnMachine, mustRun, onMachine, quorate } from '../support/cli.ts';
+import { CONTROL_PLANES, mustOnMachine, mustRun, onMachine, PREVIOUS_MINOR, quorate } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { underLoad } from '../support/load.ts';
@@ -8,7 +8,7 @@ import { firstToRoll, runningVersions, upgradeState } from '../support/upgrade.t
 import { variant } from '../support/variant.ts';
 
 const BEFORE = 'v1.36.1';
-const AFTER = 'v1.36.3';
+const AFTER = PREVIOUS_MINOR;
 const API_SERVER = `registry.k8s.io/kube-apiserver:${AFTER}`;
 const fileWith = (version: string) => variant((document) => document.setIn(['spec', 'kubernetesVersion'], version));
 const file = await fileWith(AFTER);
