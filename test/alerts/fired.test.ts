@@ -1,14 +1,20 @@
 // Alerts fired by what they are about: each drill that docs/reference/alerts.md names, held for as long as its alerts
 // wait.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { drillArguments, FIRED_BY, type FiringDrill } from '../../scripts/docs/fired-by.ts';
 import { CLUSTER_FILE, json, mustRun, quorate, WORKERS } from '../support/cli.ts';
 import { useSharedCluster } from '../support/health.ts';
 import { firing } from '../support/prometheus.ts';
 import { variant } from '../support/variant.ts';
-import { until } from '../support/wait.ts';
+import { DEADLINE_MS, until } from '../support/wait.ts';
 
 useSharedCluster();
+
+/** Each look starts a program, which takes CPU time from the cluster. */
+const POLL = { everyMs: 10_000 };
+/** EtcdProposalsFail fires for this long after the last failed write. */
+const LOOK_BACK_MS = 15 * 60_000;
 
 /** A drill with all alerts that it is to fire; it lasts as long as the slowest of them takes. */
 interface Case extends FiringDrill {
@@ -61,23 +67,39 @@ async function firingNow(): Promise<readonly string[]> {
   return [];
 }
 
+/** What an earlier drill has fired proves nothing. */
+async function untilQuiet(alerts: readonly string[]): Promise<void> {
+  const isQuiet = async () => {
+    const names = await firingNow();
+    expect(names).toContain('Watchdog');
+    expect(names.filter((name) => alerts.includes(name))).toEqual([]);
+    return true;
+  };
+  await until('none of its alerts fires', isQuiet, { ...POLL, deadlineMs: LOOK_BACK_MS + DEADLINE_MS });
+}
+
 describe('a drill', () => {
   it.for(cases())('$drill fires $alerts', async (drill, { skip }) => {
     const lacking = lacks.get(drill.drill);
     skip(lacking !== undefined, lacking);
-    // What an earlier drill has fired proves nothing; EtcdProposalsFail looks a quarter of an hour back.
-    await until('none of its alerts fires', async () => {
-      const before = await firingNow();
-      return before.length > 0 && !drill.alerts.some((alert) => before.includes(alert)) ? true : undefined;
-    });
+    await untilQuiet(drill.alerts);
     const seen = new Set<string>();
+    const look = async () => {
+      for (const name of await firingNow()) seen.add(name);
+    };
     const run = quorate([...drillArguments(drill), '--yes', '-f', file]);
     const isOver = run.then(() => true);
-    do for (const name of await firingNow()) seen.add(name);
-    while (!(await Promise.race([isOver, new Promise<false>((resolve) => setTimeout(resolve, 5_000, false))])));
+    do await look();
+    while (!(await Promise.race([isOver, sleep(POLL.everyMs, false)])));
     const { exitCode, stdout, stderr } = await run;
     // 8 and 9 are verdicts over what clients saw, whose limits are for faults of seconds.
     expect([0, 8, 9], `${stdout}\n${stderr}`).toContain(exitCode);
-    expect([...seen]).toEqual(expect.arrayContaining([...drill.alerts]));
+    // Prometheus counts the last repetition one scrape and one evaluation after it.
+    const allSeen = async () => {
+      await look();
+      expect(drill.alerts.filter((alert) => !seen.has(alert))).toEqual([]);
+      return true;
+    };
+    await until('its alerts have fired', allSeen, POLL);
   });
 });

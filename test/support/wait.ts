@@ -3,12 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** For everything that must happen, however slow the host is: a wait that is over sooner costs nothing. */
 export const DEADLINE_MS = 600_000;
 
-/**
- * Polls until `probe` returns a value other than undefined; after ten minutes it fails with `what` and the last
- * error.
- */
-export async function until<T>(what: string, probe: () => Promise<T | undefined>): Promise<T> {
-  const end = Date.now() + DEADLINE_MS;
+/** Polls until `probe` returns a value other than undefined. At the deadline it fails with `what` and the last error. */
+export async function until<T>(
+  what: string,
+  probe: () => Promise<T | undefined>,
+  { everyMs = 250, deadlineMs = DEADLINE_MS }: { readonly everyMs?: number; readonly deadlineMs?: number } = {},
+): Promise<T> {
+  const end = Date.now() + deadlineMs;
   let last: unknown = 'nothing seen';
   do {
     try {
@@ -17,9 +18,9 @@ export async function until<T>(what: string, probe: () => Promise<T | undefined>
     } catch (error) {
       last = error;
     }
-    await sleep(250);
+    await sleep(everyMs);
   } while (Date.now() < end);
   throw new Error(
-    `waited ${DEADLINE_MS / 60_000} minutes until ${what}: ${last instanceof Error ? last.message : last}`,
+    `waited ${deadlineMs / 60_000} minutes until ${what}: ${last instanceof Error ? last.message : last}`,
   );
 }
