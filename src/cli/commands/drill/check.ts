@@ -3,7 +3,8 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import { renderDrillReport } from '../../../drills/report/terminal.ts';
 import { checkDrill, type DrillCheck } from '../../../drills/reports.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { clusterOf, exitCodeOf, STORED_OPTIONS } from './options.ts';
+import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
+import { exitCodeOf } from './options.ts';
 
 export const command: CommandDefinition = {
   kind: 'DrillReport',

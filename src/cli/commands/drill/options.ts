@@ -2,7 +2,6 @@
 import { Option } from 'commander';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import type { Verdict } from '../../../drills/judging/report-model.ts';
-import type { Session } from '../../command.ts';
 
 /** unknown is no success (ADR 0005). */
 export function exitCodeOf(verdict: Verdict): number {
@@ -33,16 +32,3 @@ export const FILE_OPTIONS: readonly Option[] = [
   new Option('--html <file>', 'also write the report to one HTML file that needs nothing else'),
   new Option('--junit <file>', 'also write the report as JUnit XML, for CI'),
 ];
-
-/** For commands that read what is stored on this host. */
-export const STORED_OPTIONS: readonly Option[] = [
-  new Option('-f, --file <file>', 'only runs of the cluster in this file').conflicts('cluster'),
-  new Option('--cluster <name>', 'only runs of this cluster'),
-];
-
-/** Without -f or --cluster: runs of all clusters. The cluster itself may be gone. */
-export async function clusterOf(session: Session): Promise<{ readonly cluster?: string }> {
-  const { cluster, file } = session.options;
-  if (cluster !== undefined) return { cluster };
-  return file === undefined ? {} : { cluster: (await session.spec()).name };
-}

@@ -2,7 +2,8 @@ import { Argument } from 'commander';
 import { renderDrillReport } from '../../../drills/report/terminal.ts';
 import { checkReportFiles, exportReport, reportDrills } from '../../../drills/reports.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { clusterOf, exitCodeOf, FILE_OPTIONS, type FileFlags, STORED_OPTIONS } from './options.ts';
+import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
+import { exitCodeOf, FILE_OPTIONS, type FileFlags } from './options.ts';
 
 export const command: CommandDefinition = {
   kind: 'DrillReport',

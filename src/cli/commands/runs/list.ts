@@ -7,6 +7,7 @@ import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
 
 /** Fits on a terminal. */
 const DEFAULT_LINES = 20;
@@ -20,10 +21,7 @@ export const command: CommandDefinition = {
     ['quorate runs list --cluster demo -n 5', ''],
     ['quorate runs list -o json', 'as data'],
   ],
-  options: [
-    new Option('--cluster <name>', 'only runs of this cluster'),
-    new Option('-n, --lines <n>', 'how many').default(DEFAULT_LINES).argParser(parseLines),
-  ],
+  options: [...STORED_OPTIONS, new Option('-n, --lines <n>', 'how many').default(DEFAULT_LINES).argParser(parseLines)],
 };
 
 function parseLines(text: string): number {
@@ -31,11 +29,8 @@ function parseLines(text: string): number {
   throw new QuorateError('USAGE', `"${text}" is not a number of lines`, { hint: 'write it as 20' });
 }
 
-export async function run(
-  { options: { cluster } }: Session,
-  { options: { lines } }: Call<{ readonly lines: number }>,
-): Promise<Result> {
-  const runs = await listRuns({ ...(cluster === undefined ? {} : { cluster }), limit: lines });
+export async function run(session: Session, { options: { lines } }: Call<{ readonly lines: number }>): Promise<Result> {
+  const runs = await listRuns({ ...(await clusterOf(session)), limit: lines });
   return { data: { runs }, text: (theme) => renderRuns(runs, theme) };
 }
 

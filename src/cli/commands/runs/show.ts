@@ -1,10 +1,11 @@
-import { Argument, Option } from 'commander';
+import { Argument } from 'commander';
 import type { RunOutcome, RunPhase, RunReport, RunStep } from '../../../change/engine/run-report.ts';
 import { showRun } from '../../../change/engine/runs.ts';
 import { clock } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
 import { paintOutcome } from './list.ts';
 
 export const command: CommandDefinition = {
@@ -16,14 +17,11 @@ export const command: CommandDefinition = {
     ['quorate runs show 20261120T193000', 'the beginning of its name is enough'],
   ],
   arguments: [new Argument('[run]', 'its name, as shown by quorate runs list')],
-  options: [new Option('--cluster <name>', 'only runs of this cluster')],
+  options: STORED_OPTIONS,
 };
 
-export async function run(
-  { options: { cluster } }: Session,
-  { args: [name] }: Call<object, [name?: string]>,
-): Promise<Result> {
-  const report = await showRun(name, cluster === undefined ? {} : { cluster });
+export async function run(session: Session, { args: [name] }: Call<object, [name?: string]>): Promise<Result> {
+  const report = await showRun(name, await clusterOf(session));
   return { data: report, text: (theme) => renderRun(report, theme) };
 }
 

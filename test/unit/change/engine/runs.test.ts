@@ -7,6 +7,7 @@ import { renderRuns } from '../../../../src/cli/commands/runs/list.ts';
 import { renderRun } from '../../../../src/cli/commands/runs/show.ts';
 import type { EventCode, EventData } from '../../../../src/core/events.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
+import { renderClusterYaml } from '../../../../src/spec/init.ts';
 import { cli } from '../../cli/harness.ts';
 
 const T = Date.parse('2026-11-20T19:30:00.000Z');
@@ -147,5 +148,17 @@ describe('quorate runs', () => {
     writeFileSync(join(dir, 'runs', '20261120T193000.000Z-up-demo.ndjson'), `${FAILED.join('\n')}\n`);
     expect((await cli(['__complete', '--', 'runs', 'show', '2026'])).stdout).toBe('20261120T193000.000Z-up-demo\n');
     expect((await cli(['runs', 'show', '2026'])).stdout).toContain('failed after 1 min 4 s');
+  });
+
+  it('takes the cluster from a file', async () => {
+    vi.stubEnv('QUORATE_STATE_DIR', dir);
+    mkdirSync(join(dir, 'runs'));
+    journal('runs/20261120T193000.000Z-up-demo', FAILED);
+    journal('runs/20261120T200000.000Z-down-x-demo', OK);
+    const file = join(dir, 'cluster.yaml');
+    writeFileSync(file, renderClusterYaml({ name: 'demo' }));
+    const json = async (verb: string) => JSON.parse((await cli(['runs', verb, '-f', file, '-o', 'json'])).stdout);
+    expect(await json('list')).toMatchObject({ runs: [{ cluster: 'demo' }] });
+    expect(await json('show')).toMatchObject({ verb: 'up', cluster: 'demo' });
   });
 });
