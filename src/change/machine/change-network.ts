@@ -11,6 +11,7 @@ import { firstLine } from '../../core/text.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
+import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
 import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import holdNewPods from '../../node/scripts/hold-new-pods.sh';
@@ -25,9 +26,6 @@ import { outOfRotation } from './out-of-balancers.ts';
 
 /** Pods of DaemonSets get their own grace period. */
 const PODS_DEADLINE_MS = 600_000;
-/** An agent compiles its programs when it starts, which takes a busy machine a minute. */
-const AGENT_DEADLINE_MS = 600_000;
-const REACHED_DEADLINE_MS = 180_000;
 
 /** Drains the node, changes it and lets pods back. Throws ROLLED_BACK, NODE_NOT_GOOD, DRAIN_BLOCKED. */
 export async function changeNetwork(
@@ -114,7 +112,7 @@ async function endPods(ctx: Context, tools: Toolbox, node: string): Promise<void
 
 async function awaitAgent(ctx: Context, tools: Toolbox, remote: Machine): Promise<void> {
   const condition = `Cilium's agent on ${remote.name} is ready`;
-  await waitFor(ctx, { condition, deadlineMs: AGENT_DEADLINE_MS, intervalMs: 1_000 }, async () => {
+  await waitFor(ctx, { condition, deadlineMs: CILIUM_START_MS, intervalMs: 1_000 }, async () => {
     const [agent] = await agentsOn(await tools.kube(ctx), remote.name);
     if (agent === undefined) return 'it has no pod';
     if (!isReady(agent)) return `${podName(agent)} is not ready`;
@@ -132,7 +130,7 @@ async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promi
   const ready = (await readNodes(await tools.kube(ctx))).flatMap((node) => (node.ready ? [node.name] : []));
   const witnesses = nodes.filter((machine) => ready.includes(machine.name)).slice(0, WITNESSES);
   const condition = `pods on other nodes reach those of ${name}`;
-  await waitFor(ctx, { condition, deadlineMs: REACHED_DEADLINE_MS, intervalMs: 1_000 }, async () => {
+  await waitFor(ctx, { condition, deadlineMs: CILIUM_START_MS, intervalMs: 1_000 }, async () => {
     const address = await healthAddress(await tools.kube(ctx), name);
     if (address === undefined) return 'its agent has no pod of its own yet';
     const url = `http://${address}:${CILIUM_HEALTH_PORT}/hello`;

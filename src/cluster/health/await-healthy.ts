@@ -4,6 +4,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, withLeaving } from '../../machines/fleet.ts';
+import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { awaitKube } from '../kube/connect.ts';
@@ -30,7 +31,7 @@ const PRESENT = PRESENT_CONDITIONS.map(({ id }) => id);
 export interface HealthWait {
   /** Shown while waiting. */
   readonly condition?: string;
-  /** Milliseconds; default: five minutes. */
+  /** Milliseconds; default: five minutes, and with Cilium its time to start on top. */
   readonly deadlineMs?: number;
   /** How many looks in a row must find it healthy. */
   readonly successes?: number;
@@ -60,8 +61,9 @@ export interface Health {
  * starting cluster needs itself, so only the API is asked while it names a condition that fails. Throws ABORTED.
  */
 export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWait = {}): Promise<Health> {
-  const { condition = 'the cluster is healthy', deadlineMs = DEADLINE_MS, successes = 1, look = observe } = options;
+  const { condition = 'the cluster is healthy', successes = 1, look = observe } = options;
   const { spec } = fleet;
+  const deadlineMs = options.deadlineMs ?? DEADLINE_MS + (spec.networking.cni === 'cilium' ? CILIUM_START_MS : 0);
   const startMs = Date.now();
   let lookedMs = startMs;
   let { seen } = options;

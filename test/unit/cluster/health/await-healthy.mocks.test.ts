@@ -3,13 +3,14 @@ import { awaitHealthy } from '../../../../src/cluster/health/await-healthy.ts';
 import { awaitKube } from '../../../../src/cluster/kube/connect.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import { sleep } from '../../../../src/core/wait.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { healthyApi } from '../../../helpers/healthy-api.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 import { healthyFleet } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
 
 skipPauses();
 vi.mock('../../../../src/cluster/kube/connect.ts', () => ({ awaitKube: vi.fn(), connectKube: vi.fn() }));
@@ -68,6 +69,17 @@ it('looks at them after 15 seconds all the same, and says first what failed', as
   );
   // After 15 seconds, and once more for the answer.
   expect(look).toHaveBeenCalledTimes(2);
+});
+
+it.each([
+  ['flannel', spec, 5],
+  ['Cilium', { ...spec, networking: ciliumNetworking() }, 15],
+])('gives a cluster with %s the time that its pods need', async (_, wanted, minutes) => {
+  vi.mocked(awaitKube).mockRejectedValue(new Error('no answer'));
+  const machines = createFleet(wanted, () => createFakeDriver({ power: 'running' }));
+  const look = vi.fn(() => sleep(60_000, ctx).then(() => without('w1')));
+  expect((await awaitHealthy(ctx, machines, { look })).problem?.code).toBe('WAIT_TIMED_OUT');
+  expect(look).toHaveBeenCalledTimes(minutes);
 });
 
 it('is content with a cluster that serves where machines may be missing', async () => {
