@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** For everything that must happen, however slow the host is: a wait that is over sooner costs nothing. */
 export const DEADLINE_MS = 600_000;
 
-/** Polls until `probe` returns a value other than undefined. At the deadline it fails with `what` and the last error. */
+/** Polls until `probe` returns something. At the deadline it fails with `what` and the last error. */
 export async function until<T>(
   what: string,
   probe: () => Promise<T | undefined>,
