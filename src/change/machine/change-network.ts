@@ -26,6 +26,8 @@ import { outOfRotation } from './out-of-balancers.ts';
 
 /** Pods of DaemonSets get their own grace period. */
 const PODS_DEADLINE_MS = 600_000;
+/** Only one agent compiles here, and its node stays drained until the wait ends. */
+const REACHED_DEADLINE_MS = 180_000;
 
 /** Drains the node, changes it and lets pods back. Throws ROLLED_BACK, NODE_NOT_GOOD, DRAIN_BLOCKED. */
 export async function changeNetwork(
@@ -130,7 +132,7 @@ async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promi
   const ready = (await readNodes(await tools.kube(ctx))).flatMap((node) => (node.ready ? [node.name] : []));
   const witnesses = nodes.filter((machine) => ready.includes(machine.name)).slice(0, WITNESSES);
   const condition = `pods on other nodes reach those of ${name}`;
-  await waitFor(ctx, { condition, deadlineMs: CILIUM_START_MS, intervalMs: 1_000 }, async () => {
+  await waitFor(ctx, { condition, deadlineMs: REACHED_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const address = await healthAddress(await tools.kube(ctx), name);
     if (address === undefined) return 'its agent has no pod of its own yet';
     const url = `http://${address}:${CILIUM_HEALTH_PORT}/hello`;

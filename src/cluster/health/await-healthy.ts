@@ -31,7 +31,7 @@ const PRESENT = PRESENT_CONDITIONS.map(({ id }) => id);
 export interface HealthWait {
   /** Shown while waiting. */
   readonly condition?: string;
-  /** Milliseconds; default: five minutes, and with Cilium its time to start on top. */
+  /** Milliseconds; default: five minutes, plus CILIUM_START_MS with Cilium. */
   readonly deadlineMs?: number;
   /** How many looks in a row must find it healthy. */
   readonly successes?: number;
