@@ -7,6 +7,8 @@
 image=$ETCD_DATA_DIR.drill
 # etcd allocates 64 MB of its log in advance, and again when those are full.
 room_mb=200
+# Never written. A crashing etcd frees 64 MB, which must stay below the tenth at which EtcdDiskNearlyFull fires.
+sparse_mb=700
 
 # The loop devices of the image, and whether one of them is mounted over the data.
 devices() { losetup -j "$image" | cut -d : -f 1; }
@@ -40,7 +42,7 @@ why_not() {
 }
 
 prepare() {
-  truncate -s $(($(du -sm "$ETCD_DATA_DIR" | cut -f 1) + room_mb))M "$image"
+  truncate -s $(($(du -sm "$ETCD_DATA_DIR" | cut -f 1) + room_mb + sparse_mb))M "$image"
   mkfs.ext4 -q -m 0 -F "$image"
   made=$FAULT_DIR/made
   device=$(free_device)
