@@ -5,6 +5,8 @@ export interface AlertCase {
   readonly alert: string;
   /** What differs from a healthy cluster. Things happen after the first minute. */
   readonly when: Series;
+  /** Another cause that fires it at the same moment. */
+  readonly orWhen?: Series;
   /** The first moment at which it fires; 15 seconds before it must not. As Prometheus writes durations. */
   readonly firesAt: string;
   /** Each alert that fires then: its labels beside severity, and its summary. */

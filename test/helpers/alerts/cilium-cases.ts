@@ -1,6 +1,6 @@
 import { JOBS } from '../../../src/node/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
-import { always, ends, powerOff, type Series, series, turns, up } from './healthy.ts';
+import { always, crashes, ends, powerOff, type Series, series, turns, up } from './healthy.ts';
 
 const agent = (instance: string) => ({ job: JOBS.ciliumAgent, instance });
 const unreachable = (instance: string, value: string): Series => ({
@@ -13,6 +13,7 @@ export const CILIUM_CASES: readonly AlertCase[] = [
   {
     alert: 'CiliumAgentDown',
     when: ends(JOBS.ciliumAgent, 'w1'),
+    orWhen: crashes(JOBS.ciliumAgent, 'w1'),
     firesAt: '6m',
     fires: [{ labels: agent('w1'), summary: "Cilium's agent on w1 is down, but its machine is up" }],
     quietWhen: powerOff('w1'),
@@ -47,6 +48,7 @@ export const CILIUM_CASES: readonly AlertCase[] = [
   {
     alert: 'CiliumOperatorDown',
     when: { [OPERATOR]: '1x3 stale' },
+    orWhen: crashes(JOBS.ciliumOperator, '10.88.0.11:9963'),
     firesAt: '11m',
     fires: [{ summary: 'No operator of Cilium runs' }],
     // The other replica is there. Without any metrics of Cilium, nothing is known.

@@ -1,6 +1,6 @@
 import { JOBS, MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
-import { always, ends, grows, measures, powerOff, type Series, series, turns, vanishes } from './healthy.ts';
+import { always, crashes, ends, grows, measures, powerOff, type Series, series, turns, vanishes } from './healthy.ts';
 
 const api = { job: JOBS.apiServer, instance: 'cp2' };
 const lease = (job: string, value: string): Series => ({
@@ -23,6 +23,7 @@ export const CONTROL_PLANE_CASES: readonly AlertCase[] = [
   {
     alert: 'ApiServerDown',
     when: ends(JOBS.apiServer, 'cp2'),
+    orWhen: crashes(JOBS.apiServer, 'cp2'),
     firesAt: '6m',
     fires: [{ labels: api, summary: 'The API server on cp2 is down, but its machine is up' }],
     quietWhen: powerOff('cp2'),
@@ -82,6 +83,7 @@ export const LOAD_BALANCER_CASES: readonly AlertCase[] = [
   {
     alert: 'LoadBalancerDown',
     when: ends(JOBS.haproxy, 'cp1'),
+    orWhen: crashes(JOBS.haproxy, 'cp1'),
     firesAt: '3m',
     fires: [
       { labels: { job: JOBS.haproxy, instance: 'cp1' }, summary: 'HAProxy on cp1 is down, but its machine is up' },

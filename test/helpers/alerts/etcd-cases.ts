@@ -1,6 +1,6 @@
 import { JOBS } from '../../../src/node/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
-import { always, ends, powerOff, type Series, series, turns } from './healthy.ts';
+import { always, crashes, ends, powerOff, type Series, series, turns, up } from './healthy.ts';
 
 const GIB = 1024 ** 3;
 const at = (instance: string) => ({ job: JOBS.etcd, instance });
@@ -30,6 +30,7 @@ export const ETCD_CASES: readonly AlertCase[] = [
   {
     alert: 'EtcdSurvivesNoFailure',
     when: powerOff('cp3'),
+    orWhen: crashes(JOBS.etcd, 'cp3'),
     firesAt: '3m',
     fires: [{ summary: 'The next failure stops writes: only 2 of 3 etcd members are up, and 2 are needed' }],
     quietWhen: powerOff('w1', 'w2'),
@@ -37,9 +38,11 @@ export const ETCD_CASES: readonly AlertCase[] = [
   {
     alert: 'EtcdMemberDown',
     when: ends(JOBS.etcd, 'cp2'),
+    orWhen: crashes(JOBS.etcd, 'cp2'),
     firesAt: '4m',
     fires: [{ labels: cp2, summary: 'The etcd member on cp2 is down, but its machine is up' }],
-    quietWhen: powerOff('cp2'),
+    // cp1 is back after two and a half minutes.
+    quietWhen: { ...powerOff('cp2'), [up(JOBS.etcd, 'cp1')]: '1x3 0x9 1x226' },
   },
   {
     alert: 'EtcdMemberCutOff',

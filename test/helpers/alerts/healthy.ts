@@ -183,6 +183,12 @@ export function ends(job: string, ...instances: readonly string[]): Series {
   return Object.fromEntries(ofIt.map((key) => [key, key.startsWith('up{') ? turns(1, 0) : vanishes()]));
 }
 
+/** One program keeps crashing after a minute, and answers every sixth scrape. */
+export function crashes(job: string, instance: string): Series {
+  const loop = (key: string) => `1x3${(key.startsWith('up{') ? ' 0x4 1' : ' stale _x4 1').repeat(39)}`;
+  return Object.fromEntries(Object.keys(ends(job, instance)).map((key) => [key, loop(key)]));
+}
+
 /** All that a machine measures lies between `above` and `le` seconds, and nothing where it was. */
 export function measures(
   name: string,

@@ -1,6 +1,6 @@
 import { JOBS, MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
-import { always, ends, grows, HEALTHY, NEVER, powerOff, type Series, series, turns } from './healthy.ts';
+import { always, crashes, ends, grows, HEALTHY, NEVER, powerOff, type Series, series, turns } from './healthy.ts';
 
 const HOUR = 3600;
 const DAY = 24 * HOUR;
@@ -58,6 +58,7 @@ export const MACHINE_CASES: readonly AlertCase[] = [
   {
     alert: 'TargetDown',
     when: ends(JOBS.kubelet, 'w1'),
+    orWhen: crashes(JOBS.kubelet, 'w1'),
     firesAt: '11m',
     fires: [
       { labels: { job: JOBS.kubelet, instance: 'w1' }, summary: 'Prometheus cannot read metrics from kubelet on w1' },

@@ -81,7 +81,7 @@ function quiet(alerts: readonly AlertRule[]): Test {
   return { name: 'a healthy cluster', differs: {}, alert_rule_test: looks };
 }
 
-function testsOf({ alert, when, firesAt, fires, quietWhen }: AlertCase, rule: AlertRule): readonly Test[] {
+function testsOf({ alert, when, orWhen, firesAt, fires, quietWhen }: AlertCase, rule: AlertRule): readonly Test[] {
   const at = secondsOf(firesAt);
   const alerts = fires.map(({ labels, summary }) => ({
     exp_labels: { ...rule.labels, ...labels },
@@ -89,11 +89,11 @@ function testsOf({ alert, when, firesAt, fires, quietWhen }: AlertCase, rule: Al
   }));
   const looks = Array.from({ length: Math.ceil((at + LONGER_SECONDS) / 60) }, (_, index) => (index + 1) * 60);
   return [
-    {
-      name: `${alert} fires`,
-      differs: when,
+    ...(orWhen === undefined ? [when] : [when, orWhen]).map((differs, index) => ({
+      name: `${alert} fires for cause ${index + 1}`,
+      differs,
       alert_rule_test: [expected(alert, at - STEP_SECONDS, []), expected(alert, at, alerts)],
-    },
+    })),
     {
       name: `${alert} stays quiet`,
       differs: quietWhen,

@@ -40,6 +40,11 @@ export function countOf(expr: string): string {
   return `(count(${expr}) or vector(0))`;
 }
 
+/** Targets that are down, or were for most of the last minute: one answer in a crash loop must not reset `for`. */
+export function downOf(selector: string): string {
+  return `(up${selector} == 0 or avg_over_time(up${selector}[1m]) < 0.5)`;
+}
+
 /** A quantile over five minutes for each machine. `selector` names the buckets, with braces. */
 export function quantileByMachine(quantile: number, selector: string): string {
   return `histogram_quantile(${quantile}, sum by (instance, le) (rate(${selector}[5m])))`;

@@ -2,11 +2,12 @@
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, countOf, machinesOf } from './alert.ts';
+import { alert, countOf, downOf, machinesOf } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const RUNBOOK = 'cilium-trouble';
 const AGENT = `{job="${JOBS.ciliumAgent}"}`;
+const OPERATOR = `{job="${JOBS.ciliumOperator}"}`;
 
 export function ciliumRules({ networking }: ClusterSpec): readonly AlertRule[] {
   return networking.cni === 'cilium' ? [agentDown(), nodesUnreachable(), ...policies(), operatorDown()] : [];
@@ -16,7 +17,7 @@ function agentDown(): AlertRule {
   return alert('CiliumAgentDown', {
     severity: 'warning',
     for: '5m',
-    expr: `up${AGENT} == 0 ${UNLESS_MACHINE_DOWN}`,
+    expr: `${downOf(AGENT)} ${UNLESS_MACHINE_DOWN}`,
     summary: "Cilium's agent on {{ $labels.instance }} is down, but its machine is up",
     description:
       'Pods there keep their connections, but new ones do not start, and changes of policies and Services do not apply. Start with: quorate kubectl -- -n kube-system get pods -l k8s-app=cilium -o wide.',
@@ -63,7 +64,7 @@ function operatorDown(): AlertRule {
   return alert('CiliumOperatorDown', {
     severity: 'warning',
     for: '10m',
-    expr: `(max(up{job="${JOBS.ciliumOperator}"}) or vector(0)) == 0 and on () max(up${AGENT}) == 1`,
+    expr: `${countOf(`up${OPERATOR} unless ${downOf(OPERATOR)}`)} == 0 and on () max(up${AGENT}) == 1`,
     summary: 'No operator of Cilium runs',
     description:
       'Pods go on working. What they leave behind is not removed, and after days new pods may get no identity. Start with: quorate kubectl -- -n kube-system describe deployment cilium-operator.',

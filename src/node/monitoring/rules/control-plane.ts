@@ -2,7 +2,7 @@
 import { type ClusterSpec, controlPlanes } from '../../../spec/types.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, countOf, machinesOf } from './alert.ts';
+import { alert, countOf, downOf, machinesOf } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const API = `job="${JOBS.apiServer}"`;
@@ -36,7 +36,7 @@ function apiDown(count: number): readonly AlertRule[] {
     alert('ApiServerDown', {
       severity: 'warning',
       for: '5m',
-      expr: `up{${API}} == 0 ${UNLESS_MACHINE_DOWN}`,
+      expr: `${downOf(`{${API}}`)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'The API server on {{ $labels.instance }} is down, but its machine is up',
       description:
         'Load balancers use the other API servers. Start with: quorate machine logs {{ $labels.instance }} --component kube-apiserver. Also check the etcd member on this machine.',

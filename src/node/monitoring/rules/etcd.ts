@@ -4,7 +4,7 @@ import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import { quorum, tolerance } from '../../../spec/voters.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, countOf, machinesOf } from './alert.ts';
+import { alert, countOf, downOf, machinesOf } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const ETCD = `{job="${JOBS.etcd}"}`;
@@ -21,7 +21,7 @@ export function etcdRules(spec: ClusterSpec): readonly AlertRule[] {
 
 function quorumRules(voters: number): readonly AlertRule[] {
   const needed = quorum(voters);
-  const missing = machinesOf(`up${ETCD} == 0 or ${HAS_LEADER} == 0`);
+  const missing = machinesOf(`${downOf(ETCD)} or ${HAS_LEADER} == 0`);
   return [
     alert('EtcdQuorumLost', {
       severity: 'critical',
@@ -47,7 +47,7 @@ function quorumRules(voters: number): readonly AlertRule[] {
             severity: 'critical',
             for: '2m',
             // A member that is cut off from its peers runs, but does not vote.
-            expr: `${countOf(`${HAS_LEADER} == 1`)} == ${needed}`,
+            expr: `${countOf(`${HAS_LEADER} == 1 unless on (instance) ${downOf(ETCD)}`)} == ${needed}`,
             summary: `The next failure stops writes: only {{ $value }} of ${voters} etcd members are up, and ${needed} are needed`,
             description: `Missing: ${missing}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate recover.`,
             runbook: 'control-plane-lost',
@@ -61,7 +61,7 @@ function memberRules(voters: number): readonly AlertRule[] {
     alert('EtcdMemberDown', {
       severity: 'warning',
       for: '3m',
-      expr: `up${ETCD} == 0 ${UNLESS_MACHINE_DOWN}`,
+      expr: `${downOf(ETCD)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'The etcd member on {{ $labels.instance }} is down, but its machine is up',
       description:
         'It does not start, or keeps crashing. Start with: quorate machine logs {{ $labels.instance }} --component etcd.',

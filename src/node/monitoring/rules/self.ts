@@ -1,7 +1,7 @@
 // Alerts about monitoring itself.
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert } from './alert.ts';
+import { alert, downOf } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const RUNBOOK = 'monitoring-trouble';
@@ -13,7 +13,7 @@ export function selfRules(): readonly AlertRule[] {
     alert('TargetDown', {
       severity: 'warning',
       for: '10m',
-      expr: `up{job!~"${others}"} == 0 ${UNLESS_MACHINE_DOWN}`,
+      expr: `${downOf(`{job!~"${others}"}`)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'Prometheus cannot read metrics from {{ $labels.job }} on {{ $labels.instance }}',
       description:
         'The program does not run, or Prometheus cannot reach it. Alerts that need its metrics cannot fire. The first command of the runbook shows the reason.',

@@ -365,7 +365,7 @@ data:
         rules:
           - alert: EtcdQuorumLost
             annotations:
-              description: 'The cluster accepts no changes. Running pods continue. Down: {{ range query "up{job=\"etcd\"} == 0 or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Start with: quorate recover, which shows how to fix it.'
+              description: 'The cluster accepts no changes. Running pods continue. Down: {{ range query "(up{job=\"etcd\"} == 0 or avg_over_time(up{job=\"etcd\"}[1m]) < 0.5) or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Start with: quorate recover, which shows how to fix it.'
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbooks/quorum-lost-machines-down.md
               summary: "etcd has lost its quorum: {{ $value }} of 3 members answer, 2 are needed"
             expr: (count(up{job="etcd"} == 1) or vector(0)) < 2
@@ -383,10 +383,10 @@ data:
               severity: critical
           - alert: EtcdSurvivesNoFailure
             annotations:
-              description: 'Missing: {{ range query "up{job=\"etcd\"} == 0 or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate recover.'
+              description: 'Missing: {{ range query "(up{job=\"etcd\"} == 0 or avg_over_time(up{job=\"etcd\"}[1m]) < 0.5) or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate recover.'
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbooks/control-plane-lost.md
               summary: "The next failure stops writes: only {{ $value }} of 3 etcd members are up, and 2 are needed"
-            expr: (count(etcd_server_has_leader{job="etcd"} == 1) or vector(0)) == 2
+            expr: (count(etcd_server_has_leader{job="etcd"} == 1 unless on (instance) (up{job="etcd"} == 0 or avg_over_time(up{job="etcd"}[1m]) < 0.5)) or vector(0)) == 2
             for: 2m
             labels:
               severity: critical
@@ -395,7 +395,7 @@ data:
               description: "It does not start, or keeps crashing. Start with: quorate machine logs {{ $labels.instance }} --component etcd."
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbooks/etcd-member-lost.md
               summary: The etcd member on {{ $labels.instance }} is down, but its machine is up
-            expr: up{job="etcd"} == 0 unless on (instance) instance:up:max == 0
+            expr: (up{job="etcd"} == 0 or avg_over_time(up{job="etcd"}[1m]) < 0.5) unless on (instance) instance:up:max == 0
             for: 3m
             labels:
               severity: warning
@@ -523,7 +523,7 @@ data:
               description: "Load balancers use the other API servers. Start with: quorate machine logs {{ $labels.instance }} --component kube-apiserver. Also check the etcd member on this machine."
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbooks/api-server-trouble.md
               summary: The API server on {{ $labels.instance }} is down, but its machine is up
-            expr: up{job="apiserver"} == 0 unless on (instance) instance:up:max == 0
+            expr: (up{job="apiserver"} == 0 or avg_over_time(up{job="apiserver"}[1m]) < 0.5) unless on (instance) instance:up:max == 0
             for: 5m
             labels:
               severity: warning
@@ -570,7 +570,7 @@ data:
               description: "The virtual IP moves to another machine if there is one. Start with: systemctl status haproxy on this machine."
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbooks/load-balancer-trouble.md
               summary: HAProxy on {{ $labels.instance }} is down, but its machine is up
-            expr: up{job="haproxy"} == 0 unless on (instance) instance:up:max == 0
+            expr: (up{job="haproxy"} == 0 or avg_over_time(up{job="haproxy"}[1m]) < 0.5) unless on (instance) instance:up:max == 0
             for: 2m
             labels:
               severity: warning
@@ -677,7 +677,7 @@ data:
               description: The program does not run, or Prometheus cannot reach it. Alerts that need its metrics cannot fire. The first command of the runbook shows the reason.
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbooks/monitoring-trouble.md
               summary: Prometheus cannot read metrics from {{ $labels.job }} on {{ $labels.instance }}
-            expr: up{job!~"etcd|apiserver|haproxy"} == 0 unless on (instance) instance:up:max == 0
+            expr: (up{job!~"etcd|apiserver|haproxy"} == 0 or avg_over_time(up{job!~"etcd|apiserver|haproxy"}[1m]) < 0.5) unless on (instance) instance:up:max == 0
             for: 10m
             labels:
               severity: warning
