@@ -1,11 +1,10 @@
 // Alerts fired by what they are about: each drill that docs/reference/alerts.md names, held for as long as its alerts
 // wait.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { drillArguments, FIRED_BY, type FiringDrill } from '../../scripts/docs/fired-by.ts';
 import { CLUSTER_FILE, json, mustRun, quorate, WORKERS } from '../support/cli.ts';
 import { useSharedCluster } from '../support/health.ts';
-import { firing } from '../support/prometheus.ts';
+import { firedSince, firing } from '../support/prometheus.ts';
 import { variant } from '../support/variant.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 
@@ -83,20 +82,17 @@ describe('a drill', () => {
     const lacking = lacks.get(drill.drill);
     skip(lacking !== undefined, lacking);
     await untilQuiet(drill.alerts);
-    const seen = new Set<string>();
-    const look = async () => {
-      for (const name of await firingNow()) seen.add(name);
-    };
-    const run = quorate([...drillArguments(drill), '--yes', '-f', file]);
-    const isOver = run.then(() => true);
-    do await look();
-    while (!(await Promise.race([isOver, sleep(POLL.everyMs, false)])));
-    const { exitCode, stdout, stderr } = await run;
+    const startMs = Date.now();
+    const { exitCode, stdout, stderr } = await quorate([...drillArguments(drill), '--yes', '-f', file]);
     // 8 and 9 are verdicts over what clients saw, whose limits are for faults of seconds.
     expect([0, 8, 9], `${stdout}\n${stderr}`).toContain(exitCode);
-    // Prometheus counts the last repetition one scrape and one evaluation after it.
+    // A drill also ends with a verdict when its probes fail before the fault.
+    const heldMs = (drill.holdMinutes ?? 0) * 60_000;
+    expect(Date.now() - startMs, `the fault was not held\n${stdout}`).toBeGreaterThanOrEqual(heldMs);
+    // Prometheus counts the last repetition one scrape later, and a replica that was off has a gap.
+    const seen = new Set<string>();
     const allSeen = async () => {
-      await look();
+      for (const worker of WORKERS) for (const name of await firedSince(file, worker, startMs)) seen.add(name);
       expect(drill.alerts.filter((alert) => !seen.has(alert))).toEqual([]);
       return true;
     };

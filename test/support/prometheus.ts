@@ -25,6 +25,15 @@ export async function firing(file: string, machine: string): Promise<readonly st
   return alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.alertname ?? '');
 }
 
+/** Names of the alerts that have fired since a time, as the replica that answers has recorded them. */
+export async function firedSince(file: string, machine: string, sinceMs: number): Promise<readonly string[]> {
+  const seconds = Math.ceil((Date.now() - sinceMs) / 1000);
+  const query = encodeURIComponent(`count_over_time(ALERTS{alertstate="firing"}[${seconds}s])`);
+  type Answer = { result: readonly { metric: SeenAlert['labels'] }[] };
+  const { result } = await askPrometheus<Answer>(file, machine, `query?query=${query}`);
+  return result.map(({ metric }) => metric.alertname ?? '');
+}
+
 /** Waits until an alert fires, or has resolved. */
 export async function untilAlert(file: string, machine: string, name: string, fires: boolean): Promise<void> {
   await until(`${name} ${fires ? 'fires' : 'has resolved'}`, async () =>
