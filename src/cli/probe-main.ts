@@ -45,7 +45,7 @@ async function answer(request: ProbeRequest): Promise<ProbeAnswer> {
   if (request.ask === 'prepare') {
     await raisePriority();
     const tools = createToolbox(createFleet(request.spec, createDrivers()));
-    probes = await prepareProbes(ctx, tools, request.prefix);
+    probes = await prepareProbes(ctx, tools, request.options);
     return { say: 'prepared', ask: 'prepare', series: probes.series, registers: probes.registers };
   }
   if (request.ask === 'start') {

@@ -51,6 +51,8 @@ export interface DrillOptions extends DriverOptions, ToolboxOptions, PartsOption
   readonly beyondTolerance?: boolean;
   /** Faults last at least this long, milliseconds. */
   readonly holdMs?: number;
+  /** Probes ask less often in every scenario. */
+  readonly lightProbes?: boolean;
   /** false: stop after the first repetition that does not pass. */
   readonly keepGoing?: boolean;
   /** Gets what the drills may take away, before anything is broken. Throws to decline. */
@@ -86,7 +88,10 @@ interface Drill {
 export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillOptions): Promise<DrillResult> {
   const parts = partsOf(options);
   const { target, holdMs = 0, seed = randomInt(SEED_LIMIT), repeat = 1 } = options;
-  const chosen = selectScenarios(parts.scenarios, options.choice).map((scenario) => holdFaults(scenario, holdMs));
+  const chosen = selectScenarios(parts.scenarios, options.choice).map((scenario) => ({
+    ...holdFaults(scenario, holdMs),
+    ...(options.lightProbes === true ? { lightProbes: true } : {}),
+  }));
   if (target !== undefined) checkNamedTarget(chosen, spec, target);
   const sorted = sortByFile(spec, chosen, options);
   // Without notes of the lock: a machine without power does not renew it, as intended.

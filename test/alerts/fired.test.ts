@@ -83,7 +83,13 @@ describe('a drill', () => {
     skip(lacking !== undefined, lacking);
     await untilQuiet(drill.alerts);
     const startMs = Date.now();
-    const { exitCode, stdout, stderr } = await quorate([...drillArguments(drill), '--yes', '-f', file]);
+    const { exitCode, stdout, stderr } = await quorate([
+      ...drillArguments(drill),
+      '--light-probes',
+      '--yes',
+      '-f',
+      file,
+    ]);
     // 8 and 9 are verdicts over what clients saw, whose limits are for faults of seconds.
     expect([0, 8, 9], `${stdout}\n${stderr}`).toContain(exitCode);
     // A drill also ends with a verdict when its probes fail before the fault.

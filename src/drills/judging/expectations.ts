@@ -39,12 +39,16 @@ export function judgeExpectation(history: History, expectation: Expectation): Ex
   return { expectation, ...limits, measurement: { metric, unit: unitOf(metric), value }, verdict };
 }
 
+/** Limits are written for probes that ask at least this often; light probes may ask less often. */
+const USUAL_INTERVAL_MS = 1_000;
+
 /** Whether an outage beyond the limit could have gone unnoticed. Probes see no more than their interval allows. */
 function isBlindFor(history: History, metric: MetricQuery, { atMost }: Limits, measured: number): boolean {
   if (metric.name !== 'outage' || atMost === undefined || measured > atMost) return false;
   if (longestPossibleOutage(history, metric) > atMost) return true;
   const [first] = seriesMeant(history, metric);
   const intervalMs = history.header.series.find(({ name }) => name === first)?.intervalMs ?? 0;
+  if (intervalMs > Math.max(atMost, USUAL_INTERVAL_MS)) return true;
   return longestSilence(history, metric) - intervalMs > Math.max(atMost, intervalMs);
 }
 

@@ -9,11 +9,11 @@ import { formatDuration, sleep } from '../../core/wait.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { HistoryRecord, SeriesInfo } from '../history/history.ts';
 import type { FileRecorder, Origin, Recorder } from '../history/recorder.ts';
-import type { PreparedProbes, Probing } from './probes.ts';
+import type { PreparedProbes, ProbeOptions, Probing } from './probes.ts';
 
 /** In this order. Each is answered by `done` or `failed`, `prepare` by `prepared`. */
 export type ProbeRequest =
-  | { readonly ask: 'prepare'; readonly spec: ClusterSpec; readonly prefix: string }
+  | { readonly ask: 'prepare'; readonly spec: ClusterSpec; readonly options: ProbeOptions }
   | { readonly ask: 'start'; readonly origin: Origin }
   | { readonly ask: 'stop' | 'finals' };
 
@@ -43,7 +43,7 @@ const ANSWER_DEADLINE_MS = 10_000;
 const FINALS_DEADLINE_MS = 60_000;
 
 /** Returns when the probes are prepared. Throws as prepareProbes, and COMMAND_FAILED if no process can be started. */
-export async function startProbeProcess(ctx: Context, spec: ClusterSpec, prefix: string): Promise<ProbeProcess> {
+export async function startProbeProcess(ctx: Context, spec: ClusterSpec, options: ProbeOptions): Promise<ProbeProcess> {
   const child = fork(ENTRY, {
     // Compiling in the background would take a second core from the cluster.
     execArgv: [...process.execArgv, '--single-threaded'],
@@ -56,7 +56,7 @@ export async function startProbeProcess(ctx: Context, spec: ClusterSpec, prefix:
   // Once it is prepared, its owner stops it, so that pending operations are recorded.
   ctx.signal.addEventListener('abort', onAbort, { once: true });
   try {
-    const prepared = await link.ask({ ask: 'prepare', spec, prefix });
+    const prepared = await link.ask({ ask: 'prepare', spec, options });
     if (prepared.say !== 'prepared') throw new QuorateError('INTERNAL', `the probes answered ${prepared.say}`);
     const { series, registers } = prepared;
     return { series, registers, end: link.end, start: (recorder) => begin(ctx, link, recorder) };

@@ -38,9 +38,15 @@ import { dialTls } from './http1.ts';
 import { type Http2Link, http2Link } from './http2.ts';
 import { follow, WATCH_SERIES, WATCHED_KEYS, watchRecorder } from './informer.ts';
 import { followBackends, followVip, leaseStates, nodeStates, podStates, stateWriter } from './states.ts';
-import { API_ADDS_PER_SECOND, processNumbers, type Series, startCost, startTicking } from './ticker.ts';
+import { API_ADDS_PER_SECOND, lighten, processNumbers, type Series, startCost, startTicking } from './ticker.ts';
 import { type ProbeTools, WORKLOAD } from './workload.ts';
 import { carriers, readPlace, type ServicePlace, workloadSeries } from './workload-series.ts';
+
+export interface ProbeOptions {
+  /** Unique for each history of a cluster, so that no value is written twice. */
+  readonly prefix: string;
+  readonly isLight: boolean;
+}
 
 export interface PreparedProbes {
   /** In the order in which reports show them. */
@@ -67,11 +73,11 @@ const PREFIX = /^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?$/;
 const WATCH_INTERVAL_MS = 1_000;
 
 /**
- * Reads credentials and registers; prepareWorkload comes first. `prefix` is unique for each history of a cluster, so
- * that no value is written twice. The first operations may fail, until all connections exist. Throws API_UNREACHABLE,
- * KUBE_FAILED, ETCD_UNAVAILABLE.
+ * Reads credentials and registers; prepareWorkload comes first. The first operations may fail, until all connections
+ * exist. Throws API_UNREACHABLE, KUBE_FAILED, ETCD_UNAVAILABLE.
  */
-export async function prepareProbes(ctx: Context, tools: ProbeTools, prefix: string): Promise<PreparedProbes> {
+export async function prepareProbes(ctx: Context, tools: ProbeTools, options: ProbeOptions): Promise<PreparedProbes> {
+  const { prefix } = options;
   if (!PREFIX.test(prefix)) throw new QuorateError('INTERNAL', `not a name for objects: ${prefix}`);
   const { fleet } = tools;
   const kube = await tools.kube(ctx);
@@ -84,7 +90,7 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, prefix: str
   const registers = await readRegisters(ctx, fleet, kube);
   const controller = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, controller.signal]) };
-  const parts = makeParts(own, fleet, prefix, { api, etcd, place, guarded });
+  const parts = makeParts(own, fleet, options, { api, etcd, place, guarded });
   return {
     series: parts.infos,
     registers,
@@ -111,7 +117,12 @@ interface Access {
 type Parts = ReturnType<typeof makeParts>;
 
 /** Opens no connection yet. */
-function makeParts(ctx: Context, fleet: Fleet, prefix: string, { api, etcd, place, guarded }: Access) {
+function makeParts(
+  ctx: Context,
+  fleet: Fleet,
+  { prefix, isLight }: ProbeOptions,
+  { api, etcd, place, guarded }: Access,
+) {
   const { spec } = fleet;
   const { host, port, url } = spec.endpoint;
   const etcdLinks: ReadonlyMap<string, Http2Link> = new Map(
@@ -135,7 +146,7 @@ function makeParts(ctx: Context, fleet: Fleet, prefix: string, { api, etcd, plac
     ...etcdSeries(spec, etcdLinks, prefix),
     ...workloadSeries(ctx, fleet, place),
     ...(guarded === undefined ? [] : guardedSeries(spec, guarded)),
-  ];
+  ].map((one) => (isLight ? lighten(one) : one));
   const watch: SeriesInfo = {
     name: WATCH_SERIES,
     title: 'watch of registers and sets through the VIP',

@@ -37,6 +37,11 @@ export interface Series {
   readonly atOnce?: number;
 }
 
+/** The series at a fifth of its rate. Histories record the interval, so verdicts know what probes could miss. */
+export function lighten(series: Series): Series {
+  return { ...series, info: { ...series.info, intervalMs: 5 * series.info.intervalMs } };
+}
+
 export interface Running {
   /** Returns when all operations have ended and are recorded. */
   stop(): Promise<void>;

@@ -144,7 +144,7 @@ async function record(
   const { spec } = tools.fleet;
   // Objects are named by it, so it is short, and never used again.
   const prefix = createHash('sha256').update(`${run} ${scenario.name} ${repetition}`).digest('hex').slice(0, 12);
-  const probes = await startProbeProcess(ctx, spec, prefix);
+  const probes = await startProbeProcess(ctx, spec, { prefix, isLight: scenario.lightProbes === true });
   const recorder = createRecorder(historyPath);
   const live = createLiveHistory(recorder);
   const endReports = reportProgress(ctx, recorder, { scenario: scenario.name, repetition });

@@ -107,6 +107,8 @@ export interface Scenario {
   /** gather-roles: the virtual IP, the etcd leader and both leases are moved to one machine first. */
   readonly prepare?: 'gather-roles';
   readonly faults: readonly FaultCall[];
+  /** Probes ask less often, to leave CPU time for the cluster. */
+  readonly lightProbes?: boolean;
   /** How long clients are watched after the last fault, at least; milliseconds. */
   readonly observeMs: number;
   /** How long to wait for metrics that have no value yet; milliseconds. */

@@ -39,6 +39,7 @@ export const command: CommandDefinition = {
       '--hold <duration>',
       'let faults last at least this long, for example until alerts fire (docs/reference/alerts.md)',
     ).argParser(parseDuration),
+    new Option('--light-probes', 'probe at a fifth of the rate, for a busy host; short outages cannot be judged'),
     new Option('--no-keep-going', 'stop after the first repetition that does not pass'),
     ...FILE_OPTIONS,
   ],
@@ -62,6 +63,7 @@ interface Flags extends FileFlags, PartFlags {
   readonly target?: string;
   readonly beyondTolerance?: boolean;
   readonly hold?: number;
+  readonly lightProbes?: boolean;
   readonly keepGoing: boolean;
 }
 
@@ -89,10 +91,10 @@ export async function run(session: Session, { args: [names], options }: Call<Fla
 
 function wishesOf(names: readonly string[], options: Flags): Omit<DrillOptions, 'confirm'> {
   const { family = [], suite = [], all = false, exclude = [], seed, target, hold } = options;
-  const { repeat, keepGoing, beyondTolerance = false } = options;
+  const { repeat, keepGoing, beyondTolerance = false, lightProbes = false } = options;
   return {
     choice: { names, families: family, suites: suite, all, exclude },
-    ...{ repeat, keepGoing, beyondTolerance },
+    ...{ repeat, keepGoing, beyondTolerance, lightProbes },
     ...(seed === undefined ? {} : { seed }),
     ...(target === undefined ? {} : { target }),
     ...(hold === undefined ? {} : { holdMs: hold }),

@@ -15,7 +15,7 @@ vi.mock('node:child_process', async (original) => ({ ...(await original<object>(
 
 it('a process that cannot be started is an error of the drill, and is not waited for', async () => {
   const ctx = { signal: new AbortController().signal } as Context;
-  const starting = startProbeProcess(ctx, makeSpec({ controlPlanes: 3 }), 'p');
+  const starting = startProbeProcess(ctx, makeSpec({ controlPlanes: 3 }), { prefix: 'p', isLight: false });
   unborn.emit('error', new Error('spawn node EAGAIN'));
   await expect(starting).rejects.toMatchObject({
     code: 'COMMAND_FAILED',

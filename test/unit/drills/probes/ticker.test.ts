@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { OperationRecord } from '../../../../src/drills/history/history.ts';
 import type { Client, Operation, Reply } from '../../../../src/drills/probes/operation.ts';
-import { processNumbers, type Series, startTicking } from '../../../../src/drills/probes/ticker.ts';
+import { lighten, processNumbers, type Series, startTicking } from '../../../../src/drills/probes/ticker.ts';
 import { memoryRecorder } from './recording.ts';
 
 const OK: Reply = { kind: 'answer', status: 200, body: '' };
@@ -54,6 +54,11 @@ describe('ticking', () => {
     const { begins, processes } = await record(100, seriesOf(1));
     expect(begins).toEqual([5, 25, 45, 65, 85]);
     expect(processes.size).toBe(1);
+  });
+
+  it('asks at a fifth of the rate when it is light', async () => {
+    const { begins } = await record(250, lighten(seriesOf(1)));
+    expect(begins).toEqual([5, 105, 205]);
   });
 
   it('begins as many at once as it is told, each by a process of its own', async () => {
