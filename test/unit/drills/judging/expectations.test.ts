@@ -87,6 +87,14 @@ describe('an outage within its limit', () => {
     expect(judgeExpectation(history(...records), { ...expectation, metric }).verdict).toBe('unknown');
   });
 
+  it('is unknown when light probes ask less often than the limit', () => {
+    const light = header({ series: [{ ...series('s'), intervalMs: 5_000 }] });
+    const asked = history(light, ...[0, 5_000, 10_000].map((t) => op(t, t + 1, {})));
+    const verdict = (atMost: number) =>
+      judgeExpectation(asked, { title: '', metric: outage, atMost, source: 'test' }).verdict;
+    expect([1_000, 6_000].map(verdict)).toEqual(['unknown', 'pass']);
+  });
+
   it('is missed where a question waited for its answer meanwhile', () => {
     expect(judged(paused(700, 699), outage, 500)).toMatchObject({ verdict: 'fail', measurement: { value: 699 } });
   });
