@@ -93,8 +93,7 @@ describe('a drill', () => {
     // 8 and 9 are verdicts over what clients saw, whose limits are for faults of seconds.
     expect([0, 8, 9], `${stdout}\n${stderr}`).toContain(exitCode);
     // A drill also ends with a verdict when its probes fail before the fault.
-    const heldMs = (drill.holdMinutes ?? 0) * 60_000;
-    expect(Date.now() - startMs, `the fault was not held\n${stdout}`).toBeGreaterThanOrEqual(heldMs);
+    expect(stdout).not.toContain('no steady state was recorded');
     // Prometheus counts the last repetition one scrape later, and a replica that was off has a gap.
     const seen = new Set<string>();
     const allSeen = async () => {

@@ -7,7 +7,7 @@
 image=$ETCD_DATA_DIR.drill
 # etcd allocates 64 MB of its log in advance, and again when those are full.
 room_mb=200
-# Never written. A crashing etcd frees 64 MB, which must stay below the tenth at which EtcdDiskNearlyFull fires.
+# A crashing etcd frees 64 MB. This unwritten space keeps that below 10 %, so EtcdDiskNearlyFull still fires.
 sparse_mb=700
 
 # The loop devices of the image, and whether one of them is mounted over the data.
