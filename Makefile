@@ -49,7 +49,7 @@ test-change: ## added, removed and replaced machines, certificates
 test-loss: ## crashes, backups, a lost quorum, lost control planes
 test-drills: ## drills, and an operator that is killed during a fault
 test-monitoring: ## Prometheus, alerts, the dashboard with 500 machines
-test-upgrades: ## patch and minor upgrades with failures, and the way back
+test-upgrades: ## patch and minor upgrades, the way back, a cluster of the first release
 test-recovery: ## replaced authorities and keys, a restore of a gigabyte
 test-alerts: ## every alert that a drill can fire; two hours
 test-browser $(SUITES:%=test-%): setup-tests

@@ -3,25 +3,9 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { ADDRESSES, CLUSTER_FILE, mustOnMachine, onMachine, quorate } from '../support/cli.ts';
 import { useSharedCluster } from '../support/health.ts';
 import { secretFiles } from '../support/other-users.ts';
+import { notPassed, securityCheck } from '../support/security.ts';
 
 useSharedCluster();
-
-interface Report {
-  readonly counts: Readonly<Record<string, number>>;
-  readonly silent: readonly object[];
-  readonly controls: readonly {
-    readonly cis: string;
-    readonly owner: string;
-    readonly state: string;
-    readonly evidence: readonly { readonly found: string; readonly machines?: readonly string[] }[];
-    readonly fixes: readonly string[];
-  }[];
-}
-
-async function check(...args: readonly string[]): Promise<{ readonly exitCode: number; readonly report: Report }> {
-  const { exitCode, stdout } = await quorate(['security', 'check', ...args, '-f', CLUSTER_FILE, '-o', 'json']);
-  return { exitCode, report: JSON.parse(stdout) as Report };
-}
 
 const CONF = '/etc/kubernetes/admin.conf';
 
@@ -29,15 +13,14 @@ afterAll(() => onMachine('cp2', `chmod 0600 ${CONF}`));
 
 describe('security check', () => {
   it('sees every machine and the API, and no control fails', async () => {
-    const { exitCode, report } = await check();
-    const wrong = report.controls.filter(({ state }) => state === 'failed' || state === 'unknown');
-    expect(wrong).toEqual([]);
+    const { exitCode, report } = await securityCheck(CLUSTER_FILE);
+    expect(notPassed(report)).toEqual([]);
     expect([exitCode, report.silent]).toEqual([0, []]);
   });
 
   it('finds a file that others can read, and its fix corrects it', async () => {
     await mustOnMachine('cp2', `chmod 0644 ${CONF}`);
-    const { exitCode, report } = await check('--section', '1.1.13');
+    const { exitCode, report } = await securityCheck(CLUSTER_FILE, '--section', '1.1.13');
     expect(exitCode).toBe(7);
     expect(report.controls).toMatchObject([
       { state: 'failed', evidence: [{ found: `${CONF} has 0644`, machines: ['cp2'] }] },
@@ -47,7 +30,7 @@ describe('security check', () => {
     expect(fix.slice(0, 3)).toEqual(['machine', 'exec', 'cp2']);
     const repaired = await quorate(['machine', 'exec', '-f', CLUSTER_FILE, ...fix.slice(2)]);
     expect(repaired.exitCode).toBe(0);
-    expect((await check('--section', '1.1.13')).exitCode).toBe(0);
+    expect((await securityCheck(CLUSTER_FILE, '--section', '1.1.13')).exitCode).toBe(0);
   });
 });
 

@@ -1,0 +1,96 @@
+// The first release builds a cluster and saves a backup. This version takes both over while a client writes.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Document } from 'yaml';
+import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun, PREVIOUS_MINOR, ROOT } from '../support/cli.ts';
+import { expectHealthy } from '../support/health.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
+import { kubectl } from '../support/kubectl.ts';
+import { LIMITS } from '../support/limits.ts';
+import { underLoad } from '../support/load.ts';
+import { etcdOwner, secretFiles } from '../support/other-users.ts';
+import { notPassed, securityCheck } from '../support/security.ts';
+import { variant } from '../support/variant.ts';
+
+const FIRST_RELEASE = 'f44516843bbc0d4dc467ed3befcb7b432620f46a';
+/** Token extension and the PID limit: they can break workloads, so cluster.yaml has to ask for them. */
+const BY_CHOICE = ['1.2.30', '4.2.13'];
+
+const atReleasedVersion = (document: Document) => document.setIn(['spec', 'kubernetesVersion'], PREVIOUS_MINOR);
+const withLimits = await variant(atReleasedVersion);
+const asReleased = await variant((document) => {
+  for (const name of Object.keys(LIMITS)) document.deleteIn(['spec', name]);
+}, withLimits);
+
+let checkout = '';
+let archive = '';
+
+async function released(...args: readonly string[]): Promise<string> {
+  return (await execa(join(checkout, 'quorate'), [...args, '-f', asReleased], { stdin: 'ignore' })).stdout;
+}
+
+async function failedControls(file: string): Promise<readonly string[]> {
+  return notPassed((await securityCheck(file)).report).map(({ cis }) => cis);
+}
+
+async function upUnderLoad(name: string, file: string): Promise<void> {
+  await underLoad(name, async () => void (await mustRun(['up', '--yes', '-f', file])));
+  const rolled = stepsOf(await lastRun(), 'roll').filter(({ machine = '' }) => machine.startsWith('cp'));
+  expect(rolled.map(({ machine }) => machine).sort()).toEqual([...CONTROL_PLANES]);
+  expectOneAfterAnother(rolled);
+  await expectHealthy(file);
+  expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');
+}
+
+beforeAll(async () => {
+  checkout = await mkdtemp(join(tmpdir(), 'quorate-first-release-'));
+  await execa('git', ['archive', FIRST_RELEASE], { cwd: ROOT, buffer: { stdout: false } }).pipe('tar', [
+    '-xC',
+    checkout,
+  ]);
+  await execa('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: checkout });
+  await mustRun(['artifacts', 'pull', '--kubernetes-version', PREVIOUS_MINOR]);
+  await mustRun(['down', '--yes', '-f', asReleased]);
+  await released('up', '--yes');
+  await kubectl(['create', 'secret', 'generic', 'before', '--from-literal=by=first-release']);
+  const saved = await released('etcd', 'snapshot', 'save', '--to', checkout, '-o', 'json');
+  archive = (JSON.parse(saved) as { readonly path: string }).path;
+});
+
+afterAll(async () => {
+  await mustRun(['down', '--yes', '-f', asReleased]);
+  if (checkout !== '') await rm(checkout, { recursive: true, force: true });
+});
+
+describe('a cluster of the first release', () => {
+  it("fails the controls on etcd's owner, bind addresses and the kubelet's unit", async () => {
+    expect(await failedControls(asReleased)).toEqual(
+      expect.arrayContaining(['1.1.12', '1.3.7', '1.4.2', '4.1.1', ...BY_CHOICE]),
+    );
+  });
+
+  it('gets the safe defaults with its unchanged cluster.yaml, and loses no write', async () => {
+    await upUnderLoad('take-over', asReleased);
+    expect(await failedControls(asReleased)).toEqual(BY_CHOICE);
+  });
+
+  it('fails no control with the limits of new clusters, and loses no write', async () => {
+    await upUnderLoad('limits', withLimits);
+    expect(await failedControls(withLimits)).toEqual([]);
+    for (const name of Object.keys(ADDRESSES)) expect((await secretFiles(name, withLimits)).open, name).toEqual([]);
+  });
+
+  it('goes back to the backup of the first release, and stays hardened', async () => {
+    await kubectl(['delete', 'secret', 'before']);
+    await mustRun(['restore', archive, '--confirm', CLUSTER, '-f', withLimits]);
+    const value = await kubectl(['get', 'secret', 'before', '-o', 'jsonpath={.data.by}']);
+    expect(Buffer.from(value, 'base64').toString()).toBe('first-release');
+    for (const name of CONTROL_PLANES) expect(await etcdOwner(name, withLimits), name).toBe('etcd etcd:etcd 700');
+    await mustRun(['up', '--yes', '-f', withLimits]);
+    await expectHealthy(withLimits);
+    expect(await failedControls(withLimits)).toEqual([]);
+  });
+});
