@@ -35,11 +35,15 @@ export interface Series {
   readonly next: () => Operation | undefined;
   /** Operations that start together; default 1. */
   readonly atOnce?: number;
+  /** The server closes a connection that is idle for this long. */
+  readonly idleTimeoutMs?: number;
 }
 
 /** The series at a fifth of its rate. Histories record the interval, so verdicts know what probes could miss. */
 export function lighten(series: Series): Series {
-  return { ...series, info: { ...series.info, intervalMs: 5 * series.info.intervalMs } };
+  const { info, idleTimeoutMs = Number.POSITIVE_INFINITY } = series;
+  // A request that meets the server's close would count as an outage.
+  return { ...series, info: { ...info, intervalMs: Math.min(5 * info.intervalMs, idleTimeoutMs / 2) } };
 }
 
 export interface Running {

@@ -12,7 +12,7 @@ import { type Dial, dialTcp, newConnections, reusedConnection } from './http1.ts
 import { type Client, notSent, type Operation, type Reply } from './operation.ts';
 import { followLines, type Lines } from './states.ts';
 import { INTERVALS, type Series } from './ticker.ts';
-import { HEALTH_PATH, WORKLOAD } from './workload.ts';
+import { HEALTH_IDLE_TIMEOUT_MS, HEALTH_PATH, WORKLOAD } from './workload.ts';
 
 /** Where the Service can be reached. */
 export interface ServicePlace {
@@ -73,6 +73,7 @@ export function workloadSeries(ctx: Context, fleet: Fleet, place: ServicePlace):
   ) => ({
     info: { name: `${name}-${connection}`, title: `${title}, ${connection} connection`, connection, intervalMs },
     next,
+    ...(connection === 'reused' ? { idleTimeoutMs: HEALTH_IDLE_TIMEOUT_MS } : {}),
   });
   return [
     { ...series('nodeport', 'new', nodeport), client: fromOutside(newConnections) },

@@ -14,6 +14,8 @@ import { removeFromEtcd } from './etcd.ts';
 /** Name of the Deployment and the Service, and the label `app` of their pods. */
 export const WORKLOAD = 'quorate-drill';
 export const HEALTH_PATH = '/health';
+/** Fixed in CoreDNS' health plugin. */
+export const HEALTH_IDLE_TIMEOUT_MS = 5_000;
 const LABELS = { app: WORKLOAD };
 const SELECTOR = `app=${WORKLOAD}`;
 /** Of CoreDNS' plugins. The pod may not bind ports below 1024. */

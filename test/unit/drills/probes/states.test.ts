@@ -8,6 +8,7 @@ import type { StateRecord } from '../../../../src/drills/history/history.ts';
 import { createLedger } from '../../../../src/drills/probes/api.ts';
 import type { Client, Question, Reply } from '../../../../src/drills/probes/operation.ts';
 import { leaseStates, nodeStates, podStates, stateWriter } from '../../../../src/drills/probes/states.ts';
+import { lighten } from '../../../../src/drills/probes/ticker.ts';
 import { workloadObjects } from '../../../../src/drills/probes/workload.ts';
 import { firstThatAnswers, workloadSeries } from '../../../../src/drills/probes/workload-series.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
@@ -172,6 +173,17 @@ describe('the workload', () => {
     expect(await ask(50)).toBe('none');
     reused?.close();
     server.close();
+  });
+
+  it('is asked by light probes before CoreDNS closes an idle connection', () => {
+    const fleet = { spec: makeSpec({ workers: 1 }), machine: () => ({}) } as unknown as Fleet;
+    const series = workloadSeries(silentContext(), fleet, { clusterIp: '10.96.0.9', port: 80, nodePort: 30_000 });
+    expect(Object.fromEntries(series.map(lighten).map(({ info }) => [info.name, info.intervalMs]))).toEqual({
+      'nodeport-new': 2_500,
+      'nodeport-reused': 2_500,
+      'service-new': 5_000,
+      'service-reused': 2_500,
+    });
   });
 
   it('runs once a worker, at least twice, and keeps its registers when it is applied again', () => {
