@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Document } from 'yaml';
-import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun, PREVIOUS_MINOR, ROOT } from '../support/cli.ts';
+import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun, ROOT } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { kubectl } from '../support/kubectl.ts';
@@ -16,10 +16,12 @@ import { notPassed, securityCheck } from '../support/security.ts';
 import { variant } from '../support/variant.ts';
 
 const FIRST_RELEASE = 'f44516843bbc0d4dc467ed3befcb7b432620f46a';
+/** The default of the first release. It stays when the other suites move to newer versions. */
+const RELEASED_VERSION = 'v1.36.3';
 /** Token extension and the PID limit: they can break workloads, so cluster.yaml has to ask for them. */
 const BY_CHOICE = ['1.2.30', '4.2.13'];
 
-const atReleasedVersion = (document: Document) => document.setIn(['spec', 'kubernetesVersion'], PREVIOUS_MINOR);
+const atReleasedVersion = (document: Document) => document.setIn(['spec', 'kubernetesVersion'], RELEASED_VERSION);
 const withLimits = await variant(atReleasedVersion);
 const asReleased = await variant((document) => {
   for (const name of Object.keys(LIMITS)) document.deleteIn(['spec', name]);
@@ -52,7 +54,7 @@ beforeAll(async () => {
     checkout,
   ]);
   await execa('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: checkout });
-  await mustRun(['artifacts', 'pull', '--kubernetes-version', PREVIOUS_MINOR]);
+  await mustRun(['artifacts', 'pull', '--kubernetes-version', RELEASED_VERSION]);
   await mustRun(['down', '--yes', '-f', asReleased]);
   await released('up', '--yes');
   await kubectl(['create', 'secret', 'generic', 'before', '--from-literal=by=first-release']);

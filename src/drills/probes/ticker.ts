@@ -39,10 +39,10 @@ export interface Series {
   readonly idleTimeoutMs?: number;
 }
 
-/** The series at a fifth of its rate. Histories record the interval, so verdicts know what probes could miss. */
+/** Asks up to five times less often. Histories record the interval, so verdicts know what probes could miss. */
 export function lighten(series: Series): Series {
   const { info, idleTimeoutMs = Number.POSITIVE_INFINITY } = series;
-  // A request that meets the server's close would count as an outage.
+  // A request sent while the server closes the connection would count as an outage.
   return { ...series, info: { ...info, intervalMs: Math.min(5 * info.intervalMs, idleTimeoutMs / 2) } };
 }
 

@@ -39,7 +39,7 @@ export const command: CommandDefinition = {
       '--hold <duration>',
       'let faults last at least this long, for example until alerts fire (docs/reference/alerts.md)',
     ).argParser(parseDuration),
-    new Option('--light-probes', 'probe at a fifth of the rate, for a busy host; short outages cannot be judged'),
+    new Option('--light-probes', 'probe less often, for a busy host; may miss short outages'),
     new Option('--no-keep-going', 'stop after the first repetition that does not pass'),
     ...FILE_OPTIONS,
   ],
