@@ -8,6 +8,7 @@ import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import { workDir } from '../core/paths.ts';
 import { openScratch } from '../core/scratch.ts';
+import { timeoutSignal } from '../core/time-factor.ts';
 import { formatDuration, throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { RehearsalState } from '../node/facts.ts';
@@ -97,7 +98,7 @@ const RECORD_TIMEOUT_MS = 10_000;
 
 async function record(ctx: Context, fleet: Fleet, state: RehearsalState): Promise<readonly string[]> {
   const file = { path: `${BACKUP_STATE_DIR}/rehearsal.json`, content: `${JSON.stringify(state)}\n`, mode: 0o644 };
-  const signal = AbortSignal.any([ctx.signal, AbortSignal.timeout(RECORD_TIMEOUT_MS)]);
+  const signal = AbortSignal.any([ctx.signal, timeoutSignal(RECORD_TIMEOUT_MS)]);
   const names = await Promise.all(
     fleet.controlPlanes.map(async (machine) => {
       try {

@@ -10,6 +10,7 @@ import { type Background, startBackground } from '../core/background.ts';
 import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { scaled, timeoutSignal } from '../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
 import type { BackupPrograms, OpenBackup } from './open-backup.ts';
 
@@ -180,7 +181,7 @@ export async function startApiServer(ctx: Context, scratch: ScratchCluster, back
     // An API server that cannot decrypt Secrets never becomes ready.
     const secrets = await listPage(ctx, scratch.api, '/api/v1/secrets');
     unreadableSinceMs = secrets.status === 500 ? (unreadableSinceMs ?? Date.now()) : undefined;
-    if (unreadableSinceMs !== undefined && Date.now() - unreadableSinceMs > UNREADABLE_MS) {
+    if (unreadableSinceMs !== undefined && Date.now() - unreadableSinceMs > scaled(UNREADABLE_MS)) {
       const message = 'it cannot read the Secrets in etcd: the encryption keys in the archive do not fit';
       throw new QuorateError('KUBE_FAILED', message, { hint: 'use another backup' });
     }
@@ -261,7 +262,7 @@ export function apiGet(
   accept = 'application/json',
 ): Promise<{ readonly status: number; readonly body: string }> {
   throwIfAborted(ctx);
-  const signal = AbortSignal.any([ctx.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
+  const signal = AbortSignal.any([ctx.signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
   const identity = { ca: authority, cert: client.certificate, key: client.privateKey };
   return new Promise((resolve, reject) => {
     const options = { host: HOST, port, path, headers: { accept }, ...identity, agent: false, signal };

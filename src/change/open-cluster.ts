@@ -8,6 +8,7 @@ import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
+import { scaled } from '../core/time-factor.ts';
 import { sleep } from '../core/wait.ts';
 import { createDrivers } from '../machines/drivers.ts';
 import { createFleet, type Fleet } from '../machines/fleet.ts';
@@ -52,7 +53,7 @@ export async function observePatiently(
   for (;;) {
     const observed = await observe(ctx, fleet, { looks });
     const { kube, kubeError } = observed;
-    if (kube !== undefined || kubeError === undefined || Date.now() - start > READ_DEADLINE_MS) return observed;
+    if (kube !== undefined || kubeError === undefined || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
     ctx.emit('note', { text: `looking again: ${kubeError.message}` });
     await sleep(READ_PAUSE_MS, ctx);
   }

@@ -6,12 +6,13 @@ import { execa } from 'execa';
 import type { Context } from './context.ts';
 import { QuorateError } from './errors.ts';
 import { shellJoin } from './text.ts';
+import { scaled } from './time-factor.ts';
 import { abortError, formatDuration } from './wait.ts';
 
 export interface ExecOptions {
   /** Standard input; a `{ file }` of this host is streamed. Secrets travel this way, never in argv. */
   readonly stdin?: string | Uint8Array | { readonly file: string };
-  /** Default 60 000; 0 is no deadline. The process gets SIGTERM, and SIGKILL five seconds later. */
+  /** Default 60 000, times the time factor; 0 is no deadline. The process gets SIGTERM, and SIGKILL 5 s later. */
   readonly timeoutMs?: number;
   /** Returns a non-zero exit code instead of throwing. */
   readonly allowFailure?: boolean;
@@ -70,7 +71,7 @@ export async function runCommand(
 ): Promise<ExecResult> {
   if (ctx.signal.aborted) throw abortError(ctx.signal);
   const [program = '', ...args] = [...(ctx.launcher ?? []), ...argv];
-  const timeoutMs = options.timeoutMs ?? (options.stdio === 'inherit' ? 0 : DEFAULT_TIMEOUT_MS);
+  const timeoutMs = scaled(options.timeoutMs ?? (options.stdio === 'inherit' ? 0 : DEFAULT_TIMEOUT_MS));
   const start = Date.now();
   const isKept = options.isEndless !== true && options.stdio !== 'inherit';
   const goesElsewhere = options.connect !== undefined || options.stdoutFile !== undefined;

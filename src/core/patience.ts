@@ -1,3 +1,5 @@
+import { scaled } from './time-factor.ts';
+
 /** The time limit is checked in this many parts. */
 const PARTS = 20;
 
@@ -14,7 +16,7 @@ export function patience(ms: number): { readonly signal: AbortSignal; readonly e
       left -= 1;
       if (left > 0) wait();
       else controller.abort(new DOMException('no answer in time', 'TimeoutError'));
-    }, ms / PARTS);
+    }, scaled(ms) / PARTS);
     timer.unref();
   };
   wait();

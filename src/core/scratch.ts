@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isProcessAlive, parseStat, processIdentity } from './process.ts';
+import { scaled } from './time-factor.ts';
 
 /** The suffix of files that name a process (background.ts writes them). */
 export const PROCESS_SUFFIX = '.process';
@@ -50,7 +51,7 @@ export async function endProcesses(directory: string): Promise<void> {
   for (const file of files) {
     const identity = parseProcessFile(await readFile(join(directory, file), 'utf8').catch(() => ''));
     if (identity === undefined) continue;
-    const end = Date.now() + KILL_WAIT_MS;
+    const end = Date.now() + scaled(KILL_WAIT_MS);
     while ((await isProcessAlive(identity)) && Date.now() < end) {
       try {
         process.kill(identity.pid, 'SIGKILL');

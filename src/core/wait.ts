@@ -3,6 +3,7 @@ import type { Context } from './context.ts';
 import type { ErrorCode } from './error-codes.ts';
 import { hasCode, messageOf, QuorateError } from './errors.ts';
 import { formatDuration } from './terminal/format.ts';
+import { scaled } from './time-factor.ts';
 
 export { formatDuration } from './terminal/format.ts';
 
@@ -36,6 +37,7 @@ export const UNMET = 'not met:';
 interface WaitOptions {
   /** Shown to the user: `etcd members agree on the leader`. */
   readonly condition: string;
+  /** Multiplied by the time factor. */
   readonly deadlineMs: number;
   /** Pause between attempts, default 250. */
   readonly intervalMs?: number;
@@ -50,7 +52,8 @@ interface WaitOptions {
  * WAIT_TIMED_OUT with the condition, the last reason and earlier ones.
  */
 export async function waitFor(ctx: Context, options: WaitOptions, probe: () => Promise<ProbeResult>): Promise<void> {
-  const { condition, deadlineMs, intervalMs = 250, successes = 1, isFinal = () => false } = options;
+  const { condition, intervalMs = 250, successes = 1, isFinal = () => false } = options;
+  const deadlineMs = scaled(options.deadlineMs);
   const start = Date.now();
   const log = new AttemptLog();
   let inARow = 0;

@@ -9,6 +9,7 @@ import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
+import { timeoutSignal } from '../core/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type DrillParts, type PartsOptions, partsOf } from './parts.ts';
@@ -69,7 +70,7 @@ const CLEAN_UP_MS = 60_000;
 export async function cleanUp(alone: Context, fleet: Fleet, parts: Pick<DrillParts, 'removeWorkload'>): Promise<void> {
   if (hasCode(alone.signal.reason, 'LOCKED')) return;
   try {
-    await parts.removeWorkload({ ...alone, signal: AbortSignal.timeout(CLEAN_UP_MS) }, fleet);
+    await parts.removeWorkload({ ...alone, signal: timeoutSignal(CLEAN_UP_MS) }, fleet);
   } catch (error) {
     const left = `namespace ${NAMESPACE} and the keys below ${ETCD_PREFIX} in etcd may be left`;
     alone.emit('warning', { text: `${left}: ${firstLine(messageOf(error))}; quorate drill heal removes them` });

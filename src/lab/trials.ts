@@ -8,6 +8,7 @@ import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
+import { timeoutSignal } from '../core/time-factor.ts';
 import { formatDuration, type ProbeResult, waitFor } from '../core/wait.ts';
 import { networkDrop } from '../drills/faults/network.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -65,7 +66,7 @@ export async function outlast(
     if (!hasCode(error, 'WAIT_TIMED_OUT') || ctx.signal.aborted) throw error;
     return failed(`while ${outage.title}: ${firstLine(String(error.data.lastError ?? error.message))}`);
   } finally {
-    await outage.end({ ...ctx, signal: AbortSignal.timeout(END_DEADLINE_MS) });
+    await outage.end({ ...ctx, signal: timeoutSignal(END_DEADLINE_MS) });
   }
 }
 

@@ -5,6 +5,7 @@ import { Duplex } from 'node:stream';
 import type { CommandStreams, ExecOptions, ExecResult } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { packFiles } from '../core/tar.ts';
+import { scaled } from '../core/time-factor.ts';
 import { abortError } from '../core/wait.ts';
 import { renderScript } from '../node/script.ts';
 import uploadFile from '../node/scripts/upload-file.sh';
@@ -88,7 +89,7 @@ function openOver(exec: Exec, ctx: Context, argv: readonly string[]): Promise<Du
   const controller = new AbortController();
   const quiet = { ...ctx, emit: () => {}, signal: controller.signal };
   const start = Date.now();
-  const end = () => void setTimeout(() => controller.abort(), Math.max(0, start + ENTERED_MS - Date.now()));
+  const end = () => void setTimeout(() => controller.abort(), Math.max(0, start + scaled(ENTERED_MS) - Date.now()));
   return new Promise((resolve, reject) => {
     if (ctx.signal.aborted) return reject(abortError(ctx.signal));
     let stream: Duplex | undefined;

@@ -7,6 +7,7 @@ import { afterAction, mayDisrupt, type QuorumDecision } from '../../cluster/quor
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
@@ -46,7 +47,7 @@ async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'obser
   for (let attempt = 1; ; attempt++) {
     const observed = await tools.observe(ctx, ['etcd', 'kube']);
     const { leader } = clusterView(tools.fleet.spec, observed);
-    if (leader !== undefined || attempt >= ETCD_ATTEMPTS) return observed;
+    if (leader !== undefined || attempt >= scaled(ETCD_ATTEMPTS)) return observed;
     await sleep(ETCD_PAUSE_MS, ctx);
   }
 }

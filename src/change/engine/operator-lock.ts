@@ -6,6 +6,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { isProcessAlive, type ProcessIdentity, processIdentity } from '../../core/process.ts';
+import { timeoutSignal } from '../../core/time-factor.ts';
 import { formatDuration } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { LOCK_STALE_SECONDS, renderScript } from '../../node/script.ts';
@@ -112,7 +113,7 @@ async function keep(
   lost: AbortController,
 ): Promise<void> {
   // Also after Ctrl-C, because undoing things can take minutes.
-  const own = { ...ctx, signal: AbortSignal.timeout(BEAT_MS) };
+  const own = { ...ctx, signal: timeoutSignal(BEAT_MS) };
   await Promise.all(
     names.map(async (name) => {
       try {
@@ -129,6 +130,6 @@ async function keep(
 
 /** Also after Ctrl-C: the lock must not outlive the run. */
 async function drop(ctx: Context, fleet: Fleet, name: string, { id }: Holder): Promise<void> {
-  const own = { ...ctx, signal: AbortSignal.timeout(BEAT_MS) };
+  const own = { ...ctx, signal: timeoutSignal(BEAT_MS) };
   await run(own, fleet, name, BEAT_MS, 'drop', id).catch(() => {});
 }

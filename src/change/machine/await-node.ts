@@ -7,6 +7,7 @@ import type { KubeState } from '../../cluster/kube/types.ts';
 import { awaitsNetwork } from '../../cluster/kube/without-network.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
@@ -57,8 +58,8 @@ export async function awaitGood(ctx: Context, tools: Toolbox, wanted: GoodState)
       // Its kubelet reports to this API server, so without it the API shows old states.
       const probe = await tools.probe(ctx, remote.address);
       if (probe.ready || (await isRunning(ctx, remote, 'kube-apiserver'))) lastSeenMs = Date.now();
-      if (Date.now() - lastSeenMs > NOT_THERE_MS) {
-        const seconds = NOT_THERE_MS / 1000;
+      if (Date.now() - lastSeenMs > scaled(NOT_THERE_MS)) {
+        const seconds = scaled(NOT_THERE_MS) / 1000;
         throw new QuorateError('NODE_NOT_GOOD', `${wanted.machine} has had no kube-apiserver process for ${seconds} s`);
       }
       if (!probe.ready) return `its API server is not ready: ${probe.detail ?? 'no answer'}`;

@@ -8,6 +8,7 @@ import { type Note, notesOf } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
+import { exactly } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
@@ -53,11 +54,11 @@ interface HealthOptions extends DriverOptions {
 /** An unhealthy cluster is a result, not an error. */
 export async function health(ctx: Context, spec: ClusterSpec, options: HealthOptions = {}): Promise<HealthReport> {
   const fleet = openFleet(ctx, spec, options);
-  const { waitMs: deadlineMs, successes = 1 } = options;
+  const { waitMs, successes = 1 } = options;
   const { conditions, observed } =
-    deadlineMs === undefined
+    waitMs === undefined
       ? await checkOnce(ctx, fleet)
-      : await awaitHealthy(ctx, fleet, { deadlineMs, successes, look: inspect });
+      : await awaitHealthy(ctx, fleet, { deadlineMs: exactly(waitMs), successes, look: inspect });
   const healthy = conditions.every(({ state }) => state !== 'failed');
   return { cluster: spec.name, healthy, conditions, notes: notesOf(observed) };
 }

@@ -4,6 +4,7 @@ import { isInternal, listAccess, listNamespaces, listRoles } from '../../cluster
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { silentContext } from '../../core/context.ts';
+import { timeoutSignal } from '../../core/time-factor.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Candidate } from '../completion/candidates.ts';
 
@@ -32,7 +33,7 @@ export async function candidatesOf(
 ): Promise<Candidate[]> {
   const known = wants === 'roles' ? ROLES : [];
   if (current !== '' && known.some(({ word }) => word.startsWith(current))) return [...known];
-  const ctx = { ...silentContext(), signal: AbortSignal.timeout(PATIENCE_MS) };
+  const ctx = { ...silentContext(), signal: timeoutSignal(PATIENCE_MS) };
   const ask = async () => await QUESTIONS[wants](await connectKube(ctx, openFleet(ctx, spec)));
   const found = new Set(await ask().catch(() => []));
   for (const { word } of known) found.delete(word);

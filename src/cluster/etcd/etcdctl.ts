@@ -3,6 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
+import { scaledFlags } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import etcdStatus from '../../node/scripts/etcd-status.sh';
@@ -26,7 +27,7 @@ const ETCDCTL = [
 
 /** argv of etcdctl against the machine's own member. */
 export function etcdctl(...args: readonly string[]): readonly string[] {
-  return [...ETCDCTL, '--endpoints=https://127.0.0.1:2379', ...args];
+  return scaledFlags([...ETCDCTL, '--endpoints=https://127.0.0.1:2379', ...args]);
 }
 
 export function readEtcd(ctx: Context, machines: readonly Machine[]): Promise<ObservedEtcd> {
@@ -51,14 +52,13 @@ export async function fromFirstMember<T>(
   throw new QuorateError('ETCD_UNAVAILABLE', `no etcd member answers\n${reasons.map((r) => `  ${r}`).join('\n')}`);
 }
 
-const STATUS_SCRIPT = renderScript(etcdStatus, { ETCDCTL: ETCDCTL.join(' ') });
-
 /**
  * argv that prints the own status of every member at these URLs that is there, as `etcdctl endpoint status -w json`
  * does.
  */
 export function statusOf(urls: readonly string[]): readonly string[] {
-  return ['sh', '-c', STATUS_SCRIPT, 'status', ...urls];
+  const script = renderScript(etcdStatus, { ETCDCTL: scaledFlags(ETCDCTL).join(' ') });
+  return ['sh', '-c', script, 'status', ...urls];
 }
 
 /** Members, their own status, and alarms, as one member sees them. */

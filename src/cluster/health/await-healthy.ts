@@ -2,6 +2,7 @@
 
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { exactly, scaled } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, withLeaving } from '../../machines/fleet.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
@@ -74,7 +75,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     const machines = (await fleet.provider?.status(ctx, withLeaving(spec, fleet.leaving))) ?? [];
     if (machines.some(({ state }) => state !== 'running')) return [];
     try {
-      const leftMs = startMs + deadlineMs - Date.now();
+      const leftMs = exactly(startMs + scaled(deadlineMs) - Date.now());
       if (kube === undefined || kube.isBroken()) kube = await awaitKube(ctx, fleet, Math.min(PATIENCE_MS, leftMs));
       const state = await readKubeState(kube);
       const workloads = isLate() ? await workloadTroubles(kube, state.workloads) : {};

@@ -3,6 +3,7 @@ import { PassThrough, type Readable, Writable } from 'node:stream';
 import type { V1Status } from '@kubernetes/client-node';
 import type { Context } from '../../core/context.ts';
 import { patience } from '../../core/patience.ts';
+import { scaled } from '../../core/time-factor.ts';
 import type { KubeClient } from './client.ts';
 
 export interface ContainerName {
@@ -132,7 +133,7 @@ function guard(socket: Socket, signal: AbortSignal, onBroken: (error: Error) => 
 
 /** With a status of its own: the API server has answered, so its client stays in use. */
 function tooLate(patienceMs = 0): Error {
-  const message = `no answer within ${patienceMs / 1000} s`;
+  const message = `no answer within ${scaled(patienceMs) / 1000} s`;
   return Object.assign(new Error(message), { code: 504, body: { message } });
 }
 

@@ -3,6 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { patience } from '../../core/patience.ts';
 import { perObject } from '../../core/per-object.ts';
+import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
@@ -65,7 +66,12 @@ async function look(ctx: Context, { controlPlanes }: Fleet): Promise<boolean | u
   const places = controlPlanes.map(({ address }) => ({ host: address, port: API_SERVER_PORT }));
   if (await anyWorks(ctx, DIRECT_MS, places, (own, place) => connects(place, own.signal))) return false;
   const isServed = await anyWorks(ctx, OVER_SSH_MS, controlPlanes, (own, machine) =>
-    machine.exec(own, ['socat', '-u', 'OPEN:/dev/null', `TCP:${machine.address}:${API_SERVER_PORT},connect-timeout=2`]),
+    machine.exec(own, [
+      'socat',
+      '-u',
+      'OPEN:/dev/null',
+      `TCP:${machine.address}:${API_SERVER_PORT},connect-timeout=${scaled(2)}`,
+    ]),
   );
   return isServed ? true : undefined;
 }

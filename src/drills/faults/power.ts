@@ -2,6 +2,7 @@
 
 import type { Toolbox } from '../../change/toolbox.ts';
 import type { Context } from '../../core/context.ts';
+import { timeoutSignal } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import { SAY_SHUTTING_DOWN } from '../../machines/systemd.ts';
 import { type MachineSpec, workloadMachines } from '../../spec/types.ts';
@@ -89,7 +90,7 @@ async function startAll(ctx: Context, tools: Toolbox, fault: ActiveFault): Promi
 async function reboot(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const machine = tools.fleet.machine(name);
   // The connection may end with the machine, so failures do not count. Ctrl-C must not interrupt this either.
-  const own = { ...ctx, signal: AbortSignal.timeout(ASK_DEADLINE_MS) };
+  const own = { ...ctx, signal: timeoutSignal(ASK_DEADLINE_MS) };
   await machine.exec(own, ['systemctl', 'reboot'], { allowFailure: true }).catch(() => {});
   const wait = { condition: `${name} has gone down`, deadlineMs: DOWN_DEADLINE_MS, intervalMs: 500 };
   await waitFor(ctx, wait, async () =>

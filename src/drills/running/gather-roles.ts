@@ -7,6 +7,7 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { processIdentity } from '../../core/process.ts';
+import { timeoutSignal } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import { processSignal } from '../faults/process.ts';
 import type { RoleView } from '../planning/targets.ts';
@@ -80,7 +81,7 @@ async function moveLease(
     });
   } finally {
     // Also after Ctrl-C.
-    await healFault({ ...ctx, signal: AbortSignal.timeout(HEAL_DEADLINE_MS) }, tools, entry);
+    await healFault({ ...ctx, signal: timeoutSignal(HEAL_DEADLINE_MS) }, tools, entry);
   }
 }
 

@@ -1,6 +1,7 @@
 // Undoes faults: on schedule, when a drill ends, and from the journal after a crash.
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { timeoutSignal } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import { faultNamed } from '../faults/index.ts';
 import type { OutstandingFault } from '../storage/fault-journal.ts';
@@ -44,7 +45,7 @@ export interface Healing {
  * undone on them. Also works after Ctrl-C, with a deadline of its own. Throws DRILL_JOURNAL_DAMAGED.
  */
 export async function healOutstanding(ctx: Context, tools: DrillTools): Promise<Healing> {
-  const own: Context = { ...ctx, signal: AbortSignal.timeout(HEAL_DEADLINE_MS) };
+  const own: Context = { ...ctx, signal: timeoutSignal(HEAL_DEADLINE_MS) };
   const outstanding = await tools.store.list();
   if (outstanding.length > 0) await startMachines(own, tools);
   const isPower = ({ fault }: OutstandingFault) => fault.startsWith('power-');

@@ -4,6 +4,7 @@ import { type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { exists, readTextOrUndefined } from '../../core/file.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { formatDuration, sleep, throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { SAY_SHUTTING_DOWN } from '../systemd.ts';
@@ -166,11 +167,11 @@ async function ask(ctx: Context, leader: number, argv: readonly string[]): Promi
 /** Waits for a machine that is shutting down, and kills it after `timeoutMs`. */
 async function untilOff(ctx: Context, cluster: string, machine: string, timeoutMs: number): Promise<void> {
   const { supervisor: file } = machineLayout(cluster, machine);
-  const deadline = Date.now() + timeoutMs;
+  const deadline = Date.now() + scaled(timeoutMs);
   while ((await liveSupervisor(file)) !== undefined && Date.now() < deadline) await sleep(50, ctx);
   if ((await liveSupervisor(file)) !== undefined)
     ctx.emit('warning', {
-      text: `machine ${machine} did not shut down within ${formatDuration(timeoutMs)} and was killed`,
+      text: `machine ${machine} did not shut down within ${formatDuration(scaled(timeoutMs))} and was killed`,
     });
   await pullPlug(ctx, cluster, machine);
 }
@@ -191,7 +192,7 @@ async function clearRemains(ctx: Context, cluster: string, machine: string): Pro
   const layout = machineLayout(cluster, machine);
   const facts = await readHostFacts();
   const groups = allGroups(facts, cluster, machine);
-  const deadline = Date.now() + KILL_DEADLINE_MS;
+  const deadline = Date.now() + scaled(KILL_DEADLINE_MS);
   for (;;) {
     const alive = await killEverything(layout.supervisor, groups);
     if (alive.length === 0) break;
@@ -222,7 +223,7 @@ async function killEverything(supervisorFile: string, groups: readonly string[])
 
 /** The kernel releases a group a moment after its last process. */
 async function removeGroupsPatiently(ctx: Context, groups: readonly string[]): Promise<void> {
-  for (let attempt = 0; attempt < 100; attempt += 1) {
+  for (let attempt = 0; attempt < scaled(100); attempt += 1) {
     await removeGroups(groups);
     const left = await Promise.all(groups.map((group) => exists(group)));
     if (!left.includes(true)) return;

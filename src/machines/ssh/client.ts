@@ -1,5 +1,6 @@
 // Command lines of OpenSSH's client. The user's configuration, agent, jump hosts and known_hosts apply.
 import { shellJoin } from '../../core/text.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { type SshTarget, socketPath, sshConfigFile } from './target.ts';
 
@@ -33,9 +34,9 @@ export function sshArgv(target: SshTarget, options: ClientOptions, remote: reado
       ControlMaster: options.sharing,
       ...(options.sharing === 'auto' ? { ControlPersist: PERSIST_S } : {}),
       BatchMode: 'yes',
-      ConnectTimeout: CONNECT_TIMEOUT_S,
+      ConnectTimeout: scaled(CONNECT_TIMEOUT_S),
       ServerAliveInterval: SERVER_ALIVE_INTERVAL_S,
-      ServerAliveCountMax: SERVER_ALIVE_COUNT,
+      ServerAliveCountMax: scaled(SERVER_ALIVE_COUNT),
       // Accepts unknown keys, and never changed ones.
       ...(options.knownHostsOnly ? {} : { StrictHostKeyChecking: 'accept-new' }),
       // Standard error is for the command, and for the reason of a failed connection.

@@ -4,6 +4,7 @@ import { type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { CONNECT_TIMEOUT_S, configArgv, controlArgv, isStrict, sshArgv } from './client.ts';
 import { loginError, unreachable } from './failures.ts';
@@ -115,7 +116,8 @@ export class Connection {
       return await runCommand(quiet, argv, { allowFailure: true, timeoutMs, env: { LC_ALL: 'C' } });
     } catch (error) {
       if (hasCode(error, 'COMMAND_NOT_FOUND')) throw sshMissing(error);
-      if (hasCode(error, 'COMMAND_TIMED_OUT')) throw unreachable(this.target, `no login within ${timeoutMs / 1000} s`);
+      if (hasCode(error, 'COMMAND_TIMED_OUT'))
+        throw unreachable(this.target, `no login within ${scaled(timeoutMs) / 1000} s`);
       throw error;
     }
   }

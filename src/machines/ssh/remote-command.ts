@@ -1,5 +1,6 @@
 // The remote side of a command: runs it as root, and ends it with its connection.
 import type { ExecOptions, ExecResult } from '../../core/command.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { renderScript } from '../../node/script.ts';
 import { cleanEnvironment } from '../commands.ts';
 import superviseScript from './supervise.sh';
@@ -33,7 +34,7 @@ interface RemoteOptions extends Pick<ExecOptions, 'env' | 'cwd'> {
 
 /** Runs a command without a terminal. Its process group ends with it. */
 export function remoteArgv(argv: readonly string[], options: RemoteOptions): readonly string[] {
-  const limit = options.timeoutMs === 0 ? 0 : Math.ceil(options.timeoutMs / 1000) + REMOTE_GRACE_S;
+  const limit = options.timeoutMs === 0 ? 0 : Math.ceil(scaled(options.timeoutMs) / 1000) + REMOTE_GRACE_S;
   return [
     ...asRoot(options.user),
     ...[...PLAIN_BASH, SUPERVISE_SCRIPT, 'quorate', String(options.inputBytes)],

@@ -11,6 +11,7 @@ import type { Observed } from '../../../cluster/observe/observed.ts';
 import type { Context } from '../../../core/context.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
+import { exactly } from '../../../core/time-factor.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -95,7 +96,7 @@ export async function run(
   const tools = { spec, fleet, kube: await connectKube(ctx, fleet), observe: () => observe(ctx, fleet) };
   const report = await drainNodes(ctx, tools, names, {
     ...options,
-    ...(timeoutMs === undefined ? {} : { deadlineMs: timeoutMs }),
+    ...(timeoutMs === undefined ? {} : { deadlineMs: exactly(timeoutMs) }),
     confirm: (nodes, risk) =>
       session.confirm(
         risk === undefined ? `Move all pods off ${nodes.join(', ')}?` : `${risk}. Drain ${nodes.join(', ')} anyway?`,

@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { type SaveReport, saveBackup } from '../../../../backup/save-backup.ts';
 import { bytes } from '../../../../core/terminal/format.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
+import { exactly } from '../../../../core/time-factor.ts';
 import { formatDuration } from '../../../../core/wait.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
 
@@ -30,7 +31,7 @@ export async function run(session: Session, { options: { machine, to } }: Call<S
   const report = await saveBackup(session.ctx, await session.spec(), {
     ...(machine === undefined ? {} : { machine }),
     ...(to === undefined ? {} : { outputDir: to }),
-    ...(timeoutMs === undefined ? {} : { deadlineMs: timeoutMs }),
+    ...(timeoutMs === undefined ? {} : { deadlineMs: exactly(timeoutMs) }),
   });
   return { data: report, text: (theme) => render(report, theme) };
 }
