@@ -10,6 +10,8 @@ const ON_MACHINES = { testTimeout: DEADLINE_MS, hookTimeout: DEADLINE_MS, filePa
 
 /** The same for tests without machines. */
 const WAIT_MS = 600_000;
+/** Unit tests compare timeouts, also in `make test QUORATE_TIME_FACTOR=3`. */
+const WITHOUT_FACTOR = { QUORATE_TIME_FACTOR: '' };
 /** A page of 500 machines takes a while, so it runs with the monitoring suite and not in `make test`. */
 const LARGE_PAGE = 'test/browser/large.test.ts';
 
@@ -43,9 +45,18 @@ const PROJECTS: readonly TestProjectInlineConfiguration[] = [
       testTimeout: WAIT_MS,
       hookTimeout: WAIT_MS,
       isolate: false,
+      env: WITHOUT_FACTOR,
     },
   },
-  { test: { name: 'unit-mocks', include: [REPLACES_MODULES], testTimeout: WAIT_MS, hookTimeout: WAIT_MS } },
+  {
+    test: {
+      name: 'unit-mocks',
+      include: [REPLACES_MODULES],
+      env: WITHOUT_FACTOR,
+      testTimeout: WAIT_MS,
+      hookTimeout: WAIT_MS,
+    },
+  },
   {
     test: {
       name: 'browser',

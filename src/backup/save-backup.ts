@@ -7,6 +7,7 @@ import type { Observed } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
+import type { Timeout } from '../core/time-factor.ts';
 import { sleep, waitFor } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
@@ -22,7 +23,7 @@ export interface SaveOptions extends DriverOptions {
   /** A directory of this host for a copy. */
   readonly outputDir?: string;
   /** Default: what the unit itself may take, and a minute. */
-  readonly deadlineMs?: number;
+  readonly deadlineMs?: Timeout;
 }
 
 export interface SaveReport {
@@ -96,7 +97,7 @@ export function healthyMachines(spec: ClusterSpec, observed: Observed): readonly
     .filter(canSave);
 }
 
-async function runUnit(ctx: Context, machine: Machine, deadlineMs: number): Promise<BackupState> {
+async function runUnit(ctx: Context, machine: Machine, deadlineMs: Timeout): Promise<BackupState> {
   const before = await look(ctx, machine);
   await machine.exec(ctx, ['systemctl', 'start', '--no-block', BACKUP_SERVICE]);
   await sleep(SETTLE_MS, ctx);

@@ -10,7 +10,7 @@ import { type Background, startBackground } from '../core/background.ts';
 import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { scaled, timeoutSignal } from '../core/time-factor.ts';
+import { scaled, scaledFlags, timeoutSignal } from '../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
 import type { BackupPrograms, OpenBackup } from './open-backup.ts';
 
@@ -159,7 +159,7 @@ export function etcdctlOf(scratch: ScratchCluster): readonly string[] {
 
 /** Returns standard output. Throws COMMAND_FAILED. */
 export async function etcdctlIn(ctx: Context, scratch: ScratchCluster, args: readonly string[]): Promise<string> {
-  return (await runCommand(ctx, [...etcdctlOf(scratch), ...args], LARGE_REQUEST)).stdout;
+  return (await runCommand(ctx, scaledFlags([...etcdctlOf(scratch), ...args]), LARGE_REQUEST)).stdout;
 }
 
 /** What makes an API server call others: webhooks and registered API servers. */

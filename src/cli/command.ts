@@ -1,10 +1,13 @@
 // What a command is made of, and how it runs. commands/index.ts says how to write one.
 import { type Argument, Command, type Option } from 'commander';
+import { toQuorateError } from '../core/errors.ts';
 import type { Theme } from '../core/terminal/theme.ts';
+import { withTimeFactor } from '../core/time-factor.ts';
 import { reportError } from './error-report.ts';
 import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './global-options.ts';
 import type { Io } from './io.ts';
 import { openSession, type Session } from './session.ts';
+import { withTimeoutHint } from './timeout-hint.ts';
 
 export type { Session } from './session.ts';
 
@@ -81,6 +84,8 @@ export type CommandNode = CommandEntry | CommandGroup;
 /** The streams that commands use, and the exit code of the one that ran. */
 export interface Frame {
   readonly io: Io;
+  /** The command line without the program, where a command runs. */
+  readonly argv?: readonly string[];
   exitCode: number;
 }
 
@@ -112,7 +117,9 @@ function fill(command: Command, frame: Frame, module: CommandModule): Command {
   // Their order can matter to the other program.
   if (definition.isPassThrough && definition.options !== undefined)
     command.parseOptions = (words) => ({ operands: [], unknown: [...words] });
-  return addHelp(command, definition).action((...parameters: unknown[]) => runModule(frame, module, parameters));
+  return addHelp(command, definition).action((...parameters: unknown[]) =>
+    withTimeFactor(globalOptionsOf(command, frame.io).timeFactor, () => runModule(frame, module, parameters)),
+  );
 }
 
 function addHelp(command: Command, help: Pick<CommandDefinition, 'description' | 'examples'>): Command {
@@ -126,20 +133,23 @@ export function examplesText(examples: readonly Example[]): string {
 
 /** `parameters`: what commander calls actions with. */
 async function runModule(frame: Frame, { command, run }: CommandModule, parameters: readonly unknown[]): Promise<void> {
+  const { argv = [] } = frame;
   const called = parameters.at(-1) as Command;
   const options = globalOptionsOf(called, frame.io);
   const call = { args: parameters.slice(0, -2), options: called.opts() };
   const { isInteractive = false } = command;
   const handsOver = typeof isInteractive === 'function' ? isInteractive(call.options as never) : isInteractive;
-  const { session, close, logFile } = openSession(frame.io, options, handsOver);
+  const { session, close, logFile, warnOfTimeouts } = openSession(frame.io, options, handsOver);
   try {
     const result = await run(session, call as never);
+    warnOfTimeouts(argv);
     await close();
     frame.exitCode = typeof result === 'number' ? result : (result.exitCode ?? 0);
     if (typeof result === 'object') writeResult(session, options, command.kind, result);
   } catch (error) {
     await close();
-    frame.exitCode = reportError(frame.io, error, { ...options, logFile: logFile() });
+    const hinted = withTimeoutHint(toQuorateError(error), argv, frame.io.env);
+    frame.exitCode = reportError(frame.io, hinted, { ...options, logFile: logFile() });
   }
 }
 

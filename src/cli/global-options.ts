@@ -1,5 +1,6 @@
 // Options with the same meaning in every command.
 import { type Command, Option } from 'commander';
+import { parseTimeFactor } from '../core/time-factor.ts';
 import { parseDuration } from './duration.ts';
 import type { Io } from './io.ts';
 
@@ -16,6 +17,7 @@ export interface GlobalOptions {
   readonly yes: boolean;
   /** For the whole command, milliseconds. */
   readonly timeoutMs?: number;
+  readonly timeFactor?: number;
 }
 
 /** Options that only some commands take. */
@@ -24,11 +26,14 @@ export type OptionSet = 'cluster' | 'file' | 'act' | 'timeout';
 /** Heading of the common options in every help. */
 export const GLOBAL_GROUP = 'Global options:';
 
-function outputOptions(): Option[] {
+function commonOptions(): Option[] {
   return [
     new Option('-o, --output <format>', 'how to show results and progress').choices(['pretty', 'plain', 'json']),
     new Option('--debug', 'also show every command that runs, and the stack of an error'),
     new Option('--no-color', 'no colours (the same as NO_COLOR=1; FORCE_COLOR=1 forces them)'),
+    new Option('--time-factor <n>', "multiply quorate's own timeouts, for slow machines").argParser((text) =>
+      parseTimeFactor(text, '--time-factor'),
+    ),
   ];
 }
 
@@ -54,7 +59,7 @@ export function wipeForeignOption(): Option {
 }
 
 export function addGlobalOptions(command: Command, sets: readonly OptionSet[]): Command {
-  const options = [...sets.flatMap((set) => SETS[set]()), ...outputOptions()];
+  const options = [...sets.flatMap((set) => SETS[set]()), ...commonOptions()];
   for (const option of options) command.addOption(option.helpGroup(GLOBAL_GROUP));
   return command.addHelpOption(new Option('-h, --help', 'show this help').helpGroup(GLOBAL_GROUP));
 }
@@ -76,6 +81,7 @@ export function globalOptionsOf(command: Command, io: Io): GlobalOptions {
     color: given.color !== false,
     yes: given.yes === true,
     ...(typeof given.timeout === 'number' ? { timeoutMs: given.timeout } : {}),
+    ...(typeof given.timeFactor === 'number' ? { timeFactor: given.timeFactor } : {}),
   };
 }
 

@@ -12,7 +12,7 @@ const SHOWN = ['commander.helpDisplayed', 'commander.version'];
 
 /** Runs one command line, without node and script, and returns the exit code. Never throws. */
 export async function run(argv: readonly string[], io: Io): Promise<number> {
-  const frame: Frame = { io, exitCode: 0 };
+  const frame: Frame = { io, argv, exitCode: 0 };
   let program: Command | undefined;
   try {
     requireNode(process.version);

@@ -6,12 +6,14 @@ import { EventBus } from '../core/events.ts';
 import { proxyPasswords } from '../core/proxy.ts';
 import { Redactor } from '../core/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
+import { defaultTimeFactor } from '../core/time-factor.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { confirm, confirmName } from './confirm.ts';
 import type { GlobalOptions } from './global-options.ts';
 import type { Io } from './io.ts';
 import { makeRenderer } from './render/renderer.ts';
 import { handleSignals, leaveSignalsToChild } from './signals.ts';
+import { watchTimeouts } from './timeout-hint.ts';
 import { watchUnderWay } from './under-way.ts';
 
 export interface Session {
@@ -39,6 +41,8 @@ export interface OpenSession {
   close(): Promise<void>;
   /** The journal of the run, if there is one. */
   logFile(): string | undefined;
+  /** Warns of machines on which commands timed out. `argv` is the command line without the program. */
+  warnOfTimeouts(argv: readonly string[]): void;
 }
 
 /** `isInteractive`: the command hands the terminal to another program, which gets Ctrl-C. */
@@ -50,9 +54,11 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   const renderer = makeRenderer(io, options);
   const journal = createJournal(redactor);
   const underWay = watchUnderWay();
-  for (const { onEvent } of [renderer, journal, underWay]) bus.subscribe(onEvent);
+  const timeouts = watchTimeouts();
+  for (const { onEvent } of [renderer, journal, underWay, timeouts]) bus.subscribe(onEvent);
   const { timeoutMs } = options;
-  const end = (ms: number) => controller.abort(new QuorateError('WAIT_TIMED_OUT', underWay.describe(ms)));
+  const end = (ms: number) =>
+    controller.abort(new QuorateError('WAIT_TIMED_OUT', underWay.describe(ms), { data: { isExactTimeout: true } }));
   const deadline = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs, timeoutMs).unref();
   const removeSignals = isInteractive
     ? leaveSignalsToChild()
@@ -67,15 +73,7 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
     io,
     options,
     theme: themeOf(io, 'stdout', options),
-    spec: async ({ showWarnings, single = false } = {}) => {
-      const { findSpec } = await import('./cluster-file.ts');
-      const { spec, warnings } = await findSpec({ ...options, single });
-      const { http: HTTP_PROXY, https: HTTPS_PROXY } = spec.proxy ?? {};
-      for (const password of proxyPasswords({ HTTP_PROXY, HTTPS_PROXY })) redactor.add(password);
-      for (const { path, message } of showWarnings ? warnings : [])
-        bus.emit('warning', { text: `${path}: ${message}` });
-      return spec;
-    },
+    spec: (settings) => readSpec(session, settings),
     confirm: (question) => {
       renderer.pause();
       return confirm(io, question, { ...asking, yes: options.yes });
@@ -100,7 +98,24 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
       return closing;
     },
     logFile: journal.location,
+    warnOfTimeouts: (argv) => {
+      const text = timeouts.warning(argv, io.env);
+      if (text !== undefined) bus.emit('warning', { text });
+    },
   };
+}
+
+async function readSpec(
+  { ctx, options }: Session,
+  { showWarnings, single = false }: Parameters<Session['spec']>[0] = {},
+): Promise<ClusterSpec> {
+  const { findSpec } = await import('./cluster-file.ts');
+  const { spec, warnings } = await findSpec({ ...options, single });
+  defaultTimeFactor(spec.timeFactor);
+  const { http: HTTP_PROXY, https: HTTPS_PROXY } = spec.proxy ?? {};
+  for (const password of proxyPasswords({ HTTP_PROXY, HTTPS_PROXY })) ctx.redactor.add(password);
+  for (const { path, message } of showWarnings ? warnings : []) ctx.emit('warning', { text: `${path}: ${message}` });
+  return spec;
 }
 
 function themeOf(io: Io, stream: 'stdout' | 'stderr', options: GlobalOptions): Theme {

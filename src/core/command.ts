@@ -130,7 +130,7 @@ function connectStreams(child: Pick<ChildProcess, 'stdin' | 'stdout' | 'stderr'>
   if (stdin !== null && stdout !== null) connect?.({ stdin, stdout });
 }
 
-function emitFinished(ctx: Context, { machine, argv, exitCode, durationMs, stderr }: ExecResult): void {
+function emitFinished(ctx: Context, { machine, argv, exitCode, durationMs, stderr, timedOut }: ExecResult): void {
   const shortened = (argument: string) =>
     argument.length <= MAX_ARGUMENT ? argument : `${argument.slice(0, MAX_ARGUMENT)}… (${argument.length} characters)`;
   ctx.emit('command.finished', {
@@ -138,6 +138,7 @@ function emitFinished(ctx: Context, { machine, argv, exitCode, durationMs, stder
     argv: argv.map((argument) => shortened(ctx.redactor.redact(argument))),
     exitCode,
     durationMs,
+    ...(timedOut ? { timedOut } : {}),
     ...(exitCode === 0 ? {} : { stderr: ctx.redactor.redact(stderr.slice(-2000)) }),
   });
 }

@@ -29,6 +29,7 @@ export interface EventData {
     argv: readonly string[];
     exitCode: number;
     durationMs: number;
+    timedOut?: true;
     stderr?: string;
   };
   /** quorate waits for a condition, and its state or its reason changed. */

@@ -6,12 +6,15 @@ export const MAX_TIME_FACTOR = 100;
 /** A longer timer of Node.js fires at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
+/** A number is multiplied by the factor. */
+export type Timeout = number | { readonly exactMs: number };
+
 /** `source` names where the text is from. Throws USAGE. */
 export function parseTimeFactor(text: string, source: string): number {
   const factor = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
   if (factor >= 1 && factor <= MAX_TIME_FACTOR) return factor;
   throw new QuorateError('USAGE', `${source} must be a number from 1 to ${MAX_TIME_FACTOR}, not "${text}"`, {
-    hint: `for timeouts that are three times as long: export ${TIME_FACTOR_VARIABLE}=3`,
+    hint: `for timeouts that are three times as long, use ${source}=3`,
   });
 }
 
@@ -21,14 +24,34 @@ export function timeFactor(): number {
   return text ? parseTimeFactor(text, TIME_FACTOR_VARIABLE) : 1;
 }
 
+/** Runs one command with the factor of its flag. The variable holds it, so that child processes have it too. */
+export async function withTimeFactor<T>(factor: number | undefined, work: () => Promise<T>): Promise<T> {
+  const before = process.env[TIME_FACTOR_VARIABLE];
+  // A bad variable has to fail here: waits take an error for "not yet".
+  if (factor === undefined) timeFactor();
+  else process.env[TIME_FACTOR_VARIABLE] = String(factor);
+  try {
+    return await work();
+  } finally {
+    if (before === undefined) delete process.env[TIME_FACTOR_VARIABLE];
+    else process.env[TIME_FACTOR_VARIABLE] = before;
+  }
+}
+
+/** The factor of cluster.yaml applies unless the flag or the variable gives one. */
+export function defaultTimeFactor(factor: number | undefined): void {
+  if (factor !== undefined) process.env[TIME_FACTOR_VARIABLE] ||= String(factor);
+}
+
 /** A timeout in milliseconds or seconds, for code that measures time itself or hands it to another program. */
-export function scaled(timeout: number): number {
+export function scaled(timeout: Timeout): number {
+  if (typeof timeout !== 'number') return timeout.exactMs;
   return Math.min(Math.round(timeout * timeFactor()), MAX_TIMER_MS);
 }
 
-/** Cancels the factor for a time that is final: one that the user typed, or the rest of a scaled timeout. */
-export function exactly(ms: number): number {
-  return ms / timeFactor();
+/** For a time that the user typed, and for the rest of a scaled timeout. */
+export function exactly(ms: number): Timeout {
+  return { exactMs: ms };
 }
 
 /** AbortSignal.timeout with the factor. */

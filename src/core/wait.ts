@@ -3,7 +3,7 @@ import type { Context } from './context.ts';
 import type { ErrorCode } from './error-codes.ts';
 import { hasCode, messageOf, QuorateError } from './errors.ts';
 import { formatDuration } from './terminal/format.ts';
-import { scaled } from './time-factor.ts';
+import { scaled, type Timeout } from './time-factor.ts';
 
 export { formatDuration } from './terminal/format.ts';
 
@@ -37,8 +37,7 @@ export const UNMET = 'not met:';
 interface WaitOptions {
   /** Shown to the user: `etcd members agree on the leader`. */
   readonly condition: string;
-  /** Multiplied by the time factor. */
-  readonly deadlineMs: number;
+  readonly deadlineMs: Timeout;
   /** Pause between attempts, default 250. */
   readonly intervalMs?: number;
   /** Consecutive successful attempts, default 1 (as kOps' `validate --count`). */
@@ -73,8 +72,9 @@ export async function waitFor(ctx: Context, options: WaitOptions, probe: () => P
     }
     if (elapsedMs + intervalMs > deadlineMs) {
       ctx.emit('condition.changed', { condition, state: 'failed', detail: log.last, elapsedMs });
+      const exact = typeof options.deadlineMs === 'number' ? {} : { isExactTimeout: true };
       throw new QuorateError('WAIT_TIMED_OUT', unmetText(condition, log, elapsedMs), {
-        data: { condition, elapsedMs, lastError: log.last },
+        data: { condition, elapsedMs, lastError: log.last, ...exact },
       });
     }
     await sleep(intervalMs, ctx);

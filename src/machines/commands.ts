@@ -1,6 +1,7 @@
 // What commands on machines have in common, however a machine is reached.
 import { commandError, describeEnd, type ExecOptions, type ExecResult } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
+import { scaled, TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 
 /** /usr/local comes first, where quorate installs programs. */
 const MACHINE_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -8,7 +9,9 @@ const MACHINE_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/b
 /** Starts a command without any variable of the operator or the login. `terminal` is the value of TERM. */
 export function cleanEnvironment({ env, cwd }: Pick<ExecOptions, 'env' | 'cwd'>, terminal?: string): readonly string[] {
   const base = { PATH: MACHINE_PATH, HOME: '/root', USER: 'root', LANG: 'C.UTF-8' };
-  const environment = { ...base, ...(terminal === undefined ? {} : { TERM: terminal }), ...env };
+  // The shell calculates with whole numbers.
+  const factor = scaled(1) === 1 ? {} : { [TIME_FACTOR_VARIABLE]: scaled(1) };
+  const environment = { ...base, ...factor, ...(terminal === undefined ? {} : { TERM: terminal }), ...env };
   return [
     ...['env', '-i', ...(cwd === undefined ? [] : ['-C', cwd])],
     ...Object.entries(environment).map(([name, value]) => `${name}=${value}`),

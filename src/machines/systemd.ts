@@ -1,3 +1,5 @@
+import { renderScript } from '../node/script.ts';
+
 /** For `systemctl show`, since systemd 247. `unix` needs 251, which Ubuntu 22.04 does not have. */
 export const UTC_TIMESTAMPS = '--timestamp=us+utc';
 
@@ -11,6 +13,7 @@ export function parseTimestamp(text = ''): number {
  * Shell that prints `it is shutting down` on a machine that still answers while it does. First logind waits for the
  * kubelet (systemd-inhibit(1), --mode=delay) and init says `running`; at the end only init answers.
  */
-export const SAY_SHUTTING_DOWN = `manager='org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager'
-if [ "$(timeout 3 busctl get-property $manager PreparingForShutdown 2>/dev/null)" = 'b true' ] ||
-  [ "$(systemctl is-system-running 2>/dev/null)" = stopping ]; then echo 'it is shutting down'; fi`;
+export const SAY_SHUTTING_DOWN: string =
+  renderScript(`manager='org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager'
+if [ "$(timeout $((3 * TIME_FACTOR)) busctl get-property $manager PreparingForShutdown 2>/dev/null)" = 'b true' ] ||
+  [ "$(systemctl is-system-running 2>/dev/null)" = stopping ]; then echo 'it is shutting down'; fi`);

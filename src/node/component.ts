@@ -5,6 +5,7 @@ import type { EtcdBootstrap } from './etcd.ts';
 import type { MachineFacts } from './facts.ts';
 import type { FileEffect, RenderedFile } from './file.ts';
 import { UNITS_DIR } from './paths.ts';
+import { scaledFile } from './slow-machines.ts';
 
 /** What the files of one machine are rendered from. */
 export interface NodeInput {
@@ -106,7 +107,10 @@ export function filesOf({ runsOn, files, chosen, units = [] }: Component, input:
   if (!runsOn.has(input.whole, input.machine)) return [];
   return [...files, ...(chosen?.files(input.spec) ?? [])].flatMap((template) => {
     const content = template.content(input);
-    return content === undefined ? [] : [withoutReaders(render(template, content, units), input.spec)];
+    if (content === undefined) return [];
+    // Chosen files hold the user's text.
+    const text = files.includes(template) ? scaledFile(input.spec, template.path, content) : content;
+    return [withoutReaders(render(template, text, units), input.spec)];
   });
 }
 

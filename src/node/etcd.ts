@@ -49,6 +49,7 @@ export function etcdPod(
   const target = { host: '127.0.0.1', scheme: 'HTTP' } as const;
   const user = facts.etcdUser ?? { uid: ETCD_ID, gid: ETCD_ID };
   return staticPod({
+    timeFactor: spec.timeFactor,
     component: 'etcd',
     annotations: { 'kubeadm.kubernetes.io/etcd.advertise-client-urls': clientURL(machine) },
     image: imageReference('etcd', spec.kubernetesVersion),

@@ -56,6 +56,7 @@ export function apiServerExtraMounts({ apiServer }: ClusterSpec): readonly HostM
 export function apiServerPod(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): KubeObject {
   const target = { host: machine.address, scheme: 'HTTPS' } as const;
   return staticPod({
+    timeFactor: spec.timeFactor,
     component: 'kube-apiserver',
     annotations: {
       'kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint': `${machine.address}:${API_SERVER_PORT}`,

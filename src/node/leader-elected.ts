@@ -29,6 +29,7 @@ const API_REQUESTS = { 'kube-api-qps': '100', 'kube-api-burst': '200' };
 export function controllerManagerPod(spec: ClusterSpec, facts: MachineFacts): KubeObject {
   const target = { host: '127.0.0.1', path: '/healthz', scheme: 'HTTPS' } as const;
   return staticPod({
+    timeFactor: spec.timeFactor,
     component: 'kube-controller-manager',
     image: imageReference('kube-controller-manager', spec.kubernetesVersion),
     flags: { ...controllerManagerFlags(spec, facts), ...controllerManagerExtraFlags(spec) },
@@ -54,6 +55,7 @@ export function schedulerPod(spec: ClusterSpec, facts: MachineFacts): KubeObject
   const target = { host: '127.0.0.1', scheme: 'HTTPS' } as const;
   const configuration = schedulerConfiguration(spec);
   return staticPod({
+    timeFactor: spec.timeFactor,
     component: 'kube-scheduler',
     image: imageReference('kube-scheduler', spec.kubernetesVersion),
     flags: { ...kubeconfigFlags(SCHEDULER_CONF), ...schedulerExtraFlags(spec) },

@@ -1,6 +1,7 @@
 // Scripts for machines: the files in scripts/, with quorate's constants as variables.
 import { READ_AT_START } from '../certificates/pki/serving.ts';
 import { shellQuote } from '../core/text.ts';
+import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 import { BINARIES_STAMP } from './facts.ts';
 import * as paths from './paths.ts';
 import certificates from './scripts/lib/certificates.sh';
@@ -37,6 +38,9 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'stand-ins': standIns,
 };
 
+/** Scripts write a timeout as `$((5 * TIME_FACTOR))`. Commands on machines get the variable (machines/commands.ts). */
+const GIVEN_FACTOR = `\${${TIME_FACTOR_VARIABLE}:-1}`;
+
 export type Constants = Readonly<Record<string, string | number>>;
 
 /**
@@ -55,5 +59,14 @@ export function renderScript(
   const assignments = Object.entries({ ...CONSTANTS, ...constants })
     .filter(([name]) => used.has(name))
     .map(([name, value]) => `${name}=${shellQuote(String(value))}\n`);
-  return whole.replace(/^(#.*\n)*/, (head) => head + assignments.join(''));
+  return whole
+    .replaceAll(' * TIME_FACTOR))', () => ` * ${GIVEN_FACTOR}))`)
+    .replace(/^(#.*\n)*/, (head) => head + assignments.join(''));
+}
+
+/** A rendered script with numbers for its timeouts, for scripts that stay on a machine. */
+export function withFixedTimeouts(script: string, scale: (timeout: number) => number): string {
+  return script.replace(/\$\(\((\d+) \* (\$\{[^}]+\})\)\)/g, (whole, timeout, factor) =>
+    factor === GIVEN_FACTOR ? String(scale(Number(timeout))) : whole,
+  );
 }

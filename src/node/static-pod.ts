@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { ExtraVolume } from '../spec/component-settings.ts';
 import { goMemoryLimit } from './memory-limits.ts';
 import type { KubeObject } from './object.ts';
+import { scaledContainer } from './slow-machines.ts';
 
 /** By name, without dashes. A list repeats the flag. */
 export type Flags = Readonly<Record<string, string | readonly string[]>>;
@@ -49,6 +50,8 @@ interface StaticPodOptions {
   readonly flags: Flags;
   readonly env?: readonly { readonly name: string; readonly value: string }[];
   readonly probePort: number;
+  /** Of cluster.yaml. */
+  readonly timeFactor: number | undefined;
   readonly startup: ProbeTarget;
   /** How long a start may take before the kubelet retries. Default: four minutes. */
   readonly startupSeconds?: number;
@@ -100,7 +103,7 @@ function podSpec(options: StaticPodOptions): Record<string, unknown> {
   const mounts = [...options.mounts, ...(preparation?.mounts ?? [])];
   return {
     ...(preparation === undefined ? {} : { initContainers: [preparationContainer(options.image, preparation)] }),
-    containers: [container(options)],
+    containers: [scaledContainer(options, container(options))],
     hostNetwork: true,
     // The value of system-node-critical. kubeadm writes it too, because admission does not see static pods.
     priority: 2_000_001_000,

@@ -54,6 +54,11 @@ const ELSEWHERE: readonly (LeftSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ failover }) => failover !== 'default',
   },
   {
+    setting: 'timeFactor',
+    instead: 'control-plane-probe-configuration',
+    isSet: ({ timeFactor }) => timeFactor !== undefined,
+  },
+  {
     setting: 'etcd.snapshots.s3',
     instead: 'the etcd-s3 keys of config.yaml',
     isSet: ({ etcd }) => etcd.snapshots.s3 !== undefined,

@@ -34,6 +34,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       },
       cloud: spec.cloud,
       failover: spec.failover,
+      timeFactor: spec.timeFactor,
       // Clusters from before there was monitoring have this text on their control planes, without the field.
       monitoring: enabled || alertmanagerConfig !== undefined ? { enabled, alertmanagerConfig } : undefined,
       ...{ featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy },

@@ -35,6 +35,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       etcd: { ...spec.etcd, extraArgs: asText(spec.etcd.extraArgs) },
       cloud: spec.cloud,
       failover: spec.failover,
+      timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
       monitoring: spec.monitoring,
       ...resolveSettings(spec),
       // Kept with each control plane, so that one rule decides its labels and taints.

@@ -1,6 +1,7 @@
 // The shape of cluster.yaml. Descriptions, examples and patterns also go to the JSON Schema and the reference page.
 // Rules that need more than one value (overlaps, counts, duplicates) are in checks/.
 import * as z from 'zod';
+import { MAX_TIME_FACTOR } from '../core/time-factor.ts';
 import { IPV4_PATTERN } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
 import { cilium } from './schema/cilium.ts';
@@ -101,6 +102,12 @@ const spec = z.strictObject({
       'load balancers drop a silent API server after 3.3s. fast: 6s/4s/1s, 20s and 1.4s; etcd elects a leader after half a ' +
       'second, and pods leave a lost node after 30s. For machines on one LAN with their own disks. See docs/reference/measurements.md.',
     'fast',
+  ),
+  timeFactor: about(
+    z.number().min(1).max(MAX_TIME_FACTOR).optional(),
+    'For slow machines: multiplies the timeouts of commands, of timers on the machines, and of the probes of pods. Default: 1. ' +
+      'A change restarts the control planes one at a time, and the add-ons. See docs/troubleshooting/slow-machines.md.',
+    3,
   ),
   monitoring: about(monitoring.prefault({}), 'Metrics and alerts of the cluster.', { enabled: true }),
   ...components,

@@ -184,6 +184,8 @@ export interface ClusterSpec extends ComponentSettings {
   };
   readonly cloud?: CloudSpec;
   readonly failover: 'default' | 'fast';
+  /** Absent for 1. */
+  readonly timeFactor?: number;
   readonly monitoring: MonitoringSpec;
   readonly security?: SecuritySpec;
   /** Programs use Go's validated cryptographic module. */

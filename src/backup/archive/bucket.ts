@@ -8,6 +8,7 @@ import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { expandHome, workDir } from '../../core/paths.ts';
 import { openScratch } from '../../core/scratch.ts';
 import { lastLine } from '../../core/text.ts';
+import { scaledFlags } from '../../core/time-factor.ts';
 import { ARCHIVE_SUFFIXES } from '../../spec/seals.ts';
 import type { S3Spec } from '../../spec/types.ts';
 import { LABEL_SUFFIX, withoutSuffix } from './format.ts';
@@ -15,7 +16,13 @@ import { LABEL_SUFFIX, withoutSuffix } from './format.ts';
 /** Listing, and reading some dozens of labels. */
 const LIST_TIMEOUT_MS = 120_000;
 /** A bucket that does not answer is noticed within half a minute. */
-const PATIENCE = ['--contimeout', '10s', '--timeout', '30s', '--retries', '2', '--low-level-retries', '2'];
+const limits = () => [
+  ...scaledFlags(['--contimeout=10s', '--timeout=30s']),
+  '--retries',
+  '2',
+  '--low-level-retries',
+  '2',
+];
 
 /** An archive as its place lists it. */
 export interface Listed {
@@ -69,7 +76,7 @@ async function rclone(
   const files = await openScratch(workDir(), 'bucket');
   try {
     const env = rcloneEnvironment(await plainFiles(ctx, s3, files.path));
-    return await runCommand(ctx, ['rclone', ...PATIENCE, ...args], { timeoutMs: LIST_TIMEOUT_MS, ...options, env });
+    return await runCommand(ctx, ['rclone', ...limits(), ...args], { timeoutMs: LIST_TIMEOUT_MS, ...options, env });
   } catch (error) {
     if (hasCode(error, 'COMMAND_NOT_FOUND')) {
       throw new QuorateError('HOST_TOOL_MISSING', 'rclone is not installed on this host; it reads the bucket', {

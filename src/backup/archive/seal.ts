@@ -2,6 +2,7 @@
 import { type ExecOptions, type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { formatDuration } from '../../core/wait.ts';
 
 export interface SealKeys {
@@ -57,7 +58,7 @@ export async function runOpener(
       });
     }
     if (!hasCode(cause, 'COMMAND_TIMED_OUT')) throw cause;
-    const text = `the archive was not opened within ${formatDuration(timeoutMs)}`;
+    const text = `the archive was not opened within ${formatDuration(scaled(timeoutMs))}`;
     throw new QuorateError('COMMAND_TIMED_OUT', text, { cause });
   });
   if (/no space left on device/i.test(result.stderr)) throw diskFull(unsealing);

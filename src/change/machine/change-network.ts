@@ -8,6 +8,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
@@ -136,7 +137,8 @@ async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promi
     const address = await healthAddress(await tools.kube(ctx), name);
     if (address === undefined) return 'its agent has no pod of its own yet';
     const url = `http://${address}:${CILIUM_HEALTH_PORT}/hello`;
-    const argv = ['curl', '-s', '-o', '/dev/null', '--noproxy', '*', '--connect-timeout', '3', '--max-time', '5', url];
+    const timeouts = ['--connect-timeout', String(scaled(3)), '--max-time', String(scaled(5))];
+    const argv = ['curl', '-s', '-o', '/dev/null', '--noproxy', '*', ...timeouts, url];
     const silent = await mapLimit(witnesses, WITNESSES, async (witness) => {
       const { exitCode } = await tools.fleet.machine(witness.name).exec(ctx, argv, { allowFailure: true });
       return exitCode === 0 ? [] : [witness.name];

@@ -17,6 +17,7 @@ import { podNetworkOf } from '../../node/cni.ts';
 import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
 import { monitoringObjects } from '../../node/monitoring/index.ts';
 import type { KubeObject } from '../../node/object.ts';
+import { scaledWorkload } from '../../node/slow-machines.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { SERVING_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -63,7 +64,11 @@ export function policySteps(spec: ClusterSpec, observed: Observed): Step[] {
 
 function guestObjects(spec: ClusterSpec, observed: Observed): readonly KubeObject[] {
   const names = joinedByHand(spec, observed).map(({ name }) => name);
-  return names.length === 0 ? [] : podNetworkOf(spec).guestObjects(spec, names.sort());
+  return names.length === 0
+    ? []
+    : podNetworkOf(spec)
+        .guestObjects(spec, names.sort())
+        .map((object) => scaledWorkload(spec, object));
 }
 
 /** At most one step: applies the objects that are missing or differ. */

@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { contextName } from '../../certificates/pki/kubeconfig.ts';
 import { replaceUserFile } from '../../core/atomic-file.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { decodeText, readUserText } from '../../core/user-text.ts';
 import { KubeconfigDocument, SECTIONS } from './document.ts';
 import type { Kubeconfig } from './of-cluster.ts';
@@ -94,7 +95,7 @@ async function withKubectlLock<T>(path: string, work: () => Promise<T>): Promise
     // Without permission to write into the directory there can be no lock.
     if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') return work();
     if (code === undefined) break;
-    if (attempt === LOCK_ATTEMPTS) {
+    if (attempt >= scaled(LOCK_ATTEMPTS)) {
       const hint = `try again; if no kubectl is running, remove ${lock}`;
       throw new QuorateError('KUBE_FAILED', `${path} is being changed: ${lock} exists`, { hint });
     }

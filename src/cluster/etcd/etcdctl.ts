@@ -3,7 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
-import { scaledFlags } from '../../core/time-factor.ts';
+import { scaled, scaledFlags } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import etcdStatus from '../../node/scripts/etcd-status.sh';
@@ -11,6 +11,7 @@ import type { ObservedEtcd, ObservedMember } from './types.ts';
 
 const PKI = '/etc/kubernetes/pki/etcd';
 const COMMAND_TIMEOUT_MS = 15_000;
+const CONNECT_TIMEOUT_MS = 1_500;
 
 /** With the certificates kubeadm makes for health checks. */
 const ETCDCTL = [
@@ -57,7 +58,10 @@ export async function fromFirstMember<T>(
  * does.
  */
 export function statusOf(urls: readonly string[]): readonly string[] {
-  const script = renderScript(etcdStatus, { ETCDCTL: scaledFlags(ETCDCTL).join(' ') });
+  const script = renderScript(etcdStatus, {
+    ETCDCTL: scaledFlags(ETCDCTL).join(' '),
+    CONNECT_SECONDS: scaled(CONNECT_TIMEOUT_MS) / 1000,
+  });
   return ['sh', '-c', script, 'status', ...urls];
 }
 

@@ -2,6 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine, shellJoin } from '../../core/text.ts';
+import { scaledFlags } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { VALUE_PREFIXES_AWK } from '../../node/etcd-keys.ts';
 import { LARGE_REQUEST, LARGE_REQUEST_FLAG } from './deadline.ts';
@@ -10,7 +11,7 @@ import { etcdctl } from './etcdctl.ts';
 /** argv that counts below a prefix of keys. `client`: argv of etcdctl, up to its command. */
 export function prefixCommand(client: readonly string[], keyPrefix: string): readonly string[] {
   const end = keyPrefix.slice(0, -1) + String.fromCharCode(keyPrefix.charCodeAt(keyPrefix.length - 1) + 1);
-  const ask = `ask=${shellJoin([...client, LARGE_REQUEST_FLAG, 'get'])}`;
+  const ask = `ask=${shellJoin([...client, ...scaledFlags([LARGE_REQUEST_FLAG]), 'get'])}`;
   return ['env', 'LC_ALL=C', ask, 'revision=0', `from=${keyPrefix}`, `to=${end}`, 'awk', VALUE_PREFIXES_AWK];
 }
 

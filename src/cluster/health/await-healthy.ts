@@ -2,7 +2,7 @@
 
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { exactly, scaled } from '../../core/time-factor.ts';
+import { exactly, scaled, type Timeout } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, withLeaving } from '../../machines/fleet.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
@@ -33,7 +33,7 @@ export interface HealthWait {
   /** Shown while waiting. */
   readonly condition?: string;
   /** Milliseconds; default: five minutes, plus CILIUM_START_MS with Cilium. */
-  readonly deadlineMs?: number;
+  readonly deadlineMs?: Timeout;
   /** How many looks in a row must find it healthy. */
   readonly successes?: number;
   /**
@@ -75,8 +75,9 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     const machines = (await fleet.provider?.status(ctx, withLeaving(spec, fleet.leaving))) ?? [];
     if (machines.some(({ state }) => state !== 'running')) return [];
     try {
-      const leftMs = exactly(startMs + scaled(deadlineMs) - Date.now());
-      if (kube === undefined || kube.isBroken()) kube = await awaitKube(ctx, fleet, Math.min(PATIENCE_MS, leftMs));
+      const leftMs = startMs + scaled(deadlineMs) - Date.now();
+      if (kube === undefined || kube.isBroken())
+        kube = await awaitKube(ctx, fleet, exactly(Math.min(scaled(PATIENCE_MS), leftMs)));
       const state = await readKubeState(kube);
       const workloads = isLate() ? await workloadTroubles(kube, state.workloads) : {};
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);

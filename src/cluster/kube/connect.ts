@@ -1,6 +1,7 @@
 import { daysLeftByPath, expiredWords } from '../../certificates/pki/inspect.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
@@ -62,7 +63,7 @@ export async function connectKube(ctx: Context, fleet: Fleet): Promise<KubeClien
 export async function awaitKube(
   ctx: Context,
   fleet: Fleet,
-  deadlineMs: number,
+  deadlineMs: Timeout,
   state: 'ready' | 'starting' = 'ready',
 ): Promise<KubeClient> {
   const kubeconfig = await readOperatorKubeconfig(ctx, fleet);

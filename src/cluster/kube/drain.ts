@@ -3,6 +3,7 @@ import type { V1Node, V1Pod } from '@kubernetes/client-node';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import type { Timeout } from '../../core/time-factor.ts';
 import { formatDuration, waitFor } from '../../core/wait.ts';
 import type { KubeClient } from './client.ts';
 import { cordonNode } from './cordon.ts';
@@ -24,7 +25,7 @@ const SHOWN = 3;
 /** How a node is drained. */
 export interface DrainOptions {
   /** How long all of it may take, milliseconds. */
-  readonly deadlineMs: number;
+  readonly deadlineMs: Timeout;
   /** Also ends pods without a controller: nothing makes them again. */
   readonly force?: boolean;
   /** Returns once every eviction is agreed to, without waiting until the pods are gone. */

@@ -1,4 +1,6 @@
 // Cilium: every agent has a health endpoint, which answers as a pod would, and checks those of all others itself.
+
+import { renderScript } from '../../node/script.ts';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import type { KubeClient } from '../kube/client.ts';
 import type { ChecksFrom, Records } from './tunnels.ts';
@@ -19,9 +21,10 @@ const SUSPECTS_EACH = 8;
  * Prints the nodes whose health endpoints the agent did not reach. Its results are up to some minutes old, so they
  * only say whom to try.
  */
-const ASK_AGENT = `curl -s --max-time 3 --unix-socket /var/run/cilium/health.sock http://localhost/v1beta/status |
+const ASK_AGENT =
+  renderScript(`curl -s --max-time $((3 * TIME_FACTOR)) --unix-socket /var/run/cilium/health.sock http://localhost/v1beta/status |
   jq -r '.nodes[]? | select((."health-endpoint"."primary-address".http.status // "") != "") | "suspect\\t\\(.name)"' |
-  shuf -n ${SUSPECTS_EACH}`;
+  shuf -n ${SUSPECTS_EACH}`);
 
 /** Throws as KubeClient.request. */
 export async function ciliumChecks(kube: KubeClient): Promise<ChecksFrom> {

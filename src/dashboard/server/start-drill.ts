@@ -4,6 +4,7 @@ import { listRuns } from '../../change/engine/runs.ts';
 import { type Detached, startDetached } from '../../core/detached.ts';
 import { ERRORS, type ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import { showScenario } from '../../drills/catalogue.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -47,7 +48,7 @@ async function newestRunning({ name }: ClusterSpec) {
 }
 
 async function waitForRun(spec: ClusterSpec): Promise<undefined> {
-  const end = Date.now() + BEGIN_MS;
+  const end = Date.now() + scaled(BEGIN_MS);
   while (Date.now() < end && (await newestRunning(spec)) === undefined)
     await sleep(PAUSE_MS, { signal: new AbortController().signal });
 }

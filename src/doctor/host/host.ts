@@ -8,6 +8,7 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { exists, findProgram } from '../../core/file.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 
 export interface Ran {
@@ -86,7 +87,7 @@ function answers({ signal }: Context, address: string, port: number): Promise<bo
       socket.destroy();
       resolve(isThere);
     };
-    socket.setTimeout(CONNECT_TIMEOUT_MS, () => end(false));
+    socket.setTimeout(scaled(CONNECT_TIMEOUT_MS), () => end(false));
     socket.once('connect', () => end(true));
     socket.once('error', (error: NodeJS.ErrnoException) => end(error.code === 'ECONNREFUSED'));
   });

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ErrorData } from '../../core/events.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { formatDuration, sleep } from '../../core/wait.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { HistoryRecord, SeriesInfo } from '../history/history.ts';
@@ -90,8 +91,8 @@ async function begin(ctx: Context, link: Link, recorder: FileRecorder): Promise<
 /** Throws WAIT_TIMED_OUT, ABORTED. */
 async function within(ctx: Pick<Context, 'signal'>, ms: number, work: Promise<unknown>, what: string): Promise<void> {
   const controller = new AbortController();
-  const late = sleep(ms, { signal: AbortSignal.any([ctx.signal, controller.signal]) }).then(() => {
-    throw new QuorateError('WAIT_TIMED_OUT', `the probes did not ${what} within ${formatDuration(ms)}`);
+  const late = sleep(scaled(ms), { signal: AbortSignal.any([ctx.signal, controller.signal]) }).then(() => {
+    throw new QuorateError('WAIT_TIMED_OUT', `the probes did not ${what} within ${formatDuration(scaled(ms))}`);
   });
   try {
     await Promise.race([work, late]);

@@ -6,6 +6,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { processIdentity } from '../../core/process.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import type { ActiveFault, Fault } from '../faults/fault.ts';
 import { faultNamed } from '../faults/index.ts';
@@ -119,7 +120,7 @@ async function planFaults(
     const id = `${run}-${scenario.name}-${repetition}-${index + 1}`.toLowerCase().replace(/[^a-z0-9]+/g, '-');
     const title = fault.title(targets, options, fleet);
     const lasts = Math.ceil((call.atMs + (call.atMostMs ?? call.forMs ?? scenario.deadlineMs)) / 1000);
-    const watchdogSeconds = lasts + WATCHDOG_GRACE_SECONDS;
+    const watchdogSeconds = lasts + scaled(WATCHDOG_GRACE_SECONDS);
     return {
       call,
       fault,

@@ -61,7 +61,7 @@ prepare() {
   mount "$device" "$ETCD_DATA_DIR"
   rm -rf "$FAULT_DIR/before"
   start_member
-  for _ in $(seq 600); do
+  for _ in $(seq $((600 * TIME_FACTOR))); do
     [ -z "$(pids)" ] || return 0
     sleep 0.1
   done

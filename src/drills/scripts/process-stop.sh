@@ -10,7 +10,7 @@ inject() {
     exit
   fi
   mv "$manifest" "$FAULT_DIR/manifest"
-  for _ in $(seq 600); do
+  for _ in $(seq $((600 * TIME_FACTOR))); do
     [ -n "$(pids)" ] || exit 0
     sleep 0.1
   done

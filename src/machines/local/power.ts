@@ -84,8 +84,8 @@ async function waitUntilBooted(ctx: Context, machine: string, layout: MachineLay
     });
   } catch (error) {
     if (!hasCode(error, 'WAIT_TIMED_OUT')) throw error;
-    const detail = `did not boot within ${formatDuration(BOOT_DEADLINE_MS)}: ${state.detail}`;
-    throw await bootError(machine, layout, detail);
+    const detail = `did not boot within ${formatDuration(scaled(BOOT_DEADLINE_MS))}: ${state.detail}`;
+    throw await bootError(machine, layout, detail, error);
   }
   if (state.is === 'failed') throw await bootError(machine, layout, state.detail);
 }
@@ -118,12 +118,18 @@ async function bootState(ctx: Context, layout: MachineLayout): Promise<BootState
   return { is: 'booting', detail: isSilent ? `its init does not answer: ${stderr.trim()}` : word };
 }
 
-async function bootError(machine: string, layout: MachineLayout, detail: string): Promise<QuorateError> {
+async function bootError(
+  machine: string,
+  layout: MachineLayout,
+  detail: string,
+  cause?: unknown,
+): Promise<QuorateError> {
   const log = (await readTextOrUndefined(layout.console)) ?? '';
   const tail = log.trimEnd().split('\n').slice(-8).join('\n');
   return new QuorateError('MACHINE_FAILED', `machine ${machine} ${detail}${tail === '' ? '' : `\n${tail}`}`, {
     hint: `run: quorate machine logs ${machine}`,
     data: { machine, console: layout.console },
+    cause,
   });
 }
 

@@ -3,6 +3,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { podNetworkOf } from '../cni.ts';
 import { monitoringObjects } from '../monitoring/index.ts';
 import type { KubeObject } from '../object.ts';
+import { scaledWorkload } from '../slow-machines.ts';
 import { awsObjects } from './aws/index.ts';
 import { bootstrapObjects } from './bootstrap.ts';
 import { defaultDenyPolicy, deniesByDefault } from './cilium/default-deny.ts';
@@ -32,6 +33,7 @@ interface AddonInput {
 
 /** Namespaces come first, then accounts, rights and configuration, then workloads. */
 export function addonGroups(spec: ClusterSpec, input: AddonInput): AddonGroups {
+  const inStages = (objects: readonly KubeObject[]) => stagesOf(objects.map((object) => scaledWorkload(spec, object)));
   return {
     access: inStages(bootstrapObjects(spec, input.caCertificate)),
     networking: inStages([
@@ -47,7 +49,7 @@ export function addonGroups(spec: ClusterSpec, input: AddonInput): AddonGroups {
   };
 }
 
-function inStages(objects: readonly KubeObject[]): Stages {
+function stagesOf(objects: readonly KubeObject[]): Stages {
   return [objects.filter(isNamespace), objects.filter(isPrerequisite), objects.filter(isLast)].filter(
     (stage) => stage.length > 0,
   );

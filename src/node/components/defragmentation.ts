@@ -4,6 +4,7 @@ import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/defragment-etcd.sh';
+import { scaledFor } from '../slow-machines.ts';
 
 /**
  * Smaller files are not worth a moment without the member. Both values are those of OpenShift's controller
@@ -24,8 +25,8 @@ export const defragmentation: Component = {
   about: `Once a week, frees the unused space of etcd members whose file is larger than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB and more than ${DEFRAG_MIN_PERCENT} % unused.`,
   runsOn: PLACES.members,
   files: [
-    scriptFile(SCRIPT_PATH, () =>
-      renderScript(script, { DEFRAG_MIN_BYTES, DEFRAG_MIN_PERCENT, DEFRAG_DEADLINE_S: DEADLINE_S }),
+    scriptFile(SCRIPT_PATH, ({ spec }) =>
+      renderScript(script, { DEFRAG_MIN_BYTES, DEFRAG_MIN_PERCENT, DEFRAG_DEADLINE_S: scaledFor(spec, DEADLINE_S) }),
     ),
     textFile(unitPath('quorate-defragment-etcd.service'), service),
     textFile(unitPath(TIMER), timer),

@@ -43,7 +43,7 @@ if [ "${1:-}" = judge ]; then
   exit
 fi
 requests=$(kubectl get certificatesigningrequests --field-selector spec.signerName=kubernetes.io/kubelet-serving \
-  -o json --request-timeout=10s) || exit 1
+  -o json --request-timeout=$((10 * TIME_FACTOR))s) || exit 1
 good=$(printf '%s\n' "$requests" | judge)
 # shellcheck disable=SC2086 # a list
-[ -z "$good" ] || kubectl certificate approve $good --request-timeout=10s
+[ -z "$good" ] || kubectl certificate approve $good --request-timeout=$((10 * TIME_FACTOR))s

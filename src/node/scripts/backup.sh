@@ -67,7 +67,7 @@ finish() {
 record() {
   install -d -m 0700 "$state" "$stage"
   exec 9>> "$state/lock"
-  flock -w 5 9 || exit 0
+  flock -w $((5 * TIME_FACTOR)) 9 || exit 0
   if [ "$(jq -r .outcome "$state/state.json" 2>/dev/null)" != running ]; then
     # The attempt has recorded its own outcome, unless it was killed before it could record its start.
     case ${SERVICE_RESULT:-success} in success|exit-code) exit 0 ;; esac
@@ -87,7 +87,7 @@ record() {
 run() {
   install -d -m 0700 "$state"
   exec 9>> "$state/lock"
-  flock -w 60 9 || fail 'another backup of this machine is being made'
+  flock -w $((60 * TIME_FACTOR)) 9 || fail 'another backup of this machine is being made'
   rm -rf -- "$stage"
   install -d -m 0700 "$stage"
   put_state '.lastAttempt = (now | floor | todate) | .outcome = "running" | del(.error)'
@@ -107,13 +107,13 @@ run() {
   exit "$code"
 }
 
-export ETCDCTL_CACERT="$etcd_cacert" ETCDCTL_CERT="$etcd_cert" ETCDCTL_KEY="$etcd_key" ETCDCTL_DIAL_TIMEOUT=5s
+export ETCDCTL_CACERT="$etcd_cacert" ETCDCTL_CERT="$etcd_cert" ETCDCTL_KEY="$etcd_key" ETCDCTL_DIAL_TIMEOUT=$((5 * TIME_FACTOR))s
 
 # Takes the first voting member that answers: sets ETCDCTL_ENDPOINTS, etcd_version and database_bytes.
 choose_member() {
   for endpoint in $etcd_endpoints; do
     export ETCDCTL_ENDPOINTS="$endpoint"
-    etcdctl endpoint status -w json --command-timeout=10s > "$stage/status" 2> "$stage/why" || continue
+    etcdctl endpoint status -w json --command-timeout=$((10 * TIME_FACTOR))s > "$stage/status" 2> "$stage/why" || continue
     etcd_version=$(jq -er '.[0].Status | select(.isLearner != true) | .version' "$stage/status") || continue
     database_bytes=$(jq -r '.[0].Status.dbSize // 0' "$stage/status")
     return 0
@@ -155,7 +155,7 @@ read_snapshot_keys() {
     --listen-peer-urls=unix:///stage/peer --log-level=error > "$stage/copy.log" 2>&1 &
   unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
   export ETCDCTL_ENDPOINTS="unix://$stage/client"
-  until etcdctl endpoint health --command-timeout=10s > /dev/null 2>&1; do
+  until etcdctl endpoint health --command-timeout=$((10 * TIME_FACTOR))s > /dev/null 2>&1; do
     kill -0 $! 2> /dev/null || { cp "$stage/copy.log" "$stage/why"; return 1; }
     sleep 1
   done
@@ -180,7 +180,7 @@ end_copy() {
 # tenths of a second for 256 MiB, and half a minute for a gigabyte that is not in memory.
 hash_kv() {
   [ "$database_bytes" -le $((256 * 1024 * 1024)) ] || { echo null; return; }
-  etcdctl endpoint hashkv --rev="$1" -w json --command-timeout=1m 2>/dev/null | jq -ce '
+  etcdctl endpoint hashkv --rev="$1" -w json --command-timeout=$((1 * TIME_FACTOR))m 2>/dev/null | jq -ce '
     .[0].HashKV | select(.hash != null)
     | { hash: (.hash | tostring), compactRevision: ((.compact_revision // 0) | tostring) }' || echo null
 }
@@ -276,8 +276,8 @@ label() {
 
 bucket() {
   [ -z "$remote_authority" ] || export RCLONE_CA_CERT="$remote_authority"
-  AWS_SHARED_CREDENTIALS_FILE=$etc/s3-credentials rclone --config "$etc/rclone.conf" --retries 3 --contimeout 15s \
-    --timeout 2m "$@"
+  AWS_SHARED_CREDENTIALS_FILE=$etc/s3-credentials rclone --config "$etc/rclone.conf" --retries 3 --contimeout $((15 * TIME_FACTOR))s \
+    --timeout $((2 * TIME_FACTOR))m "$@"
 }
 
 # Reads "SIZE FILE" lines, and prints "SIZE NAME FILE" for the archives of every seal among them.
@@ -363,7 +363,7 @@ attempt() {
   taken=$(date -u +%Y-%m-%dT%H:%M:%SZ)
   name=$cluster-$(printf %s "$taken" | tr -d ':-')-$machine
   keys_before=$(keys_digest)
-  etcdctl snapshot save "$work/snapshot.db" --command-timeout=1h > /dev/null
+  etcdctl snapshot save "$work/snapshot.db" --command-timeout=$((1 * TIME_FACTOR))h > /dev/null
   revision=$(etcdutl snapshot status "$work/snapshot.db" -w json | jq -er .revision)
   snapshot_bytes=$(stat -c %s "$work/snapshot.db")
   content=$(content_hash "$revision")

@@ -13,7 +13,8 @@ min_percent=$DEFRAG_MIN_PERCENT
 ask() {
   url=$1
   shift
-  etcdctl --endpoints="$url" --cacert=$pki/ca.crt --cert=$pki/healthcheck-client.crt --key=$pki/healthcheck-client.key "$@"
+  etcdctl --endpoints="$url" --cacert=$pki/ca.crt --cert=$pki/healthcheck-client.crt --key=$pki/healthcheck-client.key \
+    --dial-timeout=$((2 * TIME_FACTOR))s --command-timeout=$((5 * TIME_FACTOR))s "$@"
 }
 # voters: id, name and URL of each member that votes.
 voters() { ask $own member list | awk -F ', ' '$6 == "false" { sub(/,.*/, "", $5); print $1, $3, $5 }'; }

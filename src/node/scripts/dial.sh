@@ -20,15 +20,15 @@ done
 wait'
 # A program in the background reads nothing unless told so.
 exec 3<&0
-curl -sZK - --noproxy '*' --connect-timeout 5 --max-time 10 -w 'kubelet\t%{url_effective}\t%{time_connect}\n' \
-  2>/dev/null <&3 &
+curl -sZK - --noproxy '*' --connect-timeout $((5 * TIME_FACTOR)) --max-time $((10 * TIME_FACTOR)) \
+  -w 'kubelet\t%{url_effective}\t%{time_connect}\n' 2>/dev/null <&3 &
 printf 'from\tmachine\n'
-timeout 5 bash -c "$dial" machine "$@" &
+timeout $((5 * TIME_FACTOR)) bash -c "$dial" machine "$@" &
 # Two of a node's pods, because one may just be ending.
 spaces=
 # Only mounted ones: a pod that was killed leaves an empty file.
 [ "$from" = pods ] && spaces=$(grep -o '/run/netns/cni-[^ ]*' /proc/mounts | sort -u | head -n 2)
 [ -z "$spaces" ] || printf 'from\tpod\n'
-for space in $spaces; do timeout 5 nsenter "--net=$space" bash -c "$dial" pod "$@" & done
+for space in $spaces; do timeout $((5 * TIME_FACTOR)) nsenter "--net=$space" bash -c "$dial" pod "$@" & done
 wait
 exit 0

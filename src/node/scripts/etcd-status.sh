@@ -4,7 +4,8 @@
 # SYN is lost (RFC 6298).
 urls=$(for url; do
   place=${url#*://}
-  ( timeout 1.5 bash -c ': < "/dev/tcp/$0/$1"' "${place%:*}" "${place##*:}" 2>/dev/null && echo "$url" ) &
+  ( timeout "$CONNECT_SECONDS" bash -c ': < "/dev/tcp/$0/$1"' "${place%:*}" "${place##*:}" 2>/dev/null &&
+    echo "$url" ) &
 done; wait)
 # shellcheck disable=SC2086 # lists
 [ -z "$urls" ] || $ETCDCTL --endpoints="$(echo $urls | tr ' ' ,)" endpoint status -w json

@@ -85,9 +85,9 @@ done
   systemctl show "$UTC_TIMESTAMPS" \
     -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload "$@" 2>/dev/null
   [ -S /run/containerd/containerd.sock ] && command -v ctr >/dev/null && echo @image &&
-    timeout 10 ctr -n k8s.io images ls -q 2>/dev/null
+    timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null
   [ -S "$HAPROXY_STATS_SOCKET" ] && command -v socat >/dev/null && echo @haproxy &&
-    echo 'show stat' | timeout 3 socat -t 2 stdio "$HAPROXY_STATS_SOCKET" 2>/dev/null
+    echo 'show stat' | timeout $((3 * TIME_FACTOR)) socat -t $((2 * TIME_FACTOR)) stdio "$HAPROXY_STATS_SOCKET" 2>/dev/null
 } | awk '
   /^@/ { kind = substr($0, 2); next }
   kind == "disk" { free = $4 }

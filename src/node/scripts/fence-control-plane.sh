@@ -15,7 +15,7 @@ done
 programs='kube-apiserver kube-controller kube-scheduler etcd'
 for program in $programs; do pkill -TERM -x "$program" 2>/dev/null; done
 waited=0
-while [ $waited -lt 30 ]; do
+while [ $waited -lt $((30 * TIME_FACTOR)) ]; do
   left=
   for program in $programs; do pgrep -x "$program" >/dev/null && left="$left $program"; done
   [ -n "$left" ] || break

@@ -21,13 +21,15 @@ if [ ! -e $policy ] || grep -q 'quorate: nothing starts' $policy; then
   printf '#!/bin/sh\n# quorate: nothing starts while packages are installed\nexit 101\n' > $policy
   chmod 755 $policy
 fi
-deadline=$(($(date +%s) + LOCK_DEADLINE_SECONDS))
+# shellcheck disable=SC2004 # constants are found by their $
+lock_seconds=$(($LOCK_DEADLINE_SECONDS * TIME_FACTOR))
+deadline=$(($(date +%s) + lock_seconds))
 # apt waits for the lock of dpkg, but not for those of its lists and downloads (acquire.cc, pkgAcquire::Setup).
 apt() {
   while :; do
     code=0
-    output=$(apt-get -qq -y -o "DPkg::Lock::Timeout=$LOCK_DEADLINE_SECONDS" -o DPkg::Options::=--force-confold \
-      -o Acquire::Retries=1 -o Acquire::http::Timeout=20 "$@" 2>&1) || code=$?
+    output=$(apt-get -qq -y -o "DPkg::Lock::Timeout=$lock_seconds" -o DPkg::Options::=--force-confold \
+      -o Acquire::Retries=1 -o Acquire::http::Timeout=$((20 * TIME_FACTOR)) "$@" 2>&1) || code=$?
     case $code$output in
       0*) return 0 ;;
       *'Could not get lock'*) [ "$(date +%s)" -ge "$deadline" ] || { sleep 1; continue; } ;;

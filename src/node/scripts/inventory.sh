@@ -8,7 +8,7 @@ cat "$BINARIES_STAMP" 2>/dev/null
 echo @program
 installed_programs | xargs -r sha256sum 2>/dev/null
 echo @image
-[ ! -S /run/containerd/containerd.sock ] || timeout 20 ctr -n k8s.io images ls 2>/dev/null
+[ ! -S /run/containerd/containerd.sock ] || timeout $((20 * TIME_FACTOR)) ctr -n k8s.io images ls 2>/dev/null
 echo @package
 # shellcheck disable=SC2016 # fields of dpkg-query
 dpkg-query -W -f '${db:Status-Abbrev} ${Package} ${Version}\n' "$@" 2>/dev/null

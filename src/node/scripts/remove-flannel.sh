@@ -4,7 +4,7 @@
 set -eu
 . lib/flannel-address.sh
 # flanneld would make them again. Local machines on this host have one of their own.
-for _ in $(seq 120); do
+for _ in $(seq $((120 * TIME_FACTOR))); do
   pgrep --ns 1 --nslist net -x flanneld > /dev/null || break
   sleep 0.5
 done

@@ -64,12 +64,12 @@ trap 'exit 1' HUP INT TERM
 # problem: why the cluster would not survive a certificate that goes wrong.
 problem() {
   for server in ${API_SERVERS:-}; do
-    curl -fsS -o /dev/null --max-time 5 --cacert $pki/ca.crt "https://$server/readyz" 2>/dev/null ||
+    curl -fsS -o /dev/null --max-time $((5 * TIME_FACTOR)) --cacert $pki/ca.crt "https://$server/readyz" 2>/dev/null ||
       { echo "$server is not ready"; return; }
   done
   [ -n "${HAS_MEMBER:-}" ] || return
   etcdctl --endpoints=https://127.0.0.1:2379 --cacert=$pki/etcd/ca.crt --cert=$pki/etcd/healthcheck-client.crt \
-    --key=$pki/etcd/healthcheck-client.key endpoint health --cluster --command-timeout=10s >/dev/null 2>&1 ||
+    --key=$pki/etcd/healthcheck-client.key endpoint health --cluster --command-timeout=$((10 * TIME_FACTOR))s >/dev/null 2>&1 ||
     echo "a member of etcd does not answer"
 }
 reason=$(problem)
@@ -120,14 +120,14 @@ wait_for() {
   tries=0
   until "$@"; do
     tries=$((tries + 1))
-    [ $tries -lt 90 ] || return 1
+    [ $tries -lt $((90 * TIME_FACTOR)) ] || return 1
     lock beat "$id" >/dev/null
     sleep 1
   done
 }
 # presents PORT FILE
 presents() {
-  served=$(timeout 4 openssl s_client -connect "$1" </dev/null 2>/dev/null | fingerprint)
+  served=$(timeout $((4 * TIME_FACTOR)) openssl s_client -connect "$1" </dev/null 2>/dev/null | fingerprint)
   [ "$served" = "$(fingerprint < "$2")" ]
 }
 has_restarted() { now=$(pgrep -f "^$1 ") && [ "$now" != "$2" ]; }

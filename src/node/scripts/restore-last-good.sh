@@ -15,7 +15,7 @@ is_changed() {
 on_host() { "$@" --ns 1 --nslist net >/dev/null; }
 stop_program() {
   on_host pkill -TERM -x "$1" || return 0
-  for _ in $(seq 15); do
+  for _ in $(seq $((15 * TIME_FACTOR))); do
     on_host pgrep -x "$1" || return 0
     sleep 1
   done

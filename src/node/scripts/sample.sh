@@ -8,7 +8,7 @@ while read -r question; do
   if [ "$question" = look ]; then
     [ "$1" = - ] || { [ -n "$(ip -o -4 addr show to "$1" </dev/null)" ] && echo vip held || echo vip none; }
     [ "$2" = - ] || {
-      curl -s --max-time 1 http://127.0.0.1:2381/metrics </dev/null
+      curl -s --max-time $((1 * TIME_FACTOR)) http://127.0.0.1:2381/metrics </dev/null
       echo "curl $?"
     } | grep -E "^(curl|etcd_($ETCD_METRICS)[ {])"
     [ "$3" = - ] || {

@@ -6,7 +6,8 @@ set -u
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT
 ask() {
-  timeout 8 openssl s_client -connect "$1" </dev/null 2>/dev/null | openssl x509 2>/dev/null | base64 -w0 > "$dir/$1"
+  timeout $((8 * TIME_FACTOR)) openssl s_client -connect "$1" </dev/null 2>/dev/null | openssl x509 2>/dev/null |
+    base64 -w0 > "$dir/$1"
 }
 for target in "$@"; do
   # Twice, because a busy machine may miss the deadline.

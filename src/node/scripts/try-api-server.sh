@@ -10,5 +10,5 @@ pid=$(pgrep -o -x kube-apiserver) || exit 0
 program=/proc/$pid/root/usr/local/bin/kube-apiserver
 [ "$("$program" --version 2>/dev/null)" = "Kubernetes $version" ] || exit 0
 # shellcheck disable=SC2016 # the inner shell expands it
-timeout 30 unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$program" "$@" 2>&1 |
+timeout $((30 * TIME_FACTOR)) unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$program" "$@" 2>&1 |
   sed -n '/"command failed" err=/,$p'

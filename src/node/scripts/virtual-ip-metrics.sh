@@ -4,7 +4,7 @@ set -eu
 . lib/metrics.sh
 
 exec 9>> "$MACHINE_METRICS_DIR/.lock"
-flock -w 5 9
+flock -w $((5 * TIME_FACTOR)) 9
 if [ "${3:-}" != MASTER ]; then
   write_held 0
   exit 0

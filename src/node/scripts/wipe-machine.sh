@@ -16,7 +16,7 @@ remove_foreign() {
     if command -v "$uninstall" >/dev/null; then "$uninstall"; fi
   done
   if command -v k0s >/dev/null; then k0s stop; k0s reset; fi
-  if command -v kubeadm >/dev/null; then timeout 120 kubeadm reset --force; fi
+  if command -v kubeadm >/dev/null; then timeout $((120 * TIME_FACTOR)) kubeadm reset --force; fi
   for snap in microk8s k8s; do
     if [ -e "/var/snap/$snap" ]; then snap remove --purge "$snap"; fi
   done

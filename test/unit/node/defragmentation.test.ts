@@ -16,7 +16,7 @@ const SCRIPT = fileOf(filesOn(spec, machineOf(spec, 'cp1'), defragmentation), '/
 /** Members are called a1, a2 …, as in hexadecimal ids. The script runs on the machine of a1. */
 const ETCDCTL = `#!/bin/sh
 cd "$ROOT" || exit 1
-name=\${1#--endpoints=https://} name=\${name%:2379}; shift 4
+name=\${1#--endpoints=https://} name=\${name%:2379}; shift 6
 [ "$name" != 127.0.0.1 ] || name=a1
 [ ! -e "$name/down" ] || exit 1
 case $1 in

@@ -11,7 +11,7 @@ import type { Observed } from '../../../cluster/observe/observed.ts';
 import type { Context } from '../../../core/context.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { exactly } from '../../../core/time-factor.ts';
+import { exactly, type Timeout } from '../../../core/time-factor.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -47,7 +47,7 @@ export interface DrainOptions {
   /** Also deletes pods without a controller. */
   readonly force?: boolean;
   /** For each node, milliseconds. */
-  readonly deadlineMs?: number;
+  readonly deadlineMs?: Timeout;
 }
 
 export interface DrainReport {

@@ -4,6 +4,7 @@ import type { Context } from '../../../core/context.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { monitoringServiceIps, PROMETHEUS_PORT } from '../../../node/monitoring/names.ts';
+import { renderScript } from '../../../node/script.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Alert } from '../picture.ts';
 import { END_OF_ANSWER, type Link, openLink } from './link.ts';
@@ -13,12 +14,12 @@ export function hasMonitoring(spec: ClusterSpec): boolean {
 }
 
 /** Argument: the address. One answer has one line, which is JSON, or none. */
-const SCRIPT = `while read -r _; do
+const SCRIPT = renderScript(`while read -r _; do
   echo
-  curl -s --max-time 3 "$1" </dev/null && echo
+  curl -s --max-time $((3 * TIME_FACTOR)) "$1" </dev/null && echo
   echo ${END_OF_ANSWER}
 done
-`;
+`);
 
 /**
  * Answers each line with what Prometheus says of its alerts, for as long as the stream is there. Throws as

@@ -9,6 +9,7 @@ import type { ApiProbe } from '../../../cluster/kube/probe.ts';
 import { COMPONENT_LEASES } from '../../../cluster/kube/read.ts';
 import { wayTo } from '../../../cluster/kube/way.ts';
 import type { Context } from '../../../core/context.ts';
+import { scaled } from '../../../core/time-factor.ts';
 import { type Dial, dialTls } from '../../../drills/probes/http1.ts';
 import { keptConnection, type Patience } from '../../../drills/probes/http2.ts';
 import { type Client, notSent, type Question, type Reply } from '../../../drills/probes/operation.ts';
@@ -22,7 +23,7 @@ const DEADLINE_MS = 2_000;
  * A connection to a machine that has lost its power says nothing: it is given up after two seconds, so that the next
  * question finds the next machine.
  */
-const PATIENCE: Patience = { idleMs: 500, pongMs: 1_500 };
+const pings = (): Patience => ({ idleMs: 500, pongMs: scaled(1_500) });
 
 /** What the API said last. */
 export interface ApiLook {
@@ -64,9 +65,9 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   const ask = (host: string, port: number, question: Question): Promise<Reply> => {
     if (identity === undefined) return Promise.resolve(notSent('no credentials yet'));
     const dial = dialApi(ctx, fleet, { host, port }, identity);
-    const client = clients.get(host) ?? keptConnection(`https://${host}:${port}`, dial, PATIENCE);
+    const client = clients.get(host) ?? keptConnection(`https://${host}:${port}`, dial, pings());
     clients.set(host, client);
-    return client.ask(question, DEADLINE_MS);
+    return client.ask(question, scaled(DEADLINE_MS));
   };
   /** The first API server that answers, beginning with the endpoint. */
   const askAnybody = async (question: Question): Promise<string | undefined> => {

@@ -1,6 +1,7 @@
 // One persistent question-and-answer stream to a machine: cheap enough to ask every second, and its silence is an
 // answer too.
 import type { Duplex } from 'node:stream';
+import { scaled } from '../../../core/time-factor.ts';
 
 /** The line that ends every answer. */
 export const END_OF_ANSWER = 'end';
@@ -47,7 +48,7 @@ export function openLink({ open, patienceMs, onAnswer, now = Date.now }: LinkOpt
   let askedAtMs: number | undefined;
   let retryAtMs = 0;
   let pauseMs = FIRST_PAUSE_MS;
-  const isOverdue = () => askedAtMs !== undefined && now() - askedAtMs > patienceMs;
+  const isOverdue = () => askedAtMs !== undefined && now() - askedAtMs > scaled(patienceMs);
   const lose = (lost: Duplex | undefined) => {
     if (lost !== stream) return;
     stream = undefined;

@@ -4,7 +4,7 @@
 stop_member() {
   [ ! -e "$ETCD_MANIFEST" ] || mv "$ETCD_MANIFEST" "$FAULT_DIR/etcd.yaml"
   quiet=0
-  for _ in $(seq 600); do
+  for _ in $(seq $((600 * TIME_FACTOR))); do
     if [ -n "$(pids)" ]; then quiet=0; else quiet=$((quiet + 1)); fi
     [ "$quiet" -lt 10 ] || return 0
     sleep 0.1

@@ -4,7 +4,7 @@
 lock() {
   mkdir -p /run/quorate
   {
-    flock -w 5 9 || return 1
+    flock -w $((5 * TIME_FACTOR)) 9 || return 1
     holder=$(head -n 1 "$OPERATOR_LOCK_PATH" 2>/dev/null)
     case $1 in
       drop) [ "$holder" != "$2" ] || rm -f "$OPERATOR_LOCK_PATH" ;;
