@@ -148,7 +148,8 @@ async function runModule(frame: Frame, { command, run }: CommandModule, paramete
     if (typeof result === 'object') writeResult(session, options, command.kind, result);
   } catch (error) {
     await close();
-    const hinted = withTimeoutHint(toQuorateError(error), argv, frame.io.env);
+    // After --timeout or Ctrl-C, machines that were cut off look slow.
+    const hinted = session.ctx.signal.aborted ? error : withTimeoutHint(toQuorateError(error), argv, frame.io.env);
     frame.exitCode = reportError(frame.io, hinted, { ...options, logFile: logFile() });
   }
 }
