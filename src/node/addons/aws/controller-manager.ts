@@ -8,8 +8,8 @@ import { LOCKED_DOWN, NAMESPACE, ON_CONTROL_PLANES, workload } from './placement
 const NAME = 'aws-cloud-controller-manager';
 const SUBJECT: Subject = { kind: 'ServiceAccount', name: NAME, namespace: NAMESPACE };
 const PORT = 10_258;
-/** Each minor version of Kubernetes has its own. */
-const VERSIONS: Readonly<Record<number, string>> = { 34: 'v1.34.4', 35: 'v1.35.3', 36: 'v1.36.2', 37: 'v1.37.1' };
+/** One for each minor version of Kubernetes. Many git tags have no image: take only tags that others deploy. */
+const VERSIONS: Readonly<Record<number, string>> = { 34: 'v1.34.0', 35: 'v1.35.2', 36: 'v1.36.1', 37: 'v1.37.0' };
 
 export function controllerManagerObjects(spec: ClusterSpec): readonly KubeObject[] {
   return [

@@ -106,7 +106,7 @@ spec:
             - --configure-cloud-routes=false
             - --bind-address=127.0.0.1
             - --secure-port=10258
-          image: registry.k8s.io/provider-aws/cloud-controller-manager:v1.36.2
+          image: registry.k8s.io/provider-aws/cloud-controller-manager:v1.36.1
           imagePullPolicy: IfNotPresent
           livenessProbe:
             failureThreshold: 8
