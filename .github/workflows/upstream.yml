@@ -1,0 +1,93 @@
+# The only test against upstream's real servers. Everything else uses a replica, or builds from source.
+name: upstream
+
+on:
+  schedule:
+    - cron: "17 4 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  cluster:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    # Local machines need a Debian host, and their overlays cannot be on the container's own.
+    container:
+      image: debian:13
+      options: --privileged --init --cgroupns=host
+      volumes:
+        - /var/cache/quorate
+        - /var/lib/quorate
+        - /lib/modules:/lib/modules:ro
+    defaults:
+      run:
+        shell: bash
+    env:
+      NO_COLOR: "1"
+    steps:
+      - name: Install what the README asks for
+        run: apt-get update -q && apt-get install -y -q ca-certificates git jq make nodejs npm
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: make setup
+      - name: Start the demo from official downloads
+        env:
+          GOPROXY: "off"
+        run: |
+          ./quorate up --cluster demo --yes -o json | tee up.json
+          ./quorate artifacts list
+          jq --exit-status '.components.official > 0 and .components.built == 0' up.json
+      - name: Run a drill
+        run: ./quorate drill run api-server-kill --cluster demo --light-probes --yes --html drill.html
+      - name: Back up, rehearse and restore, with no server to download from
+        env:
+          HTTPS_PROXY: http://127.0.0.1:1
+          GOPROXY: "off"
+        run: |
+          ./quorate kubectl create configmap kept --from-literal=word=upstream
+          ./quorate etcd snapshot save
+          ./quorate kubectl delete configmap kept
+          ./quorate etcd snapshot rehearse
+          ./quorate restore latest --confirm demo
+          ./quorate health --wait
+          test "$(./quorate kubectl get configmap kept -o 'jsonpath={.data.word}')" = upstream
+      - name: Show the cluster after a failure
+        if: failure()
+        run: |
+          ./quorate status || true
+          ./quorate runs show --cluster demo
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: reports-${{ matrix.runner }}
+          path: |
+            up.json
+            drill.html
+          if-no-files-found: ignore
+
+  lock:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: make lock
+      - name: Show what to commit
+        if: always()
+        run: git diff src/artifacts/lock.json
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: lock
+          path: src/artifacts/lock.json
