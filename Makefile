@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = aws contract systems install manual clusters look usage policies change loss drills monitoring upgrades recovery alerts
-.PHONY: help setup setup-tests up down status check test test-all test-browser $(SUITES:%=test-%) bench bench-network bench-growth drills docs site pictures screenshots fmt clean
+.PHONY: help setup setup-tests up down status check test test-all test-browser $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -70,6 +70,9 @@ bench-growth: node_modules/.ready ## speed and memory of quorate with 10, 100 an
 docs: node_modules/.ready ## generate docs/reference and the JSON Schema
 	@node scripts/generate-schema.mjs
 	@node scripts/run-ts.mjs scripts/docs/generate.ts
+
+lock: node_modules/.ready ## pin the digests of upstream's downloads, for all listed releases or those in ARGS (internet)
+	@node scripts/run-ts.mjs scripts/lock/main.ts $(ARGS)
 
 site: site/.venv/.ready ## build the manual as a web site, which also works without a web server
 	@site/.venv/bin/sphinx-build --quiet --fail-on-warning -c site -d dist/site-cache . dist/site

@@ -52,7 +52,8 @@ const ACTS: Readonly<Record<Verb, (ctx: Context, spec: ClusterSpec, driver: Mach
     const confirm = async () => {
       throw new RangeError('up has something to do');
     };
-    const { conditions } = await up(ctx, spec, { confirm, drivers: () => driver });
+    const stock = async () => ({ official: 0, built: 0, fromBundle: 0, notCached: 0 });
+    const { conditions } = await up(ctx, spec, { confirm, drivers: () => driver, stock });
     return conditions.filter(({ state }) => state === 'failed').map(({ title, detail }) => `${title}: ${detail}`);
   },
   status: async (ctx, spec, driver) => {

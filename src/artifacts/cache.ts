@@ -1,6 +1,6 @@
 // The artifact cache on this host: artifacts/NAME/VERSION/FILE. A file is valid only with its record, FILE.json,
 // which is written last.
-import { chmod, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
+import { chmod, chown, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { writeAtomic } from '../core/atomic-file.ts';
@@ -100,8 +100,34 @@ export async function lookUp(key: FileKey, recipes: readonly string[] = []): Pro
     return { state: 'corrupt', path, reason: `${info.size} bytes, recorded ${record.sizeBytes}` };
   }
   if (recipes.length > 0 && !recipes.includes(record.recipe ?? '')) return { state: 'missing' };
+  if (await isForeign(path, info.uid)) return await takeOver(key, record, info.uid);
   if (info.mtimeMs === record.mtimeMs) return { state: 'cached', entry: { path, ...record } };
   return await compareContent(path, record, info.mtimeMs);
+}
+
+/** Its owner could change a file and keep its size and time. The owner of the directory is trusted anyway. */
+async function isForeign(path: string, uid: number): Promise<boolean> {
+  return uid !== 0 && uid !== process.geteuid?.() && uid !== (await stat(dirname(path))).uid;
+}
+
+/** Keeps the file if its content is right: the host may have no network to get it again. */
+async function takeOver(key: FileKey, record: FileRecord, uid: number): Promise<CacheState> {
+  const path = cachePath(key);
+  const unchecked = { ...record, mtimeMs: 0 };
+  try {
+    // First, so that the content is compared even after a crash.
+    await writeRecord(path, unchecked);
+    await makeOwn(key, path);
+  } catch {
+    return { state: 'corrupt', path, reason: `it belongs to the user ${uid}` };
+  }
+  return await compareContent(path, unchecked, (await stat(path)).mtimeMs);
+}
+
+async function makeOwn({ file }: FileKey, path: string): Promise<void> {
+  if (await isForeign(path, (await stat(path)).uid))
+    await chown(path, process.geteuid?.() ?? 0, process.getegid?.() ?? 0);
+  await chmod(path, /\.tar(\.gz)?$/.test(file) ? 0o644 : 0o755);
 }
 
 /** Like lookUp, and always reads the content. */
@@ -130,7 +156,7 @@ export async function store(
 ): Promise<CacheEntry> {
   const path = cachePath(key);
   return await orDiskFull(path, async () => {
-    await chmod(temporary, /\.tar(\.gz)?$/.test(key.file) ? 0o644 : 0o755);
+    await makeOwn(key, temporary);
     const digest = sha256 ?? (await sha256File(temporary));
     await mkdir(dirname(path), { recursive: true });
     await sync(temporary);

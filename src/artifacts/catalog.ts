@@ -138,6 +138,13 @@ export function rehearsalPrograms(kubernetesVersion: string): readonly BinaryArt
   ];
 }
 
+/** Adds the binaries that open and rehearse backups. */
+export function withRehearsal(artifacts: readonly Artifact[], kubernetesVersion: string): readonly Artifact[] {
+  const isNew = ({ name }: Artifact) => !artifacts.some((known) => known.kind === 'binary' && known.name === name);
+  const isFips = artifacts.some(({ fips }) => fips !== undefined);
+  return [...artifacts, ...withFips(rehearsalPrograms(kubernetesVersion), isFips).filter(isNew)];
+}
+
 function binaries(names: readonly string[], version: string, directory = '/usr/local/bin'): readonly BinaryArtifact[] {
   return names.map((name) => ({ kind: 'binary', name, version, installPath: `${directory}/${name}` }));
 }

@@ -1,11 +1,11 @@
 // Node.js for hosts that have none: the one that runs quorate, or the official build of the same version.
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { cachePath, lookUp, makeStaging, store, withCacheLock } from './cache.ts';
 import { type ReleaseNetwork, releaseNetwork } from './download/http.ts';
 import { downloadPublished } from './download/releases.ts';
+import { unpack } from './download/unpack.ts';
 import { withProgress } from './progress.ts';
 
 export interface NodeRuntime {
@@ -50,7 +50,7 @@ export async function nodeRuntime(
       });
       const staging = await makeStaging('node');
       const entry = `${base}/bin/node`;
-      await runCommand(ctx, ['tar', '-xzf', path, '-C', staging, entry], { timeoutMs: 300_000 });
+      await unpack(ctx, path, staging, [entry]);
       const unpacked = join(staging, 'node');
       await rename(join(staging, entry), unpacked);
       await store(key, unpacked, { source: 'download', tookMs: Date.now() - start });

@@ -35,6 +35,8 @@ export interface PullOptions {
   readonly registries?: RegistriesSpec;
   /** Asks registries also for images that were packed here, and keeps these if no registry answers. */
   readonly replacesPacked?: boolean;
+  /** Fails for what would have to be compiled or packed. */
+  readonly neverBuilds?: boolean;
   /** For tests: replaces downloads and builds, and disables registries. */
   readonly sources?: readonly BinarySource[];
   /** For tests: replaces registries. */
@@ -91,7 +93,7 @@ async function fill(
   const fromRegistries = options.sources === undefined ? registrySource(network, registries, access) : undefined;
   const images = options.images ?? fromRegistries;
   if (options.sources === undefined) void knock(ctx, network, upstreamUrls(uncached, registries));
-  const unpulled = await withoutPulled(ctx, uncached, images);
+  const unpulled = await withoutPulled(ctx, uncached, images, options.neverBuilds);
   // What was packed before and is still the best there is.
   const missing = options.replacesPacked ? await withoutCached(ctx, unpulled, undefined) : unpulled;
   await checkHostTools(missing);
@@ -105,7 +107,7 @@ async function fill(
     [...wanted.values()],
     [
       ...(bundle === undefined ? [] : [bundleSource(bundle)]),
-      ...(options.sources ?? [downloadSource(network), buildSource(network)]),
+      ...(options.sources ?? [downloadSource(network), ...(options.neverBuilds ? [] : [buildSource(network)])]),
     ],
   );
   for (const artifact of missing) await finish(ctx, artifact, packers.get(artifact));
@@ -163,20 +165,26 @@ async function withoutPulled(
   ctx: Context,
   missing: readonly Artifact[],
   source: ImageSource | undefined,
+  neverBuilds = false,
 ): Promise<readonly Artifact[]> {
   const images = missing.filter((artifact) => artifact.kind === 'image').filter(({ fips }) => fips === undefined);
-  if (source === undefined || images.length === 0) return missing;
-  const failures = await source(ctx, images);
-  const [reason] = failures.values();
-  if (reason !== undefined) {
+  const failures = source === undefined || images.length === 0 ? undefined : await source(ctx, images);
+  const rest = missing.filter(
+    (artifact) => artifact.kind !== 'image' || artifact.fips !== undefined || (failures?.has(artifact) ?? true),
+  );
+  const [reason] = failures?.values() ?? [];
+  const unpulled = rest.filter(({ kind }) => kind === 'image');
+  if (neverBuilds && unpulled.length > 0) {
+    const why = reason ?? 'upstream publishes no such builds';
+    throw new QuorateError('ARTIFACT_UNAVAILABLE', `${count(unpulled.length, 'image')} could not be pulled: ${why}`);
+  }
+  if (failures !== undefined && reason !== undefined) {
     const isKept = (await listArtifacts([...failures.keys()])).every(({ state }) => state === 'cached');
     const packed = `${failures.size} of ${count(images.length, 'image')}`;
     const doing = isKept ? `keeping ${packed} as packed here` : `packing ${packed} here`;
     ctx.emit('note', { text: `${doing}, because they could not be pulled: ${reason}` });
   }
-  return missing.filter(
-    (artifact) => artifact.kind !== 'image' || artifact.fips !== undefined || failures.has(artifact),
-  );
+  return rest;
 }
 
 /** Fails before the first build, not after it. */

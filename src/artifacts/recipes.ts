@@ -58,13 +58,18 @@ const CNI_PACKAGES = {
 };
 
 /** All binaries for a Kubernetes version, those in images and for tests included. Throws SPEC_UNSUPPORTED. */
-export function binaryRecipes(kubernetesVersion: string): readonly BinaryRecipe[] {
+export function binaryRecipes(kubernetesVersion: string, arch: string = goArch()): readonly BinaryRecipe[] {
   const versions = componentVersions(kubernetesVersion);
-  return [...nodePrograms(versions), ...addOns(versions), ...podNetworks(versions), ...forTests(versions)];
+  return [
+    ...nodePrograms(versions, arch),
+    ...addOns(versions, arch),
+    ...podNetworks(versions),
+    ...forTests(versions, arch),
+  ];
 }
 
-function nodePrograms({ kubernetes, etcd, containerd, runc, cniPlugins }: ComponentVersions): readonly BinaryRecipe[] {
-  const arch = goArch();
+function nodePrograms(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
+  const { kubernetes, etcd, containerd, runc, cniPlugins } = versions;
   const etcdBase = `etcd-${etcd}-linux-${arch}`;
   return [
     // https://kubernetes.io/releases/download/
@@ -110,11 +115,11 @@ function nodePrograms({ kubernetes, etcd, containerd, runc, cniPlugins }: Compon
   ];
 }
 
-function addOns(versions: ComponentVersions): readonly BinaryRecipe[] {
+function addOns(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
   const { kubernetes, coredns } = versions;
   return [
     recipe('coredns', projects.coredns(coredns, kubernetes), 'github.com/coredns/coredns', {
-      url: github('coredns/coredns', coredns, `coredns_${coredns.slice(1)}_linux_${goArch()}.tgz`),
+      url: github('coredns/coredns', coredns, `coredns_${coredns.slice(1)}_linux_${arch}.tgz`),
       checksum: '.sha256',
       entry: 'coredns',
     }),
@@ -123,9 +128,15 @@ function addOns(versions: ComponentVersions): readonly BinaryRecipe[] {
       projects.metricsServer(versions.metricsServer, kubernetes),
       'sigs.k8s.io/metrics-server/cmd/metrics-server',
     ),
-    ofPrometheus('prometheus', projects.prometheus(versions.prometheus), 'prometheus', '/cmd/prometheus'),
-    ofPrometheus('alertmanager', projects.alertmanager(versions.alertmanager), 'alertmanager', '/cmd/alertmanager'),
-    ofPrometheus('node_exporter', projects.nodeExporter(versions.nodeExporter), 'node_exporter', ''),
+    ofPrometheus('prometheus', projects.prometheus(versions.prometheus), 'prometheus', '/cmd/prometheus', arch),
+    ofPrometheus(
+      'alertmanager',
+      projects.alertmanager(versions.alertmanager),
+      'alertmanager',
+      '/cmd/alertmanager',
+      arch,
+    ),
+    ofPrometheus('node_exporter', projects.nodeExporter(versions.nodeExporter), 'node_exporter', '', arch),
     recipe('pause', projects.pause(versions.pause), 'build/pause/linux/pause.c'),
   ];
 }
@@ -150,9 +161,9 @@ function podNetworks({ kubernetes, flannel, cilium }: ComponentVersions): readon
   ];
 }
 
-function forTests({ prometheus }: ComponentVersions): readonly BinaryRecipe[] {
+function forTests({ prometheus }: ComponentVersions, arch: string): readonly BinaryRecipe[] {
   return [
-    ofPrometheus('prometheus', projects.prometheus(prometheus), 'promtool', '/cmd/promtool'),
+    ofPrometheus('prometheus', projects.prometheus(prometheus), 'promtool', '/cmd/promtool', arch),
     recipe('agnhost', projects.agnhost(AGNHOST_VERSION), 'k8s.io/kubernetes/test/images/agnhost'),
     recipe('versitygw', projects.versitygw(VERSITYGW_VERSION), 'github.com/versity/versitygw/cmd/versitygw'),
   ];
@@ -173,9 +184,15 @@ function recipe(
 }
 
 /** Each release of the Prometheus project is an archive with a directory of the same name. */
-function ofPrometheus(repository: string, project: SourceProject, name: string, source: string): BinaryRecipe {
+function ofPrometheus(
+  repository: string,
+  project: SourceProject,
+  name: string,
+  source: string,
+  arch: string,
+): BinaryRecipe {
   const { version } = project;
-  const base = `${repository}-${version.slice(1)}.linux-${goArch()}`;
+  const base = `${repository}-${version.slice(1)}.linux-${arch}`;
   return recipe(name, project, `github.com/prometheus/${repository}${source}`, {
     url: github(`prometheus/${repository}`, version, `${base}.tar.gz`),
     checksum: 'sha256sums.txt',

@@ -2,11 +2,6 @@
 import { stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
-import { rehearsalPrograms, withFips } from '../artifacts/catalog.ts';
-import { componentVersions } from '../artifacts/components.ts';
-import { pullArtifacts } from '../artifacts/pull.ts';
-import { learnRelease } from '../artifacts/releases/learn.ts';
-import type { BinaryArtifact } from '../artifacts/types.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { workDir } from '../core/paths.ts';
@@ -16,6 +11,7 @@ import { type ArchiveLabel, withoutSuffix } from './archive/format.ts';
 import { type OpenArchive, openArchive, readLabelBeside } from './archive/open.ts';
 import { chooseArchive, fetchArchive, listArchives, type StoredArchive } from './archive/store.ts';
 import { type KeyFiles, readKeys } from './key-files.ts';
+import { etcdutlFor } from './programs.ts';
 
 /** A backup of the store, or a file on this host. */
 export type FoundBackup =
@@ -38,12 +34,7 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
   };
 }
 
-/** Programs of the versions that made the backup, on this host. */
-export type BackupPrograms = Readonly<Record<'etcd' | 'etcdctl' | 'etcdutl' | 'kube-apiserver', string>>;
-
-export interface OpenBackup extends Omit<OpenArchive, 'close'> {
-  readonly programs: BackupPrograms;
-}
+export type OpenBackup = Omit<OpenArchive, 'close'>;
 
 /** What the user gives to open a backup. */
 export interface OpenOptions extends KeyFiles {
@@ -66,36 +57,20 @@ export async function withOpenBackup<T>(
   const scratch = await openScratch(workDir(), 'fetched');
   try {
     const path = 'path' in found ? found.path : await fetchArchive(ctx, fleet, found, scratch.path);
-    const version = found.label?.kubernetesVersion ?? fleet.spec.kubernetesVersion;
     const keys = await readKeys(ctx, cluster, keyFiles);
-    await learnRelease(ctx, version, { bundle });
-    const programs = await pullPrograms(ctx, withFips(rehearsalPrograms(version), fleet.spec.fips), bundle);
+    const etcdutl = await etcdutlFor(ctx, fleet.spec, found.label, bundle);
     const archive = await openArchive(ctx, path, {
       ...keys,
-      etcdutl: programs.etcdutl,
+      etcdutl: etcdutl.path,
       workDir: workDir(),
-      expected: { cluster, etcdVersion: componentVersions(version).etcd.replace(/^v/, '') },
+      expected: { cluster, etcdVersion: etcdutl.version.replace(/^v/, '') },
     });
     try {
-      return await work({ ...archive, programs });
+      return await work(archive);
     } finally {
       await archive.close();
     }
   } finally {
     await scratch.remove();
   }
-}
-
-async function pullPrograms(
-  ctx: Context,
-  programs: readonly BinaryArtifact[],
-  bundle: BundleOpener | undefined,
-): Promise<BackupPrograms> {
-  // Programs that are in the cache already are no news.
-  const emit: Context['emit'] = (code, data) => {
-    const isCached = code === 'artifact.ready' && (data as { source?: string }).source === 'cache';
-    if (!isCached) ctx.emit(code, data);
-  };
-  const cached = await pullArtifacts({ ...ctx, emit }, programs, { bundle });
-  return Object.fromEntries(cached.map(({ artifact, path }) => [artifact.name, path])) as BackupPrograms;
 }

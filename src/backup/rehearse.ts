@@ -16,6 +16,7 @@ import { BACKUP_STATE_DIR } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type Content, differences, readContentHere } from './archive/content.ts';
 import { findBackup, type OpenBackup, type OpenOptions, withOpenBackup } from './open-backup.ts';
+import { type BackupPrograms, programsToRehearse } from './programs.ts';
 import {
   apiGet,
   countObjects,
@@ -64,7 +65,8 @@ export async function rehearseBackup(
     const found = await findBackup(ctx, fleet, wanted);
     archive = found.name;
     return await withOpenBackup(ctx, fleet, found, options, async (backup) => {
-      const { conditions, restoreMs } = await runChecks(ctx, backup);
+      const programs = await programsToRehearse(ctx, spec, found.label, options.bundle);
+      const { conditions, restoreMs } = await runChecks(ctx, backup, programs);
       const failures = conditions.filter(({ state }) => state === 'failed');
       const error = failures.map(({ title, detail }) => `${title}: ${detail}`).join('; ');
       const { takenAt, snapshotBytes, kubernetesVersion } = backup.meta;
@@ -119,14 +121,14 @@ interface CheckResult {
 }
 
 /** Stops the programs and removes their directory in the end; the next rehearsal does so after a crash. */
-async function runChecks(ctx: Context, backup: OpenBackup): Promise<CheckResult> {
+async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupPrograms): Promise<CheckResult> {
   const startMs = Date.now();
   const { meta } = backup;
   const checks = new Checks(ctx);
   const scratch = await openScratch(workDir(), 'rehearsal');
   const running: Background[] = [];
   try {
-    const cluster = await prepareScratch(scratch.path, backup.programs);
+    const cluster = await prepareScratch(scratch.path, programs);
     await checks.require('restore', 'the snapshot is restored', async () => {
       await restoreSnapshot(ctx, cluster, backup.snapshotPath);
       return `${meta.snapshotBytes} bytes in ${formatDuration(Date.now() - startMs)}`;

@@ -12,7 +12,8 @@ import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { scaled, scaledFlags, timeoutSignal } from '../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
-import type { BackupPrograms, OpenBackup } from './open-backup.ts';
+import type { OpenBackup } from './open-backup.ts';
+import type { BackupPrograms } from './programs.ts';
 
 export interface ScratchCluster {
   readonly directory: string;

@@ -1,4 +1,5 @@
 // What the commands that change a cluster share: the plan before the question, and the result after it.
+import type { ComponentOrigins } from '../artifacts/stock.ts';
 import type { LonelyKey } from '../backup/archive/keys.ts';
 import type { ChangeReport } from '../change/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
@@ -8,6 +9,7 @@ import type { Theme } from '../core/terminal/theme.ts';
 import { formatDuration } from '../core/wait.ts';
 import type { Result } from './command.ts';
 import { lonelyKeyLines } from './screens/lonely-key.ts';
+import { originsLine } from './screens/origins.ts';
 import { planWarnings, renderPlan } from './screens/plan-screen.ts';
 import type { Session } from './session.ts';
 
@@ -33,9 +35,12 @@ export function changeResult<R extends ChangeReport>(
 }
 
 /** How a change ended, and the commands to type next. */
-function renderChange(report: ChangeReport & { readonly backupKey?: LonelyKey }, theme: Theme): string {
+function renderChange(
+  report: ChangeReport & { readonly backupKey?: LonelyKey; readonly components?: ComponentOrigins },
+  theme: Theme,
+): string {
   const { style, glyphs } = theme;
-  const { cluster, changes, conditions, skipped, backupKey } = report;
+  const { cluster, changes, conditions, skipped, backupKey, components } = report;
   const took = style.dim(formatDuration(report.durationMs));
   const failed = conditions.filter(({ state }) => state === 'failed');
   const verdict =
@@ -57,5 +62,6 @@ function renderChange(report: ChangeReport & { readonly backupKey?: LonelyKey },
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
     ...(backupKey === undefined ? [] : ['', ...lonelyKeyLines(backupKey, theme)]),
     ...(changes === 0 ? [] : next),
+    ...(components === undefined ? [] : ['', originsLine(components, theme)]),
   ].join('\n');
 }

@@ -290,7 +290,7 @@ export const ERRORS = {
   },
   ARTIFACT_CORRUPT: {
     family: 'artifact',
-    meaning: 'a file in the cache or in a bundle does not match its checksum',
+    meaning: 'a file in the cache or in a bundle does not match its checksum, or a download differs from the lock file',
     hint: 'run: quorate artifacts pull',
   },
   SIGNATURE_INVALID: {

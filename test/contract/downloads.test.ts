@@ -56,7 +56,12 @@ describe('downloads', () => {
     writeFileSync(join(SETTINGS, 'resolv.conf'), lines.join(''));
     const { stdout } = await mustRun(['artifacts', 'pull', name, '-f', CLUSTER_FILE, '-o', 'json'], {
       under: ['ip', 'netns', 'exec', NAMESPACE],
-      env: { QUORATE_CACHE_DIR: join(dir, 'cache'), SSL_CERT_FILE: join(dir, 'authority.pem'), ...env },
+      env: {
+        QUORATE_CACHE_DIR: join(dir, 'cache'),
+        QUORATE_LOCK_FILE: '/dev/null',
+        SSL_CERT_FILE: join(dir, 'authority.pem'),
+        ...env,
+      },
     });
     return (JSON.parse(stdout) as ArtifactReport).artifacts;
   }

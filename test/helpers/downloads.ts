@@ -94,24 +94,30 @@ export async function startProxy(target: Place, { port, answer }: ProxyOptions =
   return { ...(await listen(server, port)), asked, credentials };
 }
 
-/** A name server that says 127.0.0.1 for every name, or nothing at all. */
-export async function startNameServer(isSilent = false, address = '127.0.0.1', port = 0): Promise<Place> {
+/** A DNS server that says 127.0.0.1 and ::1 for every name. It can ignore all queries, or some. */
+export async function startNameServer(
+  ignores: boolean | ((type: 'A' | 'AAAA') => boolean) = false,
+  address = '127.0.0.1',
+  port = 0,
+): Promise<Place> {
   const socket = createSocket('udp4');
   socket.on('message', (query, client) => {
-    if (!isSilent) socket.send(answerTo(query), client.port, client.address);
+    const end = query.indexOf(0, 12) + 5;
+    const type = query.readUInt16BE(end - 4) === 1 ? 'A' : 'AAAA';
+    if (typeof ignores === 'boolean' ? ignores : ignores(type)) return;
+    socket.send(answerTo(query.subarray(0, end), type), client.port, client.address);
   });
   await new Promise<void>((resolve) => socket.bind(port, address, resolve));
   return { port: socket.address().port, close: () => new Promise((resolve) => socket.close(() => resolve())) };
 }
 
-/** RFC 1035, 4.1: the question again, and one address for type A. */
-function answerTo(query: Buffer): Buffer {
-  const end = query.indexOf(0, 12) + 5;
-  const isAddress = query.readUInt16BE(end - 4) === 1;
-  const header = Buffer.from(query.subarray(0, 12));
-  header.writeUInt16BE(0x8180, 2);
-  header.writeUInt16BE(isAddress ? 1 : 0, 6);
-  header.writeUInt32BE(0, 8);
-  const record = Buffer.from([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 127, 0, 0, 1]);
-  return Buffer.concat([header, query.subarray(12, end), ...(isAddress ? [record] : [])]);
+/** RFC 1035, 4.1: the question again, and one address. */
+function answerTo(query: Buffer, type: 'A' | 'AAAA'): Buffer {
+  const start = Buffer.from(query);
+  start.writeUInt16BE(0x8180, 2);
+  start.writeUInt16BE(1, 6);
+  start.writeUInt32BE(0, 8);
+  const address = type === 'A' ? [127, 0, 0, 1] : [...Array<number>(15).fill(0), 1];
+  const record = [0xc0, 12, 0, type === 'A' ? 1 : 28, 0, 1, 0, 0, 0, 60, 0, address.length, ...address];
+  return Buffer.concat([start, Buffer.from(record)]);
 }

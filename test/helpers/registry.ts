@@ -24,7 +24,7 @@ export interface RemoteImage {
 const DOCKER = 'application/vnd.docker';
 const OCI = 'application/vnd.oci.image';
 /** Registries have both kinds. */
-const TYPES = {
+export const TYPES = {
   docker: {
     index: `${DOCKER}.distribution.manifest.list.v2+json`,
     manifest: `${DOCKER}.distribution.manifest.v2+json`,

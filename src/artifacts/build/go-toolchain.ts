@@ -12,6 +12,7 @@ import { goArch } from '../components.ts';
 import { type ReleaseNetwork, releaseNetwork, withoutSecrets } from '../download/http.ts';
 import { downloadPublished } from '../download/releases.ts';
 import { type DownloadOptions, downloadResumable } from '../download/resume.ts';
+import { unpack } from '../download/unpack.ts';
 import { withProgress } from '../progress.ts';
 import { isFatal } from '../source.ts';
 import { unpackModule } from './module-zip.ts';
@@ -37,7 +38,6 @@ const RELEASE: GoRelease = {
 };
 /** The module that the go command itself downloads to switch versions. */
 const MODULE = 'golang.org/toolchain';
-const UNPACK_DEADLINE_MS = 10 * 60_000;
 
 /** All but the network is for tests. */
 interface GoOptions {
@@ -117,7 +117,7 @@ async function fromSite(
 ): Promise<string> {
   const url = archiveUrl(release);
   const { path } = await downloadPublished(ctx, network, { url, checksumUrl: `${url}.sha256` }, options);
-  await runCommand(ctx, ['tar', '-xzf', path, '-C', staging], { timeoutMs: UNPACK_DEADLINE_MS });
+  await unpack(ctx, path, staging);
   await rm(path, { force: true });
   return join(staging, 'go');
 }

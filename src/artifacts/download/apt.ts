@@ -5,6 +5,7 @@ import { type ExecOptions, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lowerCaseProxies } from '../../core/proxy.ts';
+import { scaled } from '../../core/time-factor.ts';
 
 const DEADLINE_MS = 10 * 60_000;
 
@@ -28,7 +29,7 @@ export function aptOptions({ root, archives, status }: AptPaths): readonly strin
     // apt's own user could not write to the cache.
     'APT::Sandbox::User': '',
     'Acquire::Retries': '1',
-    'Acquire::http::Timeout': '20',
+    'Acquire::http::Timeout': String(scaled(20)),
   };
   return Object.entries(settings).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
 }

@@ -6,11 +6,12 @@ import https from 'node:https';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
 import { proxyAuthorization, proxyFor } from '../../core/proxy.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { decodeText } from '../../core/user-text.ts';
-import { type HostResolver, hostResolver } from './resolve.ts';
+import { type HostResolver, hostResolver, ResolverTimeout } from './resolve.ts';
 
-/** TCP sends its first packet three times within 5 s. */
-const DEADLINES_MS = { connect: 5_000, response: 20_000, idle: 30_000 } as const;
+/** TCP repeats a lost first packet after 1 s. Node's default abandons each address but the last after 250 ms. */
+const DEADLINES_MS = { address: 2_500, connect: 5_000, response: 20_000, idle: 30_000 } as const;
 /** Debian's list of trusted authorities. A proxy that reads TLS adds its own here. */
 const SYSTEM_AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt';
 
@@ -21,14 +22,14 @@ export interface Surroundings {
   readonly authorities: ReadonlyMap<string, string>;
 }
 
-/** Returns the beginning of the answer. Throws RequestError. */
-type Get = (url: URL, headers: OutgoingHttpHeaders, signal: AbortSignal) => Promise<IncomingMessage>;
+/** Returns the beginning of the response. Attempt n waits n times as long for a connection. Throws RequestError. */
+type Get = (url: URL, headers: OutgoingHttpHeaders, signal: AbortSignal, attempt: number) => Promise<IncomingMessage>;
 
 /**
- * What a failure means for the next attempt: unreachable (no connection), refused (the server may be starting),
- * broken (the connection was lost), or final (it would fail again).
+ * What a failure means for the next attempt: unreachable (no address or route), unconnected (packets may be lost, or
+ * the server starting), broken (the connection was lost), or final (it would fail again).
  */
-type Fault = 'unreachable' | 'refused' | 'broken' | 'final';
+type Fault = 'unreachable' | 'unconnected' | 'broken' | 'final';
 
 export class RequestError extends Error {
   readonly fault: Fault;
@@ -39,7 +40,7 @@ export class RequestError extends Error {
   }
 }
 
-/** Requests of one run. Each name is resolved once; authorities are read once. */
+/** Requests of one run. Each name is resolved once, CAs are read once, and connections are used again. */
 export function getter({
   env = process.env,
   resolve = hostResolver(),
@@ -53,22 +54,26 @@ export function getter({
     return context;
   };
 
-  const connectionTo = async (to: URL) => {
+  const agents = { http: new http.Agent({ keepAlive: true }), https: new https.Agent({ keepAlive: true }) };
+
+  const connectionTo = async (to: URL, attempt: number) => {
     const { protocol, hostname } = to;
     const addresses = await resolve(hostname).catch((error: Error) => {
-      throw new RequestError(error.message, 'unreachable');
+      throw new RequestError(error.message, error instanceof ResolverTimeout ? 'unconnected' : 'unreachable');
     });
     const lookup: http.RequestOptions['lookup'] = (_host, options, done) =>
       options.all ? done(null, [...addresses]) : done(null, addresses[0]?.address ?? '', addresses[0]?.family);
-    return { lookup, agent: false, ...(protocol === 'https:' ? { secureContext: secureContext(to) } : {}) } as const;
+    const transport =
+      protocol === 'https:' ? { agent: agents.https, secureContext: secureContext(to) } : { agent: agents.http };
+    return { lookup, autoSelectFamilyAttemptTimeout: scaled(DEADLINES_MS.address * attempt), ...transport };
   };
 
-  return async (url, headers, signal) => {
+  return async (url, headers, signal, attempt) => {
     const proxy = proxyFor(url, env);
     if (proxy === undefined) {
-      return answerTo(start(url, { ...(await connectionTo(url)), headers, signal }), url.hostname);
+      return answerTo(start(url, { ...(await connectionTo(url, attempt)), headers, signal }), url.hostname, attempt);
     }
-    const via = { ...(await connectionTo(proxy)), signal };
+    const via = { ...(await connectionTo(proxy, attempt)), agent: false, signal };
     const place = `${url.hostname} through the proxy ${proxy.host}`;
     // Without the password of the proxy, which would become a header.
     const origin = new URL(proxy.origin);
@@ -76,20 +81,25 @@ export function getter({
     const credentials = authorization === undefined ? {} : { 'proxy-authorization': authorization };
     if (url.protocol === 'http:') {
       const path = `http://${url.host}${url.pathname}${url.search}`;
-      return answerTo(start(origin, { ...via, path, headers: { ...headers, host: url.host, ...credentials } }), place);
+      return answerTo(
+        start(origin, { ...via, path, headers: { ...headers, host: url.host, ...credentials } }),
+        place,
+        attempt,
+      );
     }
     const target = `${url.hostname}:${url.port || 443}`;
     const tunnelled = { ...via, method: 'CONNECT', path: target, headers: { host: target, ...credentials } };
-    const socket = await tunnel(start(origin, tunnelled), place);
+    const socket = await tunnel(start(origin, tunnelled), place, attempt);
     const createConnection = () => tls.connect({ socket, servername: url.hostname, secureContext: secureContext(url) });
-    return answerTo(start(url, { headers, signal, createConnection }), place, true);
+    // Without an agent, Node takes port 80 for the default and writes it into the Host header.
+    return answerTo(start(url, { headers, signal, createConnection, defaultPort: 443 }), place, attempt, true);
   };
 }
 
 /** A connection that the proxy forwards unread (RFC 9110, 9.3.6). */
-async function tunnel(request: ClientRequest, place: string): Promise<Socket> {
+async function tunnel(request: ClientRequest, place: string, attempt: number): Promise<Socket> {
   const connected = new Promise<Socket>((resolve) => request.once('connect', (_response, socket) => resolve(socket)));
-  const { statusCode = 0, statusMessage } = await answerTo(request, place);
+  const { statusCode = 0, statusMessage } = await answerTo(request, place, attempt);
   const socket = await connected;
   if (statusCode === 200) return socket;
   socket.destroy();
@@ -100,20 +110,23 @@ function start(url: URL, options: https.RequestOptions): ClientRequest {
   return (url.protocol === 'https:' ? https : http).request(url, options).end();
 }
 
-function answerTo(request: ClientRequest, place: string, isOpen = false): Promise<IncomingMessage> {
+function answerTo(request: ClientRequest, place: string, attempt: number, isOpen = false): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    let isConnected = isOpen;
+    let isConnected = false;
+    const connectMs = scaled(DEADLINES_MS.connect * attempt);
     const timers = [
-      setTimeout(() => request.destroy(new Error('no response')), DEADLINES_MS.response),
-      setTimeout(() => isConnected || request.destroy(new Error('no connection')), DEADLINES_MS.connect),
+      setTimeout(() => request.destroy(new Error('no response')), connectMs + scaled(DEADLINES_MS.response)),
+      setTimeout(() => isConnected || request.destroy(new Error('no connection')), connectMs),
     ];
     const end = () => timers.forEach(clearTimeout);
     request.once('socket', (socket) => {
+      isConnected = request.reusedSocket || isOpen;
+      if (isConnected) return;
       socket.once('connect', () => {
         isConnected = true;
       });
     });
-    request.setTimeout(DEADLINES_MS.idle, () => request.destroy(new Error('the connection went silent')));
+    request.setTimeout(scaled(DEADLINES_MS.idle), () => request.destroy(new Error('the connection went silent')));
     for (const event of ['response', 'connect'])
       request.once(event, (answer: IncomingMessage) => {
         end();
@@ -127,10 +140,13 @@ function answerTo(request: ClientRequest, place: string, isOpen = false): Promis
   });
 }
 
-function faultOf({ code }: NodeJS.ErrnoException, isConnected: boolean): Fault {
-  if (!isConnected) return code === 'ECONNREFUSED' || code === 'ECONNRESET' ? 'refused' : 'unreachable';
+function faultOf(error: NodeJS.ErrnoException, isConnected: boolean): Fault {
+  // A name with several addresses has an error for each.
+  const errors: readonly NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
   // Our own deadlines have no code; untrusted certificates have one.
-  return code === undefined || ['ECONNRESET', 'EPIPE', 'ETIMEDOUT'].includes(code) ? 'broken' : 'final';
+  const has = (...codes: readonly string[]): boolean => errors.some(({ code }) => !code || codes.includes(code));
+  if (!isConnected) return has('ETIMEDOUT', 'ECONNREFUSED', 'ECONNRESET') ? 'unconnected' : 'unreachable';
+  return has('ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH') ? 'broken' : 'final';
 }
 
 /** Statuses that are worth another attempt; curl's --retry has the same list. */

@@ -2,10 +2,10 @@
 import { createReadStream } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import type { Context } from '../../core/context.ts';
-import { messageOf } from '../../core/errors.ts';
+import { messageOf, type QuorateError } from '../../core/errors.ts';
 import type { ReleaseFile } from '../recipes.ts';
 import { verifyOpenPgp } from '../signatures/openpgp.ts';
-import { missingSignature, skipsSignature, wrongSignature } from '../signatures/policy.ts';
+import { discarded, missingSignature, skipsSignature, wrongSignature } from '../signatures/policy.ts';
 import type { FileSigning } from '../signatures/signers.ts';
 import { isTransient } from './connect.ts';
 import { type ReleaseNetwork, type RequestOptions, readSmall } from './http.ts';
@@ -16,8 +16,8 @@ interface Download {
 }
 
 /**
- * Returns who signed the file; undefined if that is not checked. Throws SIGNATURE_INVALID (and removes the file),
- * SIGNATURE_MISSING, ABORTED, or an Error with a short reason if the server is busy or away.
+ * Returns who signed the file; undefined if that is not checked. Removes a file whose signature is wrong or missing,
+ * and throws as `discarded`. Throws ABORTED, or an Error with a short reason if the server is busy or away.
  */
 export async function verifyFileSignature(
   ctx: Context,
@@ -27,17 +27,20 @@ export async function verifyFileSignature(
   options: RequestOptions,
 ): Promise<string | undefined> {
   if (signing === undefined || skipsSignature(ctx, url, signing.signer)) return undefined;
+  const discard = async (error: QuorateError): Promise<Error> => {
+    await rm(download.path, { force: true });
+    return discarded(ctx, error);
+  };
   const verify = await verifierFor(url, signing, async (address) => {
     const { status, body } = await readSmall(ctx, network, address, options);
     if (status === 200) return body;
     const reason = `${address} answered ${status}`;
-    throw isTransient(status) ? new Error(reason) : missingSignature(url, signing.signer, reason);
+    throw isTransient(status) ? new Error(reason) : await discard(missingSignature(url, signing.signer, reason));
   });
   try {
     return await verify(download);
   } catch (error) {
-    await rm(download.path, { force: true });
-    throw wrongSignature(url, signing.signer, messageOf(error));
+    throw await discard(wrongSignature(url, signing.signer, messageOf(error)));
   }
 }
 

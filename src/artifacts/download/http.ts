@@ -1,9 +1,10 @@
-// HTTP for downloads: follows redirects, tries busy servers again, and remembers unreachable hosts, so that a host
-// without Internet access finds out once and not for each file.
+// HTTP for downloads: follows redirects, retries after lost packets and busy servers, and remembers unreachable hosts,
+// so that a host without Internet access finds out once and not for each file.
 import type { IncomingMessage } from 'node:http';
 import type { Context } from '../../core/context.ts';
 import { abortError, formatDuration, sleep, throwIfAborted } from '../../core/wait.ts';
 import { getter, isTransient, RequestError, type Surroundings } from './connect.ts';
+import { InterruptedError } from './interrupted.ts';
 
 const MAX_REDIRECTS = 5;
 /** Before each further attempt. */
@@ -19,7 +20,7 @@ export interface RequestOptions {
 
 /** HTTP GET for one run. */
 export interface ReleaseNetwork {
-  /** Returns the last answer, whatever its status. Throws an Error with a short reason, ABORTED. */
+  /** Returns the last answer, whatever its status. Throws RequestError, InterruptedError, ABORTED. */
   open(ctx: Context, url: string, options?: RequestOptions): Promise<IncomingMessage>;
 }
 
@@ -35,10 +36,14 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
   const unreachable = new Map<string, RequestError>();
   /** Hosts that failed after all pauses get one attempt for each further file. */
   const failing = new Set<string>();
+  /** These hosts are never taken for unreachable. */
+  const responded = new Set<string>();
 
-  const attempt = async (ctx: Context, url: URL, headers: RequestOptions['headers']): Promise<Outcome> => {
+  const attempt = async (ctx: Context, url: URL, headers: RequestOptions['headers'], nth: number): Promise<Outcome> => {
     try {
-      return await get(url, { 'user-agent': 'quorate', ...headers }, ctx.signal);
+      const response = await get(url, { 'user-agent': 'quorate', ...headers }, ctx.signal, nth);
+      responded.add(url.host);
+      return response;
     } catch (error) {
       if (ctx.signal.aborted) throw abortError(ctx.signal);
       return error instanceof RequestError ? error : new RequestError((error as Error).message, 'final');
@@ -47,27 +52,35 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
 
   const request = async (ctx: Context, url: URL, { headers, onWait }: RequestOptions): Promise<IncomingMessage> => {
     const known = unreachable.get(url.host);
-    if (known !== undefined) throw known;
-    let outcome = await attempt(ctx, url, headers);
+    if (known !== undefined && !responded.has(url.host)) throw known;
+    let outcome = await attempt(ctx, url, headers, 1);
     for (const [index, pauseMs] of (failing.has(url.host) ? [] : pausesMs).entries()) {
-      const waitMs = pauseAfter(outcome, pauseMs, index === 0);
+      const waitMs = pauseAfter(outcome, pauseMs, index === 0, responded.has(url.host));
       if (waitMs === undefined) break;
       const reason = outcome instanceof Error ? outcome.message : `${url.host} answered ${outcome.statusCode}`;
       onWait?.(`${reason}; trying again in ${formatDuration(waitMs)}`);
       if (!(outcome instanceof Error)) outcome.resume();
       await sleep(waitMs, ctx);
-      outcome = await attempt(ctx, url, headers);
+      outcome = await attempt(ctx, url, headers, index + 2);
     }
     if (!(outcome instanceof Error)) {
       if (isTransient(outcome.statusCode ?? 0)) failing.add(url.host);
+      else failing.delete(url.host);
       return outcome;
     }
-    if (outcome.fault === 'unreachable' || outcome.fault === 'refused') unreachable.set(url.host, outcome);
-    else failing.add(url.host);
+    failing.add(url.host);
+    if (outcome.fault === 'final') throw outcome;
+    if (responded.has(url.host)) throw new InterruptedError(outcome.message, { cause: outcome });
+    if (outcome.fault !== 'broken') unreachable.set(url.host, outcome);
     throw outcome;
   };
+  return { open: following(request) };
+}
 
-  const open: ReleaseNetwork['open'] = async (ctx, url, options = {}) => {
+type Request = (ctx: Context, url: URL, options: RequestOptions) => Promise<IncomingMessage>;
+
+function following(request: Request): ReleaseNetwork['open'] {
+  return async (ctx, url, options = {}) => {
     let current = new URL(url);
     let { headers = {} } = options;
     for (let hop = 0; hop <= MAX_REDIRECTS; hop++) {
@@ -83,13 +96,14 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
     }
     throw new Error(`${withoutSecrets(url)}: more than ${MAX_REDIRECTS} redirects`);
   };
-  return { open };
 }
 
 /** Undefined if another attempt would fail again, or the server wants a longer pause than allowed. */
-function pauseAfter(outcome: Outcome, pauseMs: number, isFirst: boolean): number | undefined {
+function pauseAfter(outcome: Outcome, pauseMs: number, isFirst: boolean, hasResponded: boolean): number | undefined {
   if (outcome instanceof Error) {
-    return outcome.fault === 'broken' || (outcome.fault === 'refused' && isFirst) ? pauseMs : undefined;
+    // A firewall that drops packets looks like a lossy line, so an unknown host gets one more attempt only.
+    const isRepeated = { final: false, broken: true, unconnected: hasResponded || isFirst, unreachable: hasResponded };
+    return isRepeated[outcome.fault] ? pauseMs : undefined;
   }
   if (!isTransient(outcome.statusCode ?? 0)) return undefined;
   const askedMs = retryAfterMs(outcome.headers['retry-after']);
@@ -151,7 +165,7 @@ export async function readSmall(
     } catch (error) {
       throwIfAborted(ctx);
       if (read < MAX_READS) continue;
-      throw new Error(`${withoutSecrets(url)}: ${(error as Error).message}`);
+      throw new InterruptedError(`${withoutSecrets(url)}: ${(error as Error).message}`);
     }
     if (size > MAX_SMALL_BYTES) throw new Error(`${withoutSecrets(url)}: the answer is too long`);
     return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) };

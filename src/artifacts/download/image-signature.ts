@@ -3,10 +3,11 @@ import { z } from 'zod';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { reportUnsignedImage, skipsSignature, wrongSignature } from '../signatures/policy.ts';
+import { discarded, reportUnsignedImage, skipsSignature, wrongSignature } from '../signatures/policy.ts';
 import { signerOfImage } from '../signatures/signers.ts';
 import type { KeylessSignature } from '../signatures/sigstore.ts';
 import type { ImageArtifact } from '../types.ts';
+import { InterruptedError } from './interrupted.ts';
 import { descriptorSchema, type Repository } from './registry.ts';
 
 const CLAIM_TYPE = 'application/vnd.dev.cosign.simplesigning.v1+json';
@@ -25,8 +26,8 @@ const listsSchema = z.object({ layers: entriesSchema, manifests: entriesSchema }
 type Found = { readonly claim: Buffer; readonly signature: KeylessSignature } | { readonly attestation: Buffer };
 
 /**
- * Returns who signed the digest; undefined if the image is used without a signature. Throws SIGNATURE_INVALID,
- * SIGNATURE_MISSING, ABORTED.
+ * Returns who signed the digest; undefined if the image is used without a signature. Throws as `discarded` for a wrong
+ * one, SIGNATURE_MISSING, InterruptedError, ABORTED.
  */
 export async function verifyImageSignature(
   ctx: Context,
@@ -51,7 +52,8 @@ export async function verifyImageSignature(
       if (!(isMirror && error instanceof OtherSignerError)) wrong.add(messageOf(error));
     }
   }
-  if (wrong.size > 0) throw wrongSignature(subject, signer, [...wrong, ...(unread ? [unread] : [])].join('; '));
+  const reasons = [...wrong, ...(unread ? [unread] : [])].join('; ');
+  if (wrong.size > 0) throw discarded(ctx, wrongSignature(subject, signer, reasons));
   reportUnsignedImage(ctx, subject, signer, unread ?? 'the registry does not have it');
   return undefined;
 }
@@ -67,6 +69,8 @@ async function* signaturesOf(
       yield* find(ctx, repository, digest);
     } catch (error) {
       throwIfAborted(ctx);
+      // A bad line must not turn a signed image into an unsigned one.
+      if (error instanceof InterruptedError) throw error;
       yield { failure: messageOf(error) };
     }
   }

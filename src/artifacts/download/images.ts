@@ -1,23 +1,23 @@
 // Upstream's images: downloaded by digest, and stored as archives that containerd imports.
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { RegistriesSpec } from '../../spec/types.ts';
 import { partialDir } from '../cache.ts';
 import { goArch } from '../components.ts';
+import { currentLock, type Lock } from '../lock.ts';
 import { blobPath, type Descriptor, fileEntry, layoutEntries, storeArchive, type TarEntry, textEntry } from '../oci.ts';
 import { withProgress } from '../progress.ts';
+import { DiscardedError } from '../signatures/policy.ts';
 import { isFatal } from '../source.ts';
 import type { ImageArtifact } from '../types.ts';
 import type { ReleaseNetwork } from './http.ts';
 import { verifyImageSignature } from './image-signature.ts';
+import { downloadEach, InterruptedError, refuseInterrupted } from './interrupted.ts';
 import { type ImagePlace, placesOf } from './places.ts';
 import { openRepository, type Repository } from './registry.ts';
 import type { RegistryAccess } from './registry-access.ts';
-
-const CONCURRENCY = 4;
 
 /** Returns the reason for each image that it could not provide. Throws as `BinarySource.obtain`. */
 export type ImageSource = (
@@ -30,31 +30,37 @@ export function pulledRecipe({ reference }: ImageArtifact): string {
   return `${reference} linux/${goArch()}`;
 }
 
-/**
- * With registries.default, throws ARTIFACT_UNAVAILABLE for images that it lacks: its owner wants no other source.
- */
+/** With registries.default, throws for images that it lacks or that are discarded: its owner wants no other source. */
 export function registrySource(
   network: ReleaseNetwork,
   registries?: RegistriesSpec,
   access?: RegistryAccess,
 ): ImageSource {
   return async (ctx, images) => {
-    const failures = new Map<ImageArtifact, string>();
-    const fetched: FetchedBlobs = new Map();
+    const pull: Pull = { ctx, network, locked: currentLock().images, fetched: new Map() };
     const done: string[] = [];
-    await mapLimit(images, CONCURRENCY, async (image) => {
-      try {
-        done.push(...(await pullFromAny(ctx, network, placesOf(image.reference, registries, access), image, fetched)));
-      } catch (error) {
-        if (isFatal(error)) throw error;
-        failures.set(image, messageOf(error));
-      }
+    const errors = await downloadEach(ctx, images, async (image) => {
+      done.push(...(await pullFromAny(pull, placesOf(image.reference, registries, access), image)));
     });
     // Blobs of the failed images stay, to be resumed.
     for (const path of done) await rm(path, { force: true });
-    if (registries?.default !== undefined && failures.size > 0) throw lacking(registries.default, failures);
+    const failures = new Map([...errors].map(([image, error]) => [image, messageOf(error)]));
+    if (registries?.default !== undefined && failures.size > 0) {
+      const discarded = [...errors.values()].find((error) => error instanceof DiscardedError);
+      throw discarded?.reason ?? lacking(registries.default, failures);
+    }
+    refuseInterrupted(errors);
     return failures;
   };
+}
+
+/** What the images of one pull share. */
+interface Pull {
+  readonly ctx: Context;
+  readonly network: ReleaseNetwork;
+  readonly locked: Lock['images'];
+  /** Paths of blobs by digest. Images of one project share layers. */
+  readonly fetched: Map<string, Promise<string>>;
 }
 
 function lacking(registry: string, failures: ReadonlyMap<ImageArtifact, string>): QuorateError {
@@ -69,46 +75,42 @@ function lacking(registry: string, failures: ReadonlyMap<ImageArtifact, string>)
 
 /** Tries the places in order. Throws the reasons of all. */
 async function pullFromAny(
-  ctx: Context,
-  network: ReleaseNetwork,
+  pull: Pull,
   places: readonly ImagePlace[],
   image: ImageArtifact,
-  fetched: FetchedBlobs,
 ): Promise<readonly string[]> {
-  const reasons: string[] = [];
+  const errors: unknown[] = [];
   for (const place of places) {
     try {
-      return await pullImage(ctx, openRepository(network, place), image, fetched);
+      return await pullImage(pull, openRepository(pull.network, place), image);
     } catch (error) {
       if (isFatal(error)) throw error;
-      reasons.push(messageOf(error));
+      errors.push(error);
     }
   }
-  throw new Error(reasons.join('; '));
+  const reasons = errors.map(messageOf).join('; ');
+  if (errors.some((error) => error instanceof InterruptedError)) throw new InterruptedError(reasons);
+  throw errors.find((error) => error instanceof DiscardedError) ?? new Error(reasons);
 }
 
-/** Paths of blobs by digest. Images of one project share layers. */
-type FetchedBlobs = Map<string, Promise<string>>;
-
 /** Stores one image. Returns the downloaded files. */
-async function pullImage(
-  ctx: Context,
-  repository: Repository,
-  artifact: ImageArtifact,
-  fetched: FetchedBlobs,
-): Promise<readonly string[]> {
+async function pullImage(pull: Pull, repository: Repository, artifact: ImageArtifact): Promise<readonly string[]> {
+  const { ctx } = pull;
   const start = Date.now();
   const { name, reference } = artifact;
+  const locked = pull.locked[reference];
+  const pinned = locked?.manifests[goArch()];
   return await withProgress(ctx, name, 'download', { detail: reference }, async (update) => {
-    const { tagDigest, manifest, body, blobs } = await repository.image(ctx, goArch());
-    const signedBy = await verifyImageSignature(ctx, repository, artifact, tagDigest);
+    const { tagDigest, manifest, body, blobs } = await repository.image(ctx, goArch(), pinned);
+    const signedBy =
+      pinned === undefined ? await verifyImageSignature(ctx, repository, artifact, tagDigest) : locked?.signedBy;
     const total = blobs.reduce((sum, { size }) => sum + size, 0);
     const files = new Map<string, TarEntry>([[manifest.digest, textEntry(blobPath(manifest), body)]]);
     const paths: string[] = [];
     let done = 0;
     for (const blob of blobs) {
       const onProgress = (fraction = 0) => update({ fraction: (done + fraction * blob.size) / total });
-      const path = await (fetched.get(blob.digest) ?? fetchBlob(ctx, repository, blob, fetched, onProgress));
+      const path = await fetchBlob(pull, repository, blob, onProgress);
       done += blob.size;
       files.set(blob.digest, fileEntry(blobPath(blob), path, blob.size, 0o644));
       paths.push(path);
@@ -121,15 +123,25 @@ async function pullImage(
   });
 }
 
-function fetchBlob(
-  ctx: Context,
+async function fetchBlob(
+  { ctx, fetched }: Pull,
   repository: Repository,
   blob: Descriptor,
-  fetched: FetchedBlobs,
   onProgress: (fraction?: number) => void,
 ): Promise<string> {
+  // If another image's download fails, this registry may still have the blob.
+  for (let shared = fetched.get(blob.digest); shared !== undefined; shared = fetched.get(blob.digest)) {
+    const path = await shared.catch(() => undefined);
+    if (path !== undefined) return path;
+  }
   const path = join(partialDir(), blob.digest.replace(':', '-'));
-  const download = repository.blob(ctx, blob, path, { onProgress }).then(() => path);
+  const download = repository.blob(ctx, blob, path, { onProgress }).then(
+    () => path,
+    (error: unknown) => {
+      fetched.delete(blob.digest);
+      throw error;
+    },
+  );
   fetched.set(blob.digest, download);
-  return download;
+  return await download;
 }

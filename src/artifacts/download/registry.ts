@@ -2,10 +2,13 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Context } from '../../core/context.ts';
+import { differsFromLock } from '../lock.ts';
 import type { Descriptor } from '../oci.ts';
+import { isTransient } from './connect.ts';
 import { type ReleaseNetwork, readSmall } from './http.ts';
+import { InterruptedError } from './interrupted.ts';
 import type { ImagePlace } from './places.ts';
-import { type DownloadOptions, downloadVerified, RefusedError } from './resume.ts';
+import { ChecksumError, type DownloadOptions, downloadVerified, RefusedError } from './resume.ts';
 
 const OCI = 'application/vnd.oci.image';
 const DOCKER = 'application/vnd.docker.distribution.manifest';
@@ -37,13 +40,13 @@ interface RemoteImage {
   readonly blobs: readonly Descriptor[];
 }
 
-/** All methods throw an Error with a short reason, or ABORTED. */
+/** All methods throw an Error with a short reason, or ABORTED. `image` throws as differsFromLock too. */
 export interface Repository {
   readonly host: string;
   /** A small file below the repository, which the caller verifies. Undefined if the registry does not have it. */
   document(ctx: Context, path: string): Promise<Buffer | undefined>;
-  /** The image of the tag for Linux on this architecture. */
-  image(ctx: Context, architecture: string): Promise<RemoteImage>;
+  /** The image for Linux on this architecture: that of the `pinned` manifest if the registry has it, or of the tag. */
+  image(ctx: Context, architecture: string, pinned?: string): Promise<RemoteImage>;
   /** Downloads a blob to a file that may already have a part of it. Throws DISK_FULL too. */
   blob(ctx: Context, blob: Descriptor, path: string, options: DownloadOptions): Promise<void>;
 }
@@ -51,15 +54,16 @@ export interface Repository {
 /** Sends no request yet. */
 export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repository {
   const { url: base, tag } = place;
-  const { read, logIn, headers } = clientFor(network, place);
+  const client = clientFor(network, place);
+  const { read } = client;
 
   const manifest = async (ctx: Context, name: string) => {
     const url = `${base}/manifests/${name}`;
     const answer = await read(ctx, url);
-    if (answer.status !== 200) throw new Error(`${url} answered ${answer.status}`);
+    if (answer.status !== 200) throw new RefusedError(`${url} answered ${answer.status}`, answer.status);
     const { body } = answer;
     const digest = `sha256:${createHash('sha256').update(body).digest('hex')}`;
-    if (name !== tag && name !== digest) throw new Error(`${url} has the digest ${digest}`);
+    if (name !== tag && name !== digest) throw new ChecksumError(`${url} has the digest ${digest}`, digest);
     const json: unknown = JSON.parse(body.toString());
     const { mediaType = answer.headers['content-type'] ?? '' } = json as { mediaType?: string };
     return { descriptor: { mediaType, digest, size: body.length }, body, json };
@@ -72,8 +76,14 @@ export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repo
       if (status !== 200 && status !== 404) throw new Error(`${base}/${path} answered ${status}`);
       return status === 200 ? body : undefined;
     },
-    image: async (ctx, architecture) => {
-      let found = await manifest(ctx, tag);
+    image: async (ctx, architecture, pinned) => {
+      let found = await manifest(ctx, pinned ?? tag).catch((error: unknown) => {
+        if (pinned === undefined) throw error;
+        if (error instanceof ChecksumError) throw differsFromLock(`${base}@${pinned}`, error.actual, pinned);
+        // Some pull-through caches fetch by tag only.
+        if (error instanceof RefusedError && error.status === 404) return manifest(ctx, tag);
+        throw error;
+      });
       const tagDigest = found.descriptor.digest;
       const index = indexSchema.safeParse(found.json);
       if (index.success) {
@@ -83,21 +93,38 @@ export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repo
         if (!fits) throw new Error(`${base}:${tag} has no image for linux/${architecture}`);
         found = await manifest(ctx, fits.digest);
       }
+      const { digest } = found.descriptor;
+      if (pinned !== undefined && digest !== pinned) throw differsFromLock(`${base}:${tag}`, digest, pinned);
       const { config, layers } = manifestSchema.parse(found.json);
       return { tagDigest, manifest: found.descriptor, body: found.body, blobs: [config, ...layers] };
     },
-    blob: async (ctx, { digest }, path, options) => {
-      const [, sha256 = ''] = digest.split(':');
-      const download = () =>
-        downloadVerified(ctx, network, `${base}/blobs/${digest}`, sha256, path, { ...options, headers: headers() });
-      // Tokens expire after minutes. The second download continues the first.
-      await download().catch(async (error: unknown) => {
-        if (!(error instanceof RefusedError && error.status === 401)) throw error;
-        await logIn(ctx);
-        await download();
-      });
-    },
+    blob: (ctx, { digest }, path, options) =>
+      downloadBlob(ctx, network, client, `${base}/blobs/${digest}`, path, options),
   };
+}
+
+async function downloadBlob(
+  ctx: Context,
+  network: ReleaseNetwork,
+  { logIn, headers }: ReturnType<typeof clientFor>,
+  url: string,
+  path: string,
+  options: DownloadOptions,
+): Promise<void> {
+  const sha256 = url.slice(url.lastIndexOf(':') + 1);
+  const download = () => downloadVerified(ctx, network, url, sha256, path, { ...options, headers: headers() });
+  try {
+    // Tokens expire after minutes. The second download continues the first.
+    await download().catch(async (error: unknown) => {
+      if (!(error instanceof RefusedError && error.status === 401)) throw error;
+      await logIn(ctx);
+      await download();
+    });
+  } catch (error) {
+    // The registry has served the manifest, so it ought to have the layer.
+    const isLacking = error instanceof RefusedError && (error.status === 404 || isTransient(error.status));
+    throw isLacking ? new InterruptedError(error.message) : error;
+  }
 }
 
 /** Requests to one repository, with the login that it asks for. */

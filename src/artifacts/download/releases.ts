@@ -1,56 +1,61 @@
-// Binaries from official release files: reads the published sha256, then downloads, verifies and unpacks the file.
+// Binaries from official release files: downloads, verifies and unpacks them.
 import { createHash } from 'node:crypto';
 import { rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { runCommand } from '../../core/command.ts';
-import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { binaryKey, makeStaging, partialDir, store } from '../cache.ts';
+import { currentLock, differsFromLock, type Lock } from '../lock.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe, ReleaseFile } from '../recipes.ts';
-import { type BinarySource, failAll, groupBy, isFatal } from '../source.ts';
+import { type BinarySource, failAll, groupBy } from '../source.ts';
 import { verifyFileSignature } from './file-signature.ts';
 import { type ReleaseNetwork, readText, releaseNetwork } from './http.ts';
-import { type DownloadOptions, downloadVerified } from './resume.ts';
-
-/** Parallel downloads: enough to use a fast line while one server is slow. */
-const CONCURRENCY = 4;
+import { CONCURRENCY, downloadEach, refuseInterrupted } from './interrupted.ts';
+import { ChecksumError, type DownloadOptions, downloadVerified } from './resume.ts';
+import { unpack } from './unpack.ts';
 
 export function downloadSource(network = releaseNetwork(), concurrency = CONCURRENCY): BinarySource {
   return {
     name: 'download',
     async obtain(ctx, wanted) {
+      const { files } = currentLock();
       const unpublished = wanted.filter(({ release }) => release === undefined);
-      const failures = new Map(failAll(unpublished, 'upstream publishes no binary with a checksum'));
       const published = wanted.filter(({ release }) => release !== undefined);
       const groups = groupBy(published, ({ release }) => release?.url ?? '');
-      await mapLimit(groups, concurrency, async (group) => {
-        try {
-          await downloadGroup(ctx, network, group);
-        } catch (error) {
-          if (isFatal(error)) throw error;
-          for (const [recipe, reason] of failAll(group, messageOf(error))) failures.set(recipe, reason);
-        }
-      });
-      return failures;
+      const errors = await downloadEach(ctx, groups, (group) => downloadGroup(ctx, network, group, files), concurrency);
+      const failed = [...errors].flatMap(([group, error]) => group.map((recipe) => [recipe, error] as const));
+      refuseInterrupted(failed);
+      return new Map([
+        ...failAll(unpublished, 'upstream publishes no binary with a checksum'),
+        ...failed.map(([recipe, error]) => [recipe, messageOf(error)] as const),
+      ]);
     },
   };
 }
 
 /** All binaries of one release file. */
-async function downloadGroup(ctx: Context, network: ReleaseNetwork, group: readonly BinaryRecipe[]): Promise<void> {
+async function downloadGroup(
+  ctx: Context,
+  network: ReleaseNetwork,
+  group: readonly BinaryRecipe[],
+  files: Lock['files'],
+): Promise<void> {
   const release = group[0]?.release;
   if (!release) return;
   const file = basename(new URL(release.url).pathname);
   const label = group.map((recipe) => recipe.name).join(', ');
   const start = Date.now();
   await withProgress(ctx, label, 'download', { detail: file }, async (update) => {
-    const published = await downloadPublished(ctx, network, release, {
+    const options: DownloadOptions = {
       onWait: (detail) => update({ detail }),
       onProgress: (fraction) => update({ detail: file, ...(fraction === undefined ? {} : { fraction }) }),
-    });
-    await storeBinaries(ctx, published, group, start);
+    };
+    const locked = files[release.url];
+    const verified = await (locked === undefined
+      ? downloadPublished(ctx, network, release, options)
+      : downloadLocked(ctx, network, release.url, locked, options));
+    await storeBinaries(ctx, verified, group, start);
   });
 }
 
@@ -74,10 +79,29 @@ export async function downloadPublished(
   const file = basename(new URL(url).pathname);
   const sum = sumOf(await readText(ctx, network, checksumUrl, options), file);
   if (sum === undefined) throw new Error(`${checksumUrl} has no sha256 for ${file}`);
-  const id = createHash('sha256').update(url).digest('hex').slice(0, 12);
-  const path = join(partialDir(), `${id}-${file}`);
+  const path = partialPath(url);
   await downloadVerified(ctx, network, url, sum, path, options);
   return { path, sum, signedBy: await verifyFileSignature(ctx, network, release, { path, sum }, options) };
+}
+
+/** Needs neither checksum nor signature from the server: `make lock` has verified both. */
+async function downloadLocked(
+  ctx: Context,
+  network: ReleaseNetwork,
+  url: string,
+  { sha256, signedBy }: Lock['files'][string],
+  options: DownloadOptions,
+): Promise<VerifiedFile> {
+  const path = partialPath(url);
+  await downloadVerified(ctx, network, url, sha256, path, options).catch((error: unknown) => {
+    throw error instanceof ChecksumError ? differsFromLock(url, error.actual, sha256) : error;
+  });
+  return { path, sum: sha256, signedBy };
+}
+
+function partialPath(url: string): string {
+  const id = createHash('sha256').update(url).digest('hex').slice(0, 12);
+  return join(partialDir(), `${id}-${basename(new URL(url).pathname)}`);
 }
 
 async function storeBinaries(
@@ -89,9 +113,7 @@ async function storeBinaries(
   const staging = await makeStaging(`download-${basename(downloaded)}`);
   try {
     const entries = group.flatMap((recipe) => recipe.release?.entry ?? []);
-    if (entries.length > 0) {
-      await runCommand(ctx, ['tar', '-xzf', downloaded, '-C', staging, ...entries], { timeoutMs: 300_000 });
-    }
+    if (entries.length > 0) await unpack(ctx, downloaded, staging, entries);
     for (const recipe of group) {
       const entry = recipe.release?.entry;
       const path = join(staging, entry ?? recipe.name);

@@ -4,8 +4,9 @@ import type { LookupAddress } from 'node:dns';
 import { getServers, lookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
+import { scaled } from '../../core/time-factor.ts';
 
-/** Throws an Error with a short reason. */
+/** Throws ResolverTimeout, or an Error with a short reason. */
 export type HostResolver = (host: string) => Promise<readonly LookupAddress[]>;
 
 /** Where names are looked up; tests use their own. */
@@ -23,26 +24,30 @@ export interface NameSystem {
 const thisHost = (): NameSystem => ({
   hosts: () => readFile('/etc/hosts', 'utf8').catch(() => ''),
   servers: getServers(),
-  patienceMs: 1_000,
+  patienceMs: scaled(1_000),
   lookup: (host) => lookup(host, { all: true }),
 });
 
-/** A resolver for one run. Asks once for each host, and stops asking when all name servers are silent. */
+/** Packets may have been lost: another query can succeed. */
+export class ResolverTimeout extends Error {}
+
+/** A resolver for one run. Keeps the addresses, and stops asking if no DNS server has ever responded. */
 export function hostResolver(names: NameSystem = thisHost()): HostResolver {
   const known = new Map<string, ReturnType<HostResolver>>();
   let silence: SilenceError | undefined;
+  let hasResponded = false;
 
   const resolve: HostResolver = async (host) => {
     const listed = listedAddresses(await names.hosts(), host);
     if (listed.length > 0) return listed;
-    if (silence !== undefined) throw silence;
-    try {
-      return await askServers(names, host);
-    } catch (error) {
-      if (!(error instanceof SilenceError)) return await names.lookup(host);
-      silence = error;
-      throw error;
+    if (silence !== undefined && !hasResponded) throw silence;
+    const found = await askServers(names, host).catch((error: Error) => error);
+    if (found instanceof SilenceError) {
+      silence = found;
+      throw found;
     }
+    hasResponded = true;
+    return found instanceof Error ? await names.lookup(host) : found;
   };
 
   return (host) => {
@@ -50,8 +55,11 @@ export function hostResolver(names: NameSystem = thisHost()): HostResolver {
     if (isIP(bare) !== 0) return Promise.resolve([{ address: bare, family: isIP(bare) }]);
     const found =
       known.get(bare) ??
-      resolve(bare).catch(({ code, message }: NodeJS.ErrnoException) => {
-        throw new Error(`${bare} cannot be resolved (${code ?? message})`);
+      resolve(bare).catch((error: NodeJS.ErrnoException) => {
+        const text = `${bare} cannot be resolved (${error.code ?? error.message})`;
+        known.delete(bare);
+        const isLost = error instanceof SilenceError ? hasResponded : error.code === 'EAI_AGAIN';
+        throw isLost ? new ResolverTimeout(text) : new Error(text);
       });
     known.set(bare, found);
     return found;
@@ -91,6 +99,9 @@ async function askServer(resolver: Resolver, host: string): Promise<readonly Loo
   const addresses = [four, six].flatMap((answer, index) =>
     answer.status === 'fulfilled' ? answer.value.map((address) => ({ address, family: index === 0 ? 4 : 6 })) : [],
   );
+  const [isFourLost, isSixLost] = [four, six].map((it) => it.status === 'rejected' && it.reason.code === 'ETIMEOUT');
+  // IPv6 addresses alone are of no use to most hosts.
+  if (isFourLost && !isSixLost) throw new Error('no response for IPv4');
   if (addresses.length > 0) return addresses;
   throw four.status === 'rejected' ? four.reason : new Error('no address');
 }

@@ -2,12 +2,13 @@
 import { mkdir, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Context } from '../../core/context.ts';
-import { hasCode } from '../../core/errors.ts';
+import { hasCode, messageOf } from '../../core/errors.ts';
 import { sha256File } from '../../core/file.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { orDiskFull } from '../cache.ts';
 import { RequestError } from './connect.ts';
 import { type ReleaseNetwork, type RequestOptions, withoutSecrets } from './http.ts';
+import { InterruptedError } from './interrupted.ts';
 
 /** Consecutive attempts without a new byte. */
 const MAX_BARREN_ATTEMPTS = 3;
@@ -18,8 +19,8 @@ export interface DownloadOptions extends RequestOptions {
 }
 
 /**
- * Downloads a file to a path that may already have a part of it. Removes the file if it has another sha256. Throws as
- * downloadResumable.
+ * Downloads a file to a path that may already have a part of it. Throws as downloadResumable, and ChecksumError
+ * after it has removed a file with another sha256.
  */
 export async function downloadVerified(
   ctx: Context,
@@ -40,7 +41,16 @@ export async function downloadVerified(
     if (isContinued) continue;
     const text = `${withoutSecrets(url)} has sha256 ${actual}, published is ${sha256}`;
     ctx.emit('warning', { text: `${text}; the file was discarded` });
-    throw new Error(text);
+    throw new ChecksumError(text, actual);
+  }
+}
+
+export class ChecksumError extends Error {
+  readonly actual: string;
+
+  constructor(message: string, actual: string) {
+    super(message);
+    this.actual = actual;
   }
 }
 
@@ -59,7 +69,7 @@ export async function downloadResumable(
     const before = await sizeOf(partial);
     try {
       if (await continueDownload(ctx, network, url, partial, options)) return;
-      throw new Error('the connection ended early');
+      throw new InterruptedError(`${withoutSecrets(url)}: the connection ended early`);
     } catch (error) {
       throwIfAborted(ctx);
       if (hasCode(error, 'DISK_FULL')) {
@@ -67,11 +77,15 @@ export async function downloadResumable(
         throw error;
       }
       // http.ts has already repeated requests without an answer, and those with a bad status.
-      const isFinal = error instanceof RefusedError || error instanceof RequestError;
+      const isFinal = error instanceof RefusedError || error instanceof RequestError || isRepeated(error);
       if ((await sizeOf(partial)) > before) barren = 0;
       else if (isFinal || ++barren >= MAX_BARREN_ATTEMPTS) throw error;
     }
   }
+}
+
+function isRepeated(error: unknown): boolean {
+  return error instanceof InterruptedError && error.cause instanceof RequestError;
 }
 
 /** The server does not give the file. */
@@ -109,10 +123,18 @@ async function continueDownload(
   const start = statusCode === 206 ? have : 0;
   const length = Number(headers['content-length'] ?? Number.NaN);
   const total = Number.isNaN(length) ? undefined : start + length;
-  const written = await append(response, partial, start, (bytes) => {
+  const written = await append(bodyOf(response, url), partial, start, (bytes) => {
     options.onProgress?.(total === undefined ? undefined : bytes / total);
   });
   return total === undefined ? response.complete : written === total;
+}
+
+async function* bodyOf(response: AsyncIterable<Uint8Array>, url: string): AsyncGenerator<Uint8Array> {
+  try {
+    yield* response;
+  } catch (error) {
+    throw new InterruptedError(`${withoutSecrets(url)}: ${messageOf(error)}`);
+  }
 }
 
 async function append(

@@ -1,6 +1,7 @@
 // What happens when a signature is wrong or missing, and how users change that.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { isSwitchedOn } from '../settings.ts';
 
 interface Named {
   readonly name: string;
@@ -18,26 +19,43 @@ function skipped(): readonly string[] {
 }
 
 function howToSkip({ name }: Named): string {
-  return `run again with QUORATE_SKIP_SIGNATURES=${[...skipped(), name].join(',')}`;
+  return `set QUORATE_SKIP_SIGNATURES=${[...skipped(), name].join(',')}`;
 }
 
 export function wrongSignature(subject: string, signer: Named, reason: string): QuorateError {
   return new QuorateError('SIGNATURE_INVALID', `the signature of ${subject} is wrong: ${reason}`, {
-    hint: `check your proxy or mirror; if upstream has announced a new signer, update quorate or ${howToSkip(signer)}`,
+    hint: `if upstream has announced a new signer, update quorate or ${howToSkip(signer)}; else check your proxy or mirror`,
     data: { subject, signer: signer.name },
   });
 }
 
 export function missingSignature(subject: string, signer: Named, reason: string): QuorateError {
   return new QuorateError('SIGNATURE_MISSING', `${subject} lacks upstream's signature: ${reason}`, {
-    hint: `check that your proxy or mirror serves signatures; to rely on the checksum alone, ${howToSkip(signer)}`,
+    hint: `upstream has published none, or a proxy or mirror withholds it; to rely on the checksum, ${howToSkip(signer)}`,
     data: { subject, signer: signer.name },
   });
+}
+
+/** A download was discarded for its signature, and the next source may be asked. */
+export class DiscardedError extends Error {
+  readonly reason: QuorateError;
+
+  constructor(reason: QuorateError) {
+    super(reason.message);
+    this.reason = reason;
+  }
+}
+
+/** The error to throw for a download that is not used. It ends the pull only if the user requires signatures. */
+export function discarded(ctx: Context, error: QuorateError): Error {
+  if (isSwitchedOn('QUORATE_REQUIRE_SIGNATURES')) return error;
+  ctx.emit('warning', { text: `${error.message}; the download is not used` });
+  return new DiscardedError(error);
 }
 
 /** Only a warning by default: mirrors seldom copy signatures, and Kubernetes has released images without them. */
 export function reportUnsignedImage(ctx: Context, subject: string, signer: Named, reason: string): void {
   const error = missingSignature(subject, signer, reason);
-  if (!['', '0', 'false'].includes(process.env.QUORATE_REQUIRE_SIGNATURES ?? '')) throw error;
+  if (isSwitchedOn('QUORATE_REQUIRE_SIGNATURES')) throw error;
   ctx.emit('warning', { text: `${error.message}; only its digests are verified` });
 }

@@ -153,7 +153,7 @@ export function requireFit(meta: ArchiveMeta, { cluster, etcdVersion }: Expected
 }
 
 /** 3.6.16 is 3006. */
-function minorOf(version: string): number {
+export function minorOf(version: string): number {
   const [major = 0, minor = 0] = version.replace(/^v/, '').split('.').map(Number);
   return major * 1000 + minor;
 }

@@ -3,11 +3,10 @@ import { type BundleFile, PROGRAM, README, SBOM, systemsIn } from '../../artifac
 import { type Component, componentOf, renderSbom } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
 import { artifactFile, textFile, writeBundle } from '../../artifacts/bundle/write.ts';
-import { rehearsalPrograms, withFips } from '../../artifacts/catalog.ts';
 import { goArch } from '../../artifacts/components.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { archiveDigest } from '../../artifacts/oci.ts';
-import type { Artifact, CachedArtifact } from '../../artifacts/types.ts';
+import type { CachedArtifact } from '../../artifacts/types.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, type QuorateError } from '../../core/errors.ts';
 import { hostSystem } from '../../machines/debian.ts';
@@ -36,13 +35,6 @@ export interface BundleReport {
 export function reportOf(path: string, sums: ReadonlyMap<string, string>): Omit<BundleReport, 'problems'> {
   const hasQuorate = sums.has(`${PROGRAM}/quorate`);
   return { path, architecture: goArch(), files: sums.size, systems: systemsIn(sums), hasQuorate };
-}
-
-/** Also the programs that open and rehearse backups on the offline host. */
-export function withRehearsal(artifacts: readonly Artifact[], kubernetesVersion: string): readonly Artifact[] {
-  const isNew = ({ name }: Artifact) => !artifacts.some((known) => known.kind === 'binary' && known.name === name);
-  const isFips = artifacts.some(({ fips }) => fips !== undefined);
-  return [...artifacts, ...withFips(rehearsalPrograms(kubernetesVersion), isFips).filter(isNew)];
 }
 
 interface MakeOptions {

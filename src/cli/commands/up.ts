@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { type ComponentOrigins, stockCache } from '../../artifacts/stock.ts';
 import type { LonelyKey } from '../../backup/archive/keys.ts';
 import { uncopiedKey } from '../../backup/sealing-key.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
@@ -15,7 +16,7 @@ import { wipeForeignOption } from '../global-options.ts';
 import { showPlan } from './plan.ts';
 
 export const WHAT_UP_DOES =
-  'Compares the cluster with its file, shows what it would do, asks, does it, and waits until the cluster is healthy. If nothing has changed, it does nothing; after an interruption it continues where it stopped.';
+  'Compares the cluster with its file, shows what it would do, asks, does it, and waits until the cluster is healthy. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It keeps what a restore and a rehearsal need in the cache of this host.';
 
 export const UP_OPTIONS = [
   new Option('--dry-run', 'show the plan and change nothing'),
@@ -39,11 +40,14 @@ export const command: CommandDefinition = {
 export interface UpReport extends ChangeReport {
   /** The key of the backups, while this host has the only copy. */
   readonly backupKey?: LonelyKey;
+  readonly components: ComponentOrigins;
 }
 
 export interface UpOptions extends ChangeOptions {
   /** Machines whose data of another cluster may be deleted. */
   readonly wipeForeign?: readonly string[];
+  /** For benchmarks, whose machines are not real. */
+  readonly stock?: typeof stockCache;
 }
 
 /** Brings the cluster in line with its specification, whatever state it is in. Throws as changeCluster. */
@@ -54,7 +58,9 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     await preflight(ctx, spec, cluster.observed, options.bundle);
     const { report } = await apply(cluster, UP);
     const key = await uncopiedKey(spec, cluster.observed);
-    return { ...report, ...(key === undefined ? {} : { backupKey: key }) };
+    const { stock = stockCache, bundle } = options;
+    const components = await stock(ctx, spec, { bundle, mayBuild: report.changes > 0 });
+    return { ...report, components, ...(key === undefined ? {} : { backupKey: key }) };
   });
 }
 

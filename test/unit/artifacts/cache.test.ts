@@ -1,4 +1,4 @@
-import { readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises';
+import { chown, readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
@@ -39,6 +39,29 @@ describe('cache', () => {
       tookMs: 12,
     });
     expect(await lookUp(KEY)).toMatchObject({ state: 'cached', entry: { sha256: entry.sha256 } });
+  });
+
+  describe.runIf(process.geteuid?.() === 0)('a binary that belongs to another user', () => {
+    it('becomes ours when it is stored', async () => {
+      const path = join(await makeStaging('test'), 'file');
+      await writeFile(path, 'hello\n');
+      await chown(path, 1000, 1000);
+      expect(await stat((await store(KEY, path, { source: 'bundle', tookMs: 1 })).path)).toMatchObject({ uid: 0 });
+    });
+
+    it.each([
+      ['hello\n', 'cached'],
+      ['jello\n', 'corrupt'],
+    ])('with the content %j and the recorded time is %s, and no longer theirs', async (content, state) => {
+      const { path } = await put('hello\n');
+      await utimes(path, 1_000, 1_000);
+      await lookUp(KEY);
+      await chown(path, 1000, 1000);
+      await writeFile(path, content);
+      await utimes(path, 1_000, 1_000);
+      expect(await lookUp(KEY)).toMatchObject({ state });
+      expect(await stat(path)).toMatchObject({ uid: 0, gid: 0 });
+    });
   });
 
   it('leaves no temporary file beside a stored one', async () => {

@@ -161,7 +161,7 @@ describe('catalog', () => {
 });
 
 describe('recipes', () => {
-  const recipes = supportedKubernetesVersions().flatMap(binaryRecipes);
+  const recipes = supportedKubernetesVersions().flatMap((version) => binaryRecipes(version));
 
   it('pins every module with a well-formed h1 sum (32 bytes)', () => {
     for (const { path, sum } of recipes.flatMap((recipe) => recipe.project.modules)) {

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { binaryKey, lookUp, partialDir } from '../../../src/artifacts/cache.ts';
 import { releaseNetwork } from '../../../src/artifacts/download/http.ts';
 import { downloadSource, parseSums, sumOf } from '../../../src/artifacts/download/releases.ts';
+import { unpack } from '../../../src/artifacts/download/unpack.ts';
 import { type BinaryRecipe, binaryRecipes } from '../../../src/artifacts/recipes.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
 
@@ -160,6 +161,14 @@ describe('download', () => {
       'containerd',
       'ctr',
     ]);
+  });
+
+  it("does not give unpacked files to the archive's owner", async () => {
+    const [archive, file] = [join(sandbox.dir, 'go.tgz'), join(sandbox.dir, 'go')];
+    writeFileSync(file, 'go');
+    execFileSync('tar', ['--owner=114762', '--remove-files', '-czf', archive, '-C', sandbox.dir, 'go']);
+    await unpack(recordingContext().ctx, archive, sandbox.dir);
+    expect(statSync(file).uid).toBe(process.geteuid?.());
   });
 
   it('remembers a host that refuses connections, and does not ask it again in the same run', async () => {

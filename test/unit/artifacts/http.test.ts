@@ -96,6 +96,15 @@ describe('a proxy', () => {
     expect(proxy.credentials).toEqual([`Basic ${Buffer.from('me:p@ss').toString('base64')}`]);
   });
 
+  it('does not change the Host header, which signed URLs of object stores cover', async () => {
+    const server = kept(
+      await startTlsServer(['dl.test'], sandbox.dir, ({ headers }, response) => response.end(headers.host)),
+    );
+    const proxy = kept(await startProxy(server));
+    const env = { HTTPS_PROXY: `http://127.0.0.1:${proxy.port}`, SSL_CERT_FILE: server.authorityFile };
+    expect(await readText(recordingContext().ctx, network({ env }), 'https://dl.test/file')).toBe('dl.test');
+  });
+
   it('passes on plain http without a tunnel', async () => {
     const server = kept(await startServer((request, response) => response.end(request.url)));
     const proxy = kept(await startProxy(server));

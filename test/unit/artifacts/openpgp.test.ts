@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { verifyOpenPgp } from '../../../src/artifacts/signatures/openpgp.ts';
 import { RUNC_KEYS } from '../../../src/artifacts/signatures/runc-keys.ts';
-import { newOpenPgpKey } from './support/openpgp.ts';
+import { newOpenPgpKey } from '../../helpers/openpgp.ts';
 
 const CONTENT = Buffer.from('runc');
 

@@ -16,10 +16,10 @@ import { show } from '../../../src/cli/commands/artifacts/list.ts';
 import { packFiles } from '../../../src/core/tar.ts';
 import type { RegistriesSpec } from '../../../src/spec/types.ts';
 import { type Place, startServer } from '../../helpers/downloads.ts';
+import { newOpenPgpKey } from '../../helpers/openpgp.ts';
 import { digestOf, remoteImage } from '../../helpers/registry.ts';
-import { newOpenPgpKey } from './support/openpgp.ts';
+import { attestationOf, newAuthority, type TestSigner } from '../../helpers/signing.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
-import { attestationOf, newAuthority, type TestSigner } from './support/signing.ts';
 
 vi.mock('../../../src/artifacts/signatures/trusted-root.ts', { spy: true });
 const runcKeys = vi.hoisted((): unknown[] => []);
@@ -98,7 +98,10 @@ async function pull(artifact: Artifact, registries?: RegistriesSpec) {
 }
 
 async function expectRefusal(artifact: Artifact, code: string, reason: string, registries?: RegistriesSpec) {
+  const before = process.env.QUORATE_REQUIRE_SIGNATURES;
+  vi.stubEnv('QUORATE_REQUIRE_SIGNATURES', '1');
   await expect(pull(artifact, registries)).rejects.toMatchObject({ code, message: expect.stringContaining(reason) });
+  vi.stubEnv('QUORATE_REQUIRE_SIGNATURES', before);
   expect(await listArtifacts([artifact])).toMatchObject([{ state: 'missing' }]);
 }
 
@@ -147,7 +150,7 @@ describe('a program of Kubernetes', () => {
 
   it('needs a signature, until the user follows the hint', async () => {
     const artifact = publishFile('kubelet', 'kubelet');
-    vi.stubEnv('QUORATE_SKIP_SIGNATURES', 'runc');
+    vi.stubEnv('QUORATE_SKIP_SIGNATURES', 'runc').stubEnv('QUORATE_REQUIRE_SIGNATURES', '1');
     await expectRefusal(artifact, 'SIGNATURE_MISSING', 'kubelet.sig answered 404');
     await expect(pull(artifact)).rejects.toMatchObject({ hint: expect.stringMatching(/SIGNATURES=runc,kubernetes$/) });
     vi.stubEnv('QUORATE_SKIP_SIGNATURES', 'runc,kubernetes');
@@ -212,6 +215,12 @@ describe('an image', () => {
     expect(await pull(etcd([stranger]), MIRROR)).toEqual({ warnings: 1 });
   });
 
+  it('with a wrong signature in registries.default is not packed instead', async () => {
+    await expect(pull(etcd([promoter], digestOf('other')), MIRROR)).rejects.toMatchObject({
+      code: 'SIGNATURE_INVALID',
+    });
+  });
+
   it('is not checked if the user says so', async () => {
     vi.stubEnv('QUORATE_SKIP_SIGNATURES', 'registry.k8s.io');
     expect(await pull(etcd([stranger]))).toEqual({ warnings: 1 });
@@ -221,9 +230,7 @@ describe('an image', () => {
     'with %s for a signature gets a warning, or an error on request',
     async (answer) => {
       served.set(`manifests/${TAG}.sig`, answer);
-      vi.stubEnv('QUORATE_REQUIRE_SIGNATURES', '1');
       await expectRefusal(publishImage('etcd'), 'SIGNATURE_MISSING', 'from mirror.example.com', MIRROR);
-      vi.unstubAllEnvs();
       expect(await pull(publishImage('etcd'), MIRROR)).toEqual({ warnings: 1 });
     },
   );

@@ -1,13 +1,14 @@
 import { Argument, Option } from 'commander';
 import { checkBundle, openBundle } from '../../../artifacts/bundle/open.ts';
 import { readSigningKey } from '../../../artifacts/bundle/signature.ts';
+import { withRehearsal } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { bytes, count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { HOST_SYSTEMS } from '../../../machines/debian.ts';
-import { type BundleReport, makeBundle, reportOf, withRehearsal } from '../../bundle/assemble.ts';
+import { type BundleReport, makeBundle, reportOf } from '../../bundle/assemble.ts';
 import { bundleKeyOption } from '../../bundle/options.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { SELECTION, type SelectionFlags, select } from './list.ts';

@@ -1,6 +1,7 @@
 import { Option } from 'commander';
+import { withRehearsal } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
-import { makeBundle, withRehearsal } from '../../bundle/assemble.ts';
+import { makeBundle } from '../../bundle/assemble.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../../bundle/options.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { SELECTION, type SelectionFlags, select, show } from './list.ts';
@@ -8,9 +9,9 @@ import { SELECTION, type SelectionFlags, select, show } from './list.ts';
 export const command: CommandDefinition = {
   kind: 'ArtifactList',
   description:
-    "Gets what is missing from the first place that has it: a bundle if you name one, then upstream's registries and releases, checked by digest. What cannot be downloaded is built from Go modules. An interrupted pull continues where it stopped.",
+    "Gets what is missing from the first place that has it: a bundle if you name one, then upstream's registries and releases, checked by digest. What cannot be downloaded is built from Go modules. Without names it also gets kube-apiserver's binary, which rehearsals run. An interrupted pull continues where it stopped.",
   examples: [
-    ['quorate artifacts pull', 'so that the next up needs no network'],
+    ['quorate artifacts pull', 'so that up, restore and rehearsal need no network'],
     ['quorate artifacts pull etcdutl', 'a single one'],
     ['quorate artifacts pull cilium --replace-packed', "upstream's image, once its registry answers"],
     ['quorate artifacts pull --bundle /mnt/usb', 'from a bundle'],
@@ -34,7 +35,7 @@ export async function run(session: Session, call: Call<Flags, [string[]]>): Prom
   const bundle = bundleOf(call.options);
   const selection = await select(session, call, bundle);
   const { toBundle } = call.options;
-  const isWhole = toBundle !== undefined && call.args[0].length === 0;
+  const isWhole = call.args[0].length === 0;
   const cached = await pullArtifacts(
     session.ctx,
     isWhole ? withRehearsal(selection.artifacts, selection.kubernetesVersion) : selection.artifacts,

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { openBundle } from '../../../../src/artifacts/bundle/open.ts';
 import { createSigningKey, readSigningKey } from '../../../../src/artifacts/bundle/signature.ts';
-import { requiredArtifacts } from '../../../../src/artifacts/catalog.ts';
+import { requiredArtifacts, withRehearsal } from '../../../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../../../src/artifacts/pull.ts';
-import { makeBundle, withRehearsal } from '../../../../src/cli/bundle/assemble.ts';
+import { makeBundle } from '../../../../src/cli/bundle/assemble.ts';
 import { fakeSource } from '../../artifacts/support/fake-source.ts';
 import { recordingContext, useSandbox } from '../../artifacts/support/sandbox.ts';
 

@@ -1,4 +1,4 @@
-// Sigstore signatures by generated keys. Only for *.mocks.test.ts: its library changes the global Reflect.
+// Sigstore signatures by generated keys. Not for unit tests that share modules: its library changes the global Reflect.
 import { generateKeyPairSync, sign, X509Certificate } from 'node:crypto';
 import { initializeCA, initializeCTLog } from '@sigstore/mock/dist/fulcio/index.js';
 import { TrustedRoot } from '@sigstore/protobuf-specs';
@@ -39,9 +39,11 @@ export interface TestSigner {
   sign(content: string | Uint8Array): string;
 }
 
-export function attestationOf(digest: string, signer: TestSigner): string {
+export function attestationOf(digests: string | readonly string[], signer: TestSigner): string {
   const payloadType = 'application/vnd.in-toto+json';
-  const subject = ['0'.repeat(64), digest.slice('sha256:'.length)].map((sha256) => ({ digest: { sha256 } }));
+  const subject = ['0'.repeat(64), digests]
+    .flat()
+    .map((digest) => ({ digest: { sha256: digest.replace('sha256:', '') } }));
   const statement = JSON.stringify({ subject });
   const sig = signer.sign(`DSSEv1 ${payloadType.length} ${payloadType} ${statement.length} ${statement}`);
   return JSON.stringify({

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { requiredArtifacts } from '../../../../src/artifacts/catalog.ts';
-import { withRehearsal } from '../../../../src/cli/bundle/assemble.ts';
+import { requiredArtifacts, withRehearsal } from '../../../src/artifacts/catalog.ts';
 
 it.each([
   [false, undefined],

@@ -1,0 +1,57 @@
+// Downloads that a server began to serve and did not finish. They are repeated, and never replaced by a build.
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { sleep } from '../../core/wait.ts';
+import { isSwitchedOn } from '../settings.ts';
+import { isFatal } from '../source.ts';
+
+/** Downloads at a time: enough to use a fast line while one server is slow. */
+export const CONCURRENCY = 4;
+/** A pull-through cache may be fetching the missing layer. */
+const PAUSE_MS = 3_000;
+
+/** The server has responded in this run, so another attempt may succeed. */
+export class InterruptedError extends Error {}
+
+/** Downloads all items, then the interrupted ones once more. Returns the errors that are not fatal. */
+export async function downloadEach<T>(
+  ctx: Context,
+  items: readonly T[],
+  download: (item: T) => Promise<unknown>,
+  concurrency: number = CONCURRENCY,
+): Promise<ReadonlyMap<T, unknown>> {
+  const errors = new Map<T, unknown>();
+  const attempt = async (item: T): Promise<void> => {
+    try {
+      await download(item);
+      errors.delete(item);
+    } catch (error) {
+      if (isFatal(error)) throw error;
+      errors.set(item, error);
+    }
+  };
+  await mapLimit(items, concurrency, attempt);
+  const again = items.filter((item) => errors.get(item) instanceof InterruptedError);
+  if (again.length > 0) {
+    await sleep(PAUSE_MS, ctx);
+    await mapLimit(again, concurrency, attempt);
+  }
+  return errors;
+}
+
+interface Named {
+  readonly name: string;
+  readonly version: string;
+}
+
+/** Throws ARTIFACT_UNAVAILABLE if a download was interrupted: a build takes many minutes, and stays in the cache. */
+export function refuseInterrupted(errors: Iterable<readonly [Named, unknown]>): void {
+  const interrupted = [...errors].filter(([, error]) => error instanceof InterruptedError);
+  if (interrupted.length === 0 || isSwitchedOn('QUORATE_BUILD_IF_INTERRUPTED')) return;
+  const lines = interrupted.map(([{ name, version }, error]) => `\n  ${name} ${version}: ${messageOf(error)}`);
+  throw new QuorateError('ARTIFACT_UNAVAILABLE', `downloads did not finish:${lines.join('')}`, {
+    hint: 'run the same command again to resume them; to build from source instead, set QUORATE_BUILD_IF_INTERRUPTED=1',
+    data: { missing: interrupted.map(([{ name, version }]) => ({ name, version })) },
+  });
+}

@@ -1,0 +1,16 @@
+import { runCommand } from '../../core/command.ts';
+import type { Context } from '../../core/context.ts';
+
+const TIMEOUT_MS = 10 * 60_000;
+
+/** Unpacks a tar.gz, or the named entries of it. Throws as runCommand. */
+export async function unpack(
+  ctx: Context,
+  archive: string,
+  directory: string,
+  entries: readonly string[] = [],
+): Promise<void> {
+  // As root, tar would give the files to the account of whoever packed them.
+  const flags = ['--no-same-owner', '--no-same-permissions'];
+  await runCommand(ctx, ['tar', '-xzf', archive, ...flags, '-C', directory, ...entries], { timeoutMs: TIMEOUT_MS });
+}

@@ -1,0 +1,62 @@
+// A replica of upstream with the real binaries of this host's cache, and a quorate that trusts its signatures.
+import { execFileSync } from 'node:child_process';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { TrustedRoot } from '@sigstore/protobuf-specs';
+import seeds from '@sigstore/tuf/seeds.json' with { type: 'json' };
+import { buildSource } from '../../../src/artifacts/build/index.ts';
+import { binaryKey, cachePath, withCacheLock } from '../../../src/artifacts/cache.ts';
+import { requiredArtifacts, withRehearsal } from '../../../src/artifacts/catalog.ts';
+import { downloadSource } from '../../../src/artifacts/download/releases.ts';
+import { obtainBinaries } from '../../../src/artifacts/pull.ts';
+import { recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes.ts';
+import { RUNC_KEYS } from '../../../src/artifacts/signatures/runc-keys.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { type Entry, type Published, publish } from '../../helpers/replica/publish.ts';
+import { LAUNCHER, ROOT, VERSION } from '../../support/cli.ts';
+
+/** Writes what serve.ts serves. */
+export async function publishFromCache(dir: string): Promise<Published> {
+  const ctx = silentContext();
+  const artifacts = withRehearsal(requiredArtifacts({ kubernetesVersion: VERSION }), VERSION);
+  const recipes = artifacts.flatMap((it) => (it.kind === 'image' ? recipesOfImage(it).binaries : recipeOfBinary(it)));
+  const distinct = [...new Map(recipes.map((recipe) => [recipe.name, recipe])).values()];
+  await withCacheLock(ctx, () => obtainBinaries(ctx, distinct, [downloadSource(), buildSource()]));
+  const published = await publish(join(dir, 'objects'), {
+    kubernetesVersion: VERSION,
+    artifacts,
+    binary: (recipe) => readFileSync(cachePath(binaryKey(recipe))),
+    nft: nftEntries(),
+  });
+  writeFileSync(join(dir, 'routes.json'), JSON.stringify([...published.routes]));
+  return published;
+}
+
+function nftEntries(): readonly Entry[] {
+  const nft = '/usr/sbin/nft';
+  const libraries = execFileSync('ldd', [nft], { encoding: 'utf8' }).match(/\/\S+/g) ?? [];
+  const paths = [nft, '/etc/protocols', ...libraries];
+  return paths.map((path) => ({ name: path.slice(1), mode: 0o755, content: readFileSync(path) }));
+}
+
+/** Returns the launcher of a build whose only difference is Sigstore's root and one key of runc. */
+export function buildTrusting(dir: string, { root, runcKey }: Published): string {
+  const program = join(dir, 'dist/package');
+  execFileSync(process.execPath, ['scripts/build.mjs', program], { cwd: ROOT });
+  const replacements = [
+    [
+      seeds['https://tuf-repo-cdn.sigstore.dev'].targets['trusted_root.json'],
+      btoa(JSON.stringify(TrustedRoot.toJSON(root))),
+    ],
+    [RUNC_KEYS.find(({ jwk }) => jwk.crv === 'Ed25519')?.jwk.x, runcKey.jwk.x],
+  ];
+  const paths = readdirSync(program).flatMap((name) => (name.endsWith('.js') ? join(program, name) : []));
+  for (const [real = '?', generated = ''] of replacements) {
+    const found = paths.filter((path) => readFileSync(path, 'utf8').includes(real));
+    if (found.length === 0) throw new Error(`the build does not contain ${real.slice(0, 40)}`);
+    for (const path of found) writeFileSync(path, readFileSync(path, 'utf8').replaceAll(real, generated));
+  }
+  writeFileSync(join(dir, 'package.json'), '{"type": "module"}');
+  cpSync(LAUNCHER, join(dir, 'quorate'));
+  return join(dir, 'quorate');
+}
