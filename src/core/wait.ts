@@ -51,7 +51,8 @@ interface WaitOptions {
  * WAIT_TIMED_OUT with the condition, the last reason and earlier ones.
  */
 export async function waitFor(ctx: Context, options: WaitOptions, probe: () => Promise<ProbeResult>): Promise<void> {
-  const { condition, intervalMs = 250, successes = 1, isFinal = () => false } = options;
+  const { condition, successes = 1, isFinal = () => false } = options;
+  const intervalMs = pauseOf(options);
   const deadlineMs = scaled(options.deadlineMs);
   const start = Date.now();
   const log = new AttemptLog();
@@ -79,6 +80,13 @@ export async function waitFor(ctx: Context, options: WaitOptions, probe: () => P
     }
     await sleep(intervalMs, ctx);
   }
+}
+
+const LONGEST_SCALED_PAUSE_MS = 5000;
+
+/** On a slow machine, frequent attempts take the CPU time of what they wait for. */
+function pauseOf({ intervalMs = 250 }: WaitOptions): number {
+  return Math.max(intervalMs, Math.min(scaled(intervalMs), LONGEST_SCALED_PAUSE_MS));
 }
 
 /** `not met: node w1 has registered: it does not answer` */
