@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { refuseBadBundle } from '../artifacts/bundle/open.ts';
-import { awaitHealthy } from '../cluster/health/await-healthy.ts';
+import { awaitHealthy, type Health } from '../cluster/health/await-healthy.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { withoutFormerNetwork } from '../cluster/observe/former-network.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
@@ -11,12 +11,20 @@ import type { Context } from '../core/context.ts';
 import { errorData, hasCode, QuorateError } from '../core/errors.ts';
 import { withLock } from '../core/lock.ts';
 import { runtimeDir } from '../core/paths.ts';
+import { findByName } from '../core/per-object.ts';
 import { type ClusterSpec, publicUrl } from '../spec/types.ts';
 import { type ApplyResult, applyPhases } from './engine/apply.ts';
 import { refuseCordoned, refuseRisky, refuseWithoutPods } from './engine/gate.ts';
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
 import { withOperatorLock } from './engine/operator-lock.ts';
-import { explainPlan, makePlan, type PlannedPhase, type PlanReport, planReport } from './engine/plan.ts';
+import {
+  explainPlan,
+  makePlan,
+  type PlannedPhase,
+  type PlanReport,
+  planReport,
+  skippedMachines,
+} from './engine/plan.ts';
 import { createToolbox, type ToolboxOptions } from './engine/toolbox.ts';
 import { knowRelease } from './known-release.ts';
 import { type DriverOptions, type OpenCluster, observePatiently, openFleet } from './open-cluster.ts';
@@ -134,14 +142,16 @@ async function apply<T>(
   }
   const { steps, phases, results } =
     agreed.changes > 0 ? await run(ctx, cluster, plan, agreed, settings) : { steps: 0, phases: [], results: [] };
-  const conditions = plan.rest ? await settle(ctx, cluster, steps > 0, settings) : [];
+  const health = plan.rest ? await settle(ctx, cluster, steps > 0, settings) : undefined;
+  // A machine may have stopped answering since the plan was made.
+  const lost = health === undefined ? [] : skippedMachines(spec, health.observed);
   const report = {
     cluster: spec.name,
     endpoint: publicUrl(spec.endpoint),
     changes: steps,
     phases,
-    conditions,
-    skipped: agreed.skipped,
+    conditions: health?.conditions ?? [],
+    skipped: [...agreed.skipped, ...lost.filter(({ name }) => !findByName(agreed.skipped, name))],
     durationMs: Date.now() - start,
   };
   return { report, results: results as T[] };
@@ -213,11 +223,11 @@ async function settle(
   { fleet, observed }: OpenCluster,
   hasChanged: boolean,
   settings: ChangeSettings,
-): Promise<readonly CheckedCondition[]> {
+): Promise<Health> {
   const spec = withoutFormerNetwork(fleet.spec);
   const rest = fleet.leaving.length === 0 && spec === fleet.spec ? fleet : openFleet(ctx, spec, settings);
   const wait = { mayMissMachines: true, ...(hasChanged ? {} : { seen: observed }) };
-  const { conditions, problem } = await awaitHealthy(ctx, rest, wait);
-  if (problem !== undefined) throw problem;
-  return conditions;
+  const health = await awaitHealthy(ctx, rest, wait);
+  if (health.problem !== undefined) throw health.problem;
+  return health;
 }

@@ -44,7 +44,11 @@ function renderChange(
   const took = style.dim(formatDuration(report.durationMs));
   const failed = conditions.filter(({ state }) => state === 'failed');
   const verdict =
-    failed.length === 0 ? 'is up and healthy' : skipped.length > 0 ? 'is up, with machines missing' : 'is up';
+    failed.length === 0
+      ? 'is up and healthy'
+      : skipped.length > 0
+        ? 'is up, with machines missing'
+        : 'is up, but unhealthy';
   const done =
     changes === 0
       ? `${cluster} matches cluster.yaml; nothing to do  ${took}`
@@ -57,7 +61,7 @@ function renderChange(
     `  ${style.bold('quorate kubeconfig --merge')} a context in your own kubeconfig`,
   ];
   return [
-    `${style.green(glyphs.ok)} ${done}`,
+    `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`)),
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
     ...(backupKey === undefined ? [] : ['', ...lonelyKeyLines(backupKey, theme)]),

@@ -2,6 +2,7 @@
 
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import type { Emit } from '../../core/events.ts';
 import { exactly, scaled, type Timeout } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, withLeaving } from '../../machines/fleet.ts';
@@ -102,17 +103,17 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     const pending = conditions.filter((one) => fails(one, observed.kube?.nodes) && wanted.includes(one.id));
     return { observed, conditions, failed: pending };
   };
-
-  const isFinal = (error: unknown) => hasCode(error, 'ETCD_MEMBER_LOST');
+  const probe = async () => {
+    health = undefined;
+    const pending = seen === undefined ? await askApi() : [];
+    if (pending.length > 0 && Date.now() - lookedMs < PATIENCE_MS) return describeConditions(pending);
+    health = await lookAtAll();
+    refuseLostMembers(spec, health.observed);
+    return health.failed.length === 0 || describeConditions(health.failed);
+  };
+  const own = truthful(ctx, () => health);
   try {
-    await waitFor(ctx, { condition, deadlineMs, successes, intervalMs: 500, isFinal }, async () => {
-      health = undefined;
-      const pending = seen === undefined ? await askApi() : [];
-      if (pending.length > 0 && Date.now() - lookedMs < PATIENCE_MS) return describeConditions(pending);
-      health = await lookAtAll();
-      refuseLostMembers(spec, health.observed);
-      return health.failed.length === 0 || describeConditions(health.failed);
-    });
+    await waitFor(own, { condition, deadlineMs, successes, intervalMs: 500, isFinal }, probe);
   } catch (error) {
     // A deadline of the whole command is not an answer.
     if (!hasCode(error, 'WAIT_TIMED_OUT', 'ETCD_MEMBER_LOST') || ctx.signal.aborted) throw error;
@@ -122,11 +123,22 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   return health ?? lookAtAll();
 }
 
+/** The wait also ends when the rest cannot be waited for, such as a machine that is off. That is not `ok: healthy`. */
+function truthful(ctx: Context, last: () => Health | undefined): Context {
+  const emit: Emit = (code, data) => {
+    const failed = last()?.conditions.filter(isFailed) ?? [];
+    const isFalse = code === 'condition.changed' && 'state' in data && data.state === 'ok' && failed.length > 0;
+    ctx.emit(code, isFalse ? { ...data, state: 'failed', detail: describeConditions(failed) } : data);
+  };
+  return { ...ctx, emit };
+}
+
 /** Nodes are not Ready until their owner has installed the pod network. */
 function isForOwner(spec: ClusterSpec, { id }: CheckedCondition, nodes?: readonly ObservedNode[]): boolean {
   return id === 'nodes' && nodesWithoutNetwork(spec, nodes).length > 0;
 }
 
+const isFinal = (error: unknown): boolean => hasCode(error, 'ETCD_MEMBER_LOST');
 const isFailed = ({ state }: CheckedCondition): boolean => state === 'failed';
 
 /**

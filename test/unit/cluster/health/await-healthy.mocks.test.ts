@@ -5,6 +5,7 @@ import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { sleep } from '../../../../src/core/wait.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
+import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { healthyApi } from '../../../helpers/healthy-api.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
@@ -56,6 +57,19 @@ it('looks at the machines only once the API names nothing that fails', async () 
   });
   expect(await awaitHealthy(ctx, fleet, { look })).toEqual(expect.objectContaining({ failed: [] }));
   expect(look).toHaveBeenCalledOnce();
+});
+
+it('does not say "ok: healthy" when it stops waiting for a machine that is off', async () => {
+  const ends = async (seen: Observed) => {
+    const recording = recordingContext();
+    const { problem } = await awaitHealthy(recording, fleet, { look: async () => seen, mayMissMachines: true });
+    expect(problem).toBeUndefined();
+    return recording.events.filter(({ code }) => code === 'condition.changed').map(({ data }) => data);
+  };
+  expect(await ends(healthy)).toMatchObject([{ state: 'ok' }]);
+  expect(await ends(without('w1'))).toMatchObject([
+    { state: 'failed', detail: expect.stringContaining('w1 is unreachable') },
+  ]);
 });
 
 it('looks at them after 15 seconds all the same, and says first what failed', async () => {
