@@ -27,12 +27,14 @@ export function reachableResolvers(text: string): string {
 /** systemd-resolved has the real servers in the second file (systemd-resolved.service(8)). */
 const RESOLV_FILES: readonly string[] = ['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf'];
 
-async function hostResolvers(): Promise<string> {
-  for (const path of RESOLV_FILES) {
-    const found = reachableResolvers((await readTextOrUndefined(path)) ?? '');
-    if (found.includes('nameserver')) return found;
-  }
-  return '';
+/** CoreDNS exits without a server, so the last resort is this host, even if it refuses queries. */
+export function resolvConf(texts: readonly string[], gateway: string): string {
+  return texts.map(reachableResolvers).find((text) => text.includes('nameserver')) ?? `nameserver ${gateway}\n`;
+}
+
+async function hostResolvers(spec: ClusterSpec): Promise<string> {
+  const texts = await Promise.all(RESOLV_FILES.map(async (path) => (await readTextOrUndefined(path)) ?? ''));
+  return resolvConf(texts, machineNetworkOf(spec).gateway);
 }
 
 /** For /usr/lib/quorate/boot (base-packages.ts). */
@@ -58,5 +60,5 @@ export async function writeGuestFiles(spec: ClusterSpec, machine: MachineSpec, u
   await write('etc/quorate/network.env', networkEnv(spec, machine));
   // A link means that the machine has a resolver of its own.
   const isLink = await readlink(join(upper, 'etc/resolv.conf')).catch(() => undefined);
-  if (isLink === undefined) await write('etc/resolv.conf', await hostResolvers());
+  if (isLink === undefined) await write('etc/resolv.conf', await hostResolvers(spec));
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { natRules } from '../../../src/machines/local/firewall.ts';
-import { hostsFile, networkEnv, reachableResolvers } from '../../../src/machines/local/guest-files.ts';
+import { hostsFile, networkEnv, reachableResolvers, resolvConf } from '../../../src/machines/local/guest-files.ts';
 import { bridgeName, hostMachineName, linkName } from '../../../src/machines/local/layout.ts';
 import { findClash, subnetsInUse } from '../../../src/machines/local/network.ts';
 import { makeMachine, makeSpec } from '../../helpers/spec.ts';
@@ -82,6 +82,10 @@ describe('files of a machine', () => {
       '# by hand\nnameserver 127.0.0.53\nnameserver ::1\nnameserver 192.0.2.1\noptions edns0\nsearch a.example\n';
     expect(reachableResolvers(text)).toBe('nameserver 192.0.2.1\noptions edns0\nsearch a.example\n');
     expect(reachableResolvers('nameserver 127.0.0.1\n')).toBe('');
+    expect(resolvConf(['nameserver 127.0.0.53\n', 'nameserver 192.0.2.1\n'], '10.88.0.1')).toBe(
+      'nameserver 192.0.2.1\n',
+    );
+    expect(resolvConf(['nameserver 127.0.0.1\n', ''], '10.88.0.1')).toBe('nameserver 10.88.0.1\n');
   });
 });
 
