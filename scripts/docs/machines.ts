@@ -1,5 +1,6 @@
 import { allUnitsOf, CATALOGUE, pathsOf } from '../../src/node/catalogue.ts';
 import type { Component } from '../../src/node/component.ts';
+import { LOCAL_DIFFERENCES } from '../../src/spec/local-differences.ts';
 import { code, page, table } from './markdown.ts';
 
 const CHANGE: Readonly<Record<Component['change'], string>> = {
@@ -37,6 +38,12 @@ export function renderMachinesPage(): string {
         ]),
       ),
       '[Certificates and keys](../guides/certificates-and-keys.md) are in `/etc/kubernetes/pki/`. Programs: [artifacts](artifacts.md).',
+      '## Local machines and hosts over SSH',
+      'Both get the same files, units and steps. These are all the differences:',
+      table(
+        ['topic', 'local machine', 'host over SSH', 'reason'],
+        Object.entries(LOCAL_DIFFERENCES).map(([topic, { local, ssh, reason }]) => [topic, local, ssh, reason]),
+      ),
     ],
   );
 }

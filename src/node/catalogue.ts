@@ -1,7 +1,7 @@
 // Everything that quorate puts on machines. To add something, write a component and list it here: it is then planned,
 // observed, rolled back, reset, part of `quorate health`, and documented in docs/reference/machines.md.
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
-import { type Component, unitPath } from './component.ts';
+import { type Component, driftOf, unitPath } from './component.ts';
 import { approval } from './components/approval.ts';
 import { backup } from './components/backup.ts';
 import { containerd } from './components/containerd.ts';
@@ -75,6 +75,11 @@ export function idleUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: Mach
   const wanted = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(({ units = [] }) => units);
   const isExpected = (unit: string) => unit.endsWith('.service') || facts.files[unitPath(unit)] !== undefined;
   return wanted.filter((unit) => facts.units[unit]?.state !== 'active' && isExpected(unit));
+}
+
+/** What is not in force on a machine. */
+export function driftOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
+  return CATALOGUE.flatMap((component) => driftOf(component, spec, machine, facts));
 }
 
 /** Files and directories that an observation reads: only regular files count. */

@@ -60,8 +60,8 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
       pods: { namespace: 'kube-system', labelSelector: 'k8s-app=cilium' },
     },
   },
-  // The owner's network brings all of this itself.
-  none: { objects: () => [], guestObjects: () => [], tunnelPorts: () => [], kernelModules: [] },
+  // The owner's network brings all of this itself. Many put pods on a bridge, and expect br_netfilter.
+  none: { objects: () => [], guestObjects: () => [], tunnelPorts: () => [], kernelModules: ['br_netfilter'] },
 };
 
 export function objectsOf(network: OwnNetwork, spec: ClusterSpec): readonly KubeObject[] {

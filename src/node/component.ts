@@ -86,6 +86,8 @@ export interface Component {
   readonly programs?: readonly string[];
   /** Files of others that its units read only when they start or reload. */
   readonly watches?: readonly WatchedFile[];
+  /** What is not in force on a machine, whatever its files say. A restart of its units repairs it. */
+  readonly drift?: (spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts) => readonly string[];
   /** Files and directories that are written by other means. They are observed, and a reset removes them. */
   readonly owns?: readonly string[];
   /** Files and directories that its programs write. A reset deletes the files and empties the directories. */
@@ -112,6 +114,15 @@ export function filesOf({ runsOn, files, chosen, units = [] }: Component, input:
     const text = files.includes(template) ? scaledFile(input.spec, template.path, content) : content;
     return [withoutReaders(render(template, text, units), input.spec)];
   });
+}
+
+export function driftOf(
+  { runsOn, drift }: Component,
+  spec: ClusterSpec,
+  machine: MachineSpec,
+  facts: MachineFacts,
+): readonly string[] {
+  return drift !== undefined && runsOn.has(spec, machine) ? drift(spec, machine, facts) : [];
 }
 
 /** cluster.yaml is copied to machines, and its proxies can have a password. */

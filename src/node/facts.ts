@@ -3,6 +3,9 @@
 /** Installed programs by path, as JSON. */
 export const BINARIES_STAMP = '/usr/local/share/quorate/binaries.json';
 
+/** containerd's label for images that the kubelet must keep. */
+export const PINNED_LABEL = 'io.cri-containerd.pinned';
+
 export interface FileState {
   /** Hex SHA-256. */
   readonly sha256: string;
@@ -61,6 +64,14 @@ export interface ForeignData {
   readonly place: string;
 }
 
+export interface Disk {
+  /** The first of the cluster's directories that it holds. */
+  readonly path: string;
+  readonly mountPoint: string;
+  readonly sizeBytes: number;
+  readonly freeBytes: number;
+}
+
 /** Read by one script in each observation (scripts/facts.sh). */
 export interface MachineFacts {
   readonly hostname: string;
@@ -72,8 +83,8 @@ export interface MachineFacts {
   readonly bootId: string;
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** Free bytes in /var/lib. */
-  readonly diskFreeBytes: number;
+  /** The file systems of /var/lib, etcd, images, the kubelet and logs, each once. */
+  readonly disks: readonly Disk[];
   readonly cgroup: 'v1' | 'v2';
   /** false: OOM scores cannot be lowered, and containerd and the kubelet have to know. */
   readonly hasCapSysResource: boolean;
@@ -84,7 +95,6 @@ export interface MachineFacts {
   readonly addresses: readonly string[];
   /** At least this far from this host's clock, milliseconds. Positive: ahead. */
   readonly clockSkewMs: number;
-  readonly swap: boolean;
   /** The ids of user and group `etcd`, if there are both. */
   readonly etcdUser?: { readonly uid: number; readonly gid: number };
   /** By absolute path. */
@@ -96,6 +106,10 @@ export interface MachineFacts {
   readonly authorities: Readonly<Record<string, string>>;
   /** References in containerd's k8s.io namespace. Empty while containerd is down. */
   readonly images: readonly string[];
+  /** Those that the kubelet's garbage collection does not delete. */
+  readonly pinnedImages: readonly string[];
+  /** nftables tables, such as `inet quorate`. Absent if nft cannot list them. */
+  readonly tables?: readonly string[];
   /** Installed programs by path. sha256 is hex. */
   readonly binaries: Readonly<Record<string, { readonly version: string; readonly sha256: string }>>;
   /** The machine's HAProxy about each API server: UP, DOWN, `UP 1/2` … */
@@ -113,7 +127,7 @@ export interface MachineFacts {
   readonly hasEtcdData: boolean;
   /** `etcd` and `kube-apiserver`, if they run. */
   readonly running: readonly string[];
-  /** When its scheduler and controller-manager started, by its clock, in milliseconds since the Unix epoch. */
+  /** When its scheduler, controller-manager and kube-proxy started, by its clock: milliseconds since the Unix epoch. */
   readonly startedMs?: Readonly<Record<string, number>>;
   /** Whether the image that its Cilium agent runs from has Envoy. Absent while no agent runs. */
   readonly hasEnvoy?: boolean;

@@ -1,4 +1,8 @@
+// Kernel modules and settings, for machines and for the host of local machines.
 import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../spec/types.ts';
+import { podNetworkOf } from './cni.ts';
+import { renderScript } from './script.ts';
+import prepareKernel from './scripts/prepare-kernel.sh';
 
 export const SYSCTL_PATH = '/etc/sysctl.d/90-quorate.conf';
 export const KERNEL_MODULES_PATH = '/etc/modules-load.d/quorate.conf';
@@ -30,12 +34,6 @@ const CONNECTIONS = [
   'net.ipv4.tcp_retries2 = 8',
 ];
 
-const WHOLE_KERNEL = [
-  '# kubelet, containerd and every pod that watches files take inotify instances; the usual 128 are soon gone.',
-  'fs.inotify.max_user_instances = 8192',
-  'fs.inotify.max_user_watches = 524288',
-];
-
 const NGINX = [
   '# NGINX listens on the virtual IP while another machine holds it.',
   'net.ipv4.ip_nonlocal_bind = 1',
@@ -45,7 +43,6 @@ const NGINX = [
   'net.ipv4.tcp_keepalive_probes = 3',
 ];
 
-/** Local machines share this host's kernel, which has its own settings. */
 export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec): string {
   const usesNginx = spec.loadBalancer.type === 'nginx' && loadBalancers(spec).some(({ name }) => name === machine.name);
   const lines = [
@@ -53,18 +50,56 @@ export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec): string 
     ...CONNECTIONS,
     ...(isNode(machine) ? NETWORK : []),
     ...(isNode(machine) && spec.networking.cni === 'cilium' ? CILIUM : []),
-    ...(isNode(machine) && machine.driver !== 'local' ? WHOLE_KERNEL : []),
     ...(usesNginx ? NGINX : []),
   ];
   return `${lines.join('\n')}\n`;
 }
 
+/** For the firewall; on nodes also for containerd, Services and the pod network. */
+export function kernelModules(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
+  const forPods = ['overlay', 'veth', 'nf_nat', ...podNetworkOf(spec).kernelModules];
+  return ['nf_tables', 'nf_conntrack', ...(isNode(machine) ? forPods : [])];
+}
+
+/** For nodes, and for the host of local machines. A higher value stays. */
+export const MINIMUM_SYSCTLS: Readonly<Record<string, number>> = {
+  'net.ipv4.ip_forward': 1,
+  // Container runtimes, kubelets, systemd and pods watch files. The default of 128 is soon gone.
+  'fs.inotify.max_user_instances': 8192,
+  'fs.inotify.max_user_watches': 524_288,
+  'kernel.pid_max': 262_144,
+};
+
 /**
- * For containerd (overlay), bridged pods (br_netfilter), the pod network and the firewall. This host loads them for
- * local machines.
+ * What the kubelet (kubernetes pkg/kubelet/cm, setupKernelTunables) and Cilium (pkg/datapath/loader, Reinitialize) set
+ * for the whole kernel, also from a container.
  */
-export function kernelModules(machine: MachineSpec, forPods: readonly string[]): string {
-  const wanted = isNode(machine) ? ['overlay', 'br_netfilter', ...forPods, 'nf_tables'] : ['nf_tables'];
-  const modules = machine.driver === 'local' ? [] : wanted;
-  return `# Written by quorate.\n${modules.map((name) => `${name}\n`).join('')}`;
+const SET_BY_COMPONENTS: readonly string[] = [
+  'vm.overcommit_memory',
+  'vm.panic_on_oom',
+  'kernel.panic',
+  'kernel.panic_on_oops',
+  'kernel.keys.root_maxkeys',
+  'kernel.keys.root_maxbytes',
+  'kernel.timer_migration',
+  'net.core.bpf_jit_enable',
+];
+
+/** What quorate, kube-proxy and Cilium set in a machine's own network namespace. */
+const SET_IN_NAMESPACE: readonly string[] = [
+  ...[...CONNECTIONS, ...NETWORK, ...NGINX].flatMap((line) => /^-?([\w.-]+) = /.exec(line)?.[1] ?? []),
+  'net.netfilter.nf_conntrack_tcp_timeout_established',
+  'net.netfilter.nf_conntrack_tcp_timeout_close_wait',
+  'net.ipv4.conf.all.route_localnet',
+  'net.ipv4.conf.all.rp_filter',
+];
+
+/** The script that saves settings and raises limits on a machine, or without one on the host of local machines. */
+export function prepareKernelScript(machine?: MachineSpec): string {
+  const changed = [...Object.keys(MINIMUM_SYSCTLS), ...SET_BY_COMPONENTS, ...(machine ? SET_IN_NAMESPACE : [])];
+  const minimums = machine === undefined || isNode(machine) ? Object.entries(MINIMUM_SYSCTLS) : [];
+  return renderScript(prepareKernel, {
+    CHANGED_SETTINGS: [...new Set(changed)].join(' '),
+    MINIMUM_SETTINGS: minimums.map(([key, value]) => `${key}=${value}`).join(' '),
+  });
 }

@@ -33,6 +33,11 @@ export const HOLD_PLUGIN_PATH = '/opt/cni/bin/hold-pods';
 /** Where flanneld writes the subnet that it has leased for the node. */
 export const FLANNEL_LEASE_PATH = '/run/flannel/subnet.env';
 
+export const PROC_SYS = '/proc/sys';
+export const SYS_NET = '/sys/class/net';
+/** Kernel settings as they were before the cluster (scripts/lib/kernel.sh). */
+export const FORMER_SETTINGS_PATH = '/var/lib/quorate/kernel-settings';
+
 /** Name of the cluster that the machine belongs to. */
 export const CLUSTER_PATH = '/etc/quorate/cluster';
 /** The complete cluster.yaml, on every control plane and in every backup. */

@@ -2,11 +2,12 @@
 import { READ_AT_START } from '../certificates/pki/serving.ts';
 import { shellQuote } from '../core/text.ts';
 import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
-import { BINARIES_STAMP } from './facts.ts';
+import { BINARIES_STAMP, PINNED_LABEL } from './facts.ts';
 import * as paths from './paths.ts';
 import certificates from './scripts/lib/certificates.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
+import kernel from './scripts/lib/kernel.sh';
 import lease from './scripts/lib/lease.sh';
 import lock from './scripts/lib/lock.sh';
 import metrics from './scripts/lib/metrics.sh';
@@ -21,6 +22,7 @@ export const LOCK_STALE_SECONDS = 45;
 const CONSTANTS: Constants = {
   ...paths,
   BINARIES_STAMP,
+  PINNED_LABEL,
   LOCK_STALE_SECONDS,
   READ_AT_START: Object.entries(READ_AT_START)
     .map((words) => words.join(' '))
@@ -30,6 +32,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   certificates,
   'flannel-address': flannelAddress,
   foreign,
+  kernel,
   lease,
   lock,
   metrics,

@@ -21,6 +21,15 @@ export function factsText(facts: MachineFacts): string {
     ...unitLines(facts.units).map((line) => ['unit', line]),
     ...Object.entries(facts.certificates).map(([path, pem]) => ['pem', path, base64(pem)]),
     ...facts.images.map((reference) => ['image', reference]),
+    ...facts.pinnedImages.map((reference) => ['pinned', reference]),
+    ...(facts.tables ? [...facts.tables.map((name) => `table ${name}`), 'listed'] : []).map((line) => ['table', line]),
+    ...facts.disks.map((disk) => [
+      'filesystem',
+      disk.path,
+      disk.sizeBytes / 1024,
+      disk.freeBytes / 1024,
+      disk.mountPoint,
+    ]),
     ...backendLines(facts.backends).map((line) => ['haproxy', line]),
     ...facts.packages.map((name) => ['package', name, 'installed']),
     ...(facts.etcdUser ? [['etcd-user', facts.etcdUser.uid, facts.etcdUser.gid]] : []),
@@ -53,14 +62,12 @@ function plainFacts(facts: MachineFacts): Record<string, string | number> {
     capabilities: facts.hasCapSysResource ? '000001ffffffffff' : '000001fffeffffff',
     nofile: facts.nofileHard,
     cgroup: facts.cgroup,
-    ...(facts.swap ? { swap: 'yes' } : {}),
     ...(facts.cluster === undefined ? {} : { cluster: facts.cluster }),
     ...(facts.hasEnvoy === undefined ? {} : { envoy: facts.hasEnvoy ? 'yes' : 'no' }),
     ...(facts.hasEtcdData ? { 'etcd-data': 'yes' } : {}),
     'os-id': facts.os.id,
     'os-version': facts.os.versionId,
     'os-name': facts.os.name,
-    'disk-free-kib': facts.diskFreeBytes / 1024,
   };
 }
 

@@ -1,4 +1,5 @@
 // Observations made by hand: a cluster that does not exist yet, and one that is exactly as specified.
+
 import { createHash } from 'node:crypto';
 import { componentVersions, requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { expectedCertificates } from '../../src/certificates/pki/expected.ts';
@@ -16,6 +17,7 @@ import { addonDigest, addonKey } from '../../src/cluster/kube/addons.ts';
 import type { Observed, ObservedMachine } from '../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../src/core/context.ts';
 import type { FileContent } from '../../src/core/file.ts';
+import { HOST_PACKAGES } from '../../src/machines/packages.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { kubeadmClusterConfiguration } from '../../src/node/addons/kubeadm-config.ts';
 import { allUnitsOf, CATALOGUE, OBSERVED_UNITS } from '../../src/node/catalogue.ts';
@@ -40,6 +42,7 @@ import {
   loadBalancers,
   type MachineSpec,
 } from '../../src/spec/types.ts';
+import { rootDisk } from './disks.ts';
 import { filesFrom, nodeInput } from './files.ts';
 
 /** Of an identity that was thrown away. */
@@ -201,6 +204,7 @@ function firstStart(spec: ClusterSpec, material: SharedMaterial): EtcdBootstrap 
 }
 
 function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
+  const images = requiredArtifacts(spec).flatMap((artifact) => (artifact.kind === 'image' ? [artifact.reference] : []));
   return {
     hostname: machine.name,
     os: { id: 'debian', versionId: '12', name: 'Debian GNU/Linux 12 (bookworm)' },
@@ -210,26 +214,26 @@ function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
     bootId: 'b',
     cpus: 2,
     memoryBytes: 24 * 1024 ** 3,
-    diskFreeBytes: 80 * 1024 ** 3,
+    disks: [rootDisk(80 * 1024 ** 3)],
     cgroup: 'v1',
     hasCapSysResource: false,
     nofileHard: 20_000,
     interface: 'host0',
     addresses: [machine.address],
     clockSkewMs: 1,
-    swap: false,
     files: {},
     units: {},
     certificates: {},
     authorities: {},
-    images: requiredArtifacts(spec).flatMap((artifact) => (artifact.kind === 'image' ? [artifact.reference] : [])),
+    images,
+    pinnedImages: images,
     binaries: Object.fromEntries(
       requiredArtifacts(spec).flatMap((artifact) =>
         artifact.kind === 'binary' ? [[artifact.installPath, { version: artifact.version, sha256: '00' }]] : [],
       ),
     ),
     backends: {},
-    packages: [],
+    packages: machine.driver === 'ssh' ? [] : HOST_PACKAGES,
     hasEtcdData: false,
     running: [],
     etcdFlags: {},
@@ -299,6 +303,7 @@ function factsOf(
   return {
     ...bare,
     cluster: spec.name,
+    tables: ['inet quorate', 'ip quorate_masquerade', 'ip kube-proxy'],
     files: Object.fromEntries(files.map((file) => [file.path, stateOf(file, now)])),
     units: Object.fromEntries(
       OBSERVED_UNITS.filter(

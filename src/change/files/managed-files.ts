@@ -26,8 +26,15 @@ export interface ManagedFiles {
   readonly units: readonly string[];
   /** Files of others that the units read only when they start or reload. */
   readonly watches?: readonly WatchedFile[];
+  readonly drift?: readonly Drift[];
   /** What the machine still has and should not have. */
   readonly retired?: Retired;
+}
+
+/** Something that is not in force, and the units whose restart repairs it. */
+interface Drift {
+  readonly what: string;
+  readonly units: readonly string[];
 }
 
 export interface Retired {
@@ -74,6 +81,7 @@ export function asOneGroup(
     files: needed.flatMap(({ files }) => files),
     units: needed.flatMap(({ units }) => units),
     watches: needed.flatMap(({ watches = [] }) => watches),
+    drift: needed.flatMap(({ drift = [] }) => drift),
   };
 }
 
@@ -89,7 +97,7 @@ export function groupWork(facts: MachineFacts, group: ManagedFiles): GroupWork |
   const count = work.changed.length + work.idle.length + work.restarts.length + work.reloads.length;
   if (count === 0 && work.retired === undefined) return undefined;
   const isNew = work.changed.every(({ path }) => facts.files[path] === undefined);
-  return { ...work, title: titleOf(group, work), why: whyOf(work, isNew) };
+  return { ...work, title: titleOf(group, work), why: whyOf(work, isNew, group.drift) };
 }
 
 interface Changes {
@@ -109,7 +117,8 @@ function findWork(facts: MachineFacts, group: ManagedFiles): Changes {
     const units = new Set([...stale, ...behind].flatMap((file) => file[effect] ?? []));
     return [...units].filter((unit) => !idle.includes(unit));
   };
-  const restarts = concerned('restarts');
+  const drifted = (group.drift ?? []).flatMap(({ units }) => units).filter((unit) => !idle.includes(unit));
+  const restarts = [...new Set([...concerned('restarts'), ...drifted])];
   const reloads = concerned('reloads').filter((unit) => !restarts.includes(unit));
   const { retired } = group;
   return { changed, idle, restarts, reloads, ...(retired === undefined ? {} : { retired }) };
@@ -166,9 +175,10 @@ function titleOf(group: ManagedFiles, { changed, idle, restarts, reloads, retire
   return parts.join(', ');
 }
 
-function whyOf({ changed, idle, restarts, reloads }: Changes, isNew: boolean): string {
+function whyOf({ changed, idle, restarts, reloads }: Changes, isNew: boolean, drift: readonly Drift[] = []): string {
   if (changed.length > 0) return isNew ? 'not there yet' : `differs: ${changed.map(({ path }) => path).join(', ')}`;
   if (idle.length > 0) return `${shortUnits(idle)} not running`;
+  if (drift.length > 0) return drift.map(({ what }) => what).join(', ');
   if (restarts.length + reloads.length === 0) return 'cluster.yaml does not ask for it any more';
   return `${shortUnits([...restarts, ...reloads])} older than its configuration`;
 }

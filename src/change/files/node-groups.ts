@@ -6,7 +6,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { withLeaving } from '../../machines/fleet.ts';
 import { pathsOf, ROLLED } from '../../node/catalogue.ts';
-import { type Component, filesOf, type NodeInput } from '../../node/component.ts';
+import { type Component, driftOf, filesOf, type NodeInput } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import { type EtcdBootstrap, initialCluster } from '../../node/etcd.ts';
 import type { MachineFacts } from '../../node/facts.ts';
@@ -52,6 +52,7 @@ export function groupOf(component: Component, input: GroupInput): ManagedFiles {
     files,
     units: isWanted ? units : [],
     watches: isWanted ? watches : [],
+    drift: driftOf(component, input.whole, input.machine, input.facts).map((what) => ({ what, units })),
     ...(retired === undefined ? {} : { retired: isWanted ? { ...retired, units: [] } : retired }),
   };
 }

@@ -19,7 +19,7 @@ const FOREIGN = 46;
  * What the operator keeps in /var/lib/quorate (core/paths.ts). A machine of the cluster can be the host that quorate
  * runs on.
  */
-export const OPERATORS_OWN = ['keys', 'clusters', 'images', 'runs', 'work', 'host-sysctls.json'];
+export const OPERATORS_OWN = ['keys', 'clusters', 'images', 'runs', 'work', 'host-sysctls', 'host-sysctls.json'];
 
 /** The marks that a machine belongs to a cluster are below it, and go last. */
 const MARKS = `${dirname(CLUSTER_PATH)}/`;

@@ -12,6 +12,7 @@ import { groupInput } from '../files/node-groups.ts';
 import { writeCopies } from '../files/written.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { retireObjectSteps } from '../steps/cluster-objects.ts';
+import { unpinSteps } from '../steps/images.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
 import { recordSteps } from '../steps/record.ts';
 import { networkSteps } from '../steps/software.ts';
@@ -28,6 +29,10 @@ export const finishChange: Phase = {
       ...spec.machines.flatMap((machine) => closeSteps(spec, observed, machine)),
       ...spec.machines.flatMap((machine) => copySteps(spec, observed, machine)),
       ...spec.machines.filter(isNode).flatMap((machine) => unmarkSteps(observed, machine)),
+      ...spec.machines.flatMap((machine) => {
+        const facts = observed.machines[machine.name]?.facts;
+        return facts === undefined ? [] : unpinSteps(spec, machine, facts);
+      }),
       ...retireObjectSteps(spec, observed),
       ...recordSteps(spec, observed, before),
     ];

@@ -5,9 +5,9 @@ import { proxyVariables } from '../../node/proxy.ts';
 import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 
-/** Installs missing Debian packages. The images of local machines contain them. */
+/** Installs missing Debian packages. The image of a new local machine contains them. */
 export function packageSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const facts = machine.driver === 'ssh' ? clusterView(spec, observed).machine(machine.name).planningFacts : undefined;
+  const { facts } = clusterView(spec, observed).machine(machine.name);
   if (!facts) return [];
   const { type } = spec.loadBalancer;
   const isBalancer = type !== 'external' && loadBalancers(spec).some(({ name }) => name === machine.name);

@@ -1,19 +1,18 @@
 import { nodeExporter, requiredArtifacts, withFips } from '../../artifacts/catalog.ts';
-import { compressedArchive } from '../../artifacts/compressed.ts';
-import type { Artifact, BinaryArtifact, ImageArtifact } from '../../artifacts/types.ts';
+import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { UPLOAD_DEADLINE_MS } from '../../machines/remote-files.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import { etcdFiles } from '../../node/components/etcd-files.ts';
 import { network } from '../../node/components/network.ts';
 import { podNetwork } from '../../node/components/pod-network.ts';
 import { BINARIES_STAMP, type MachineFacts } from '../../node/facts.ts';
-import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { componentSteps, type GroupInput, groupInput } from '../files/node-groups.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { imageSteps, missingImages } from './images.ts';
 import { registrySteps } from './registries.ts';
 
 /**
@@ -84,14 +83,6 @@ function needsBinary({ role }: MachineSpec, name: string): boolean {
   return role !== 'loadbalancer' && name !== 'etcd';
 }
 
-/** All images while containerd does not run. */
-function missingImages(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): ImageArtifact[] {
-  if (!isNode(machine)) return [];
-  return requiredArtifacts(spec)
-    .filter(isImage)
-    .filter(({ reference }) => !facts.images.includes(reference));
-}
-
 export function binarySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): Step[] {
   const missing = missingBinaries(spec, machine, facts);
   if (missing.length === 0) return [];
@@ -156,52 +147,6 @@ async function writeStamp(ctx: Context, machine: Machine, stamp: MachineFacts['b
   await machine.writeFiles(ctx, [{ path: BINARIES_STAMP, content: `${JSON.stringify(stamp)}\n`, mode: 0o644 }]);
 }
 
-function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts, lane: string): Step[] {
-  const missing = missingImages(spec, machine, facts);
-  if (missing.length === 0) return [];
-  const isKnown = facts.units['containerd.service']?.active === true;
-  const count = `${missing.length} ${missing.length === 1 ? 'image' : 'images'}`;
-  return [
-    {
-      id: `${machine.name}/images`,
-      lane,
-      machine: machine.name,
-      title: isKnown ? `load ${count} (${missing.map(({ name }) => name).join(', ')})` : 'load images',
-      why: isKnown ? 'not in its image store' : 'those that its image store lacks, once containerd runs',
-      run: (ctx, tools) => loadImages(ctx, tools, machine.name, missing),
-    },
-  ];
-}
-
-/** Reads no compressed archives. Every Debian and Ubuntu has gzip. */
-const IMPORT = ['ctr', '-n', 'k8s.io', 'images', 'import', '--local', '-'];
-
-/** Another step may have loaded some since the observation. */
-async function loadImages(
-  ctx: Context,
-  tools: Pick<Toolbox, 'artifacts' | 'fleet'>,
-  name: string,
-  images: readonly ImageArtifact[],
-): Promise<void> {
-  const machine = tools.fleet.machine(name);
-  const { stdout } = await machine.exec(ctx, ['ctr', '-n', 'k8s.io', 'images', 'ls', '-q']);
-  const present = stdout.split('\n');
-  const missing = images.filter(({ reference }) => !present.includes(reference));
-  if (missing.length === 0) return;
-  for (const archive of await tools.artifacts(ctx, missing)) {
-    const compressed = machine.isDistant ? await compressedArchive(ctx, archive) : undefined;
-    // From standard input, so that the archive takes no space on the machine.
-    await machine.exec(ctx, compressed === undefined ? IMPORT : ['sh', '-c', `gzip -dc | ${IMPORT.join(' ')}`], {
-      stdin: { file: compressed ?? archive.path },
-      timeoutMs: UPLOAD_DEADLINE_MS,
-    });
-  }
-}
-
 function isBinary(artifact: Artifact): artifact is BinaryArtifact {
   return artifact.kind === 'binary';
-}
-
-function isImage(artifact: Artifact): artifact is ImageArtifact {
-  return artifact.kind === 'image';
 }

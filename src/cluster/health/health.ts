@@ -4,7 +4,7 @@ import { daysLeftByPath, expiredWords } from '../../certificates/pki/inspect.ts'
 import { RENEW_BELOW_DAYS } from '../../certificates/pki/problems.ts';
 import { findByName } from '../../core/per-object.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
-import { idleUnitsOn } from '../../node/catalogue.ts';
+import { driftOn, idleUnitsOn } from '../../node/catalogue.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
@@ -15,6 +15,7 @@ import type { Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { dnsSpread, monitoringRuns, workloadsReady } from './addons.ts';
 import { type Condition, expectNone, failed, ok, silent, skipped } from './condition.ts';
+import { disksHaveRoom } from './disks.ts';
 import { objectsThere, podsAdmitted } from './objects.ts';
 import { kubeletsReached, podsReached } from './paths.ts';
 
@@ -73,33 +74,6 @@ const clocksAgree: Condition = {
   },
 };
 
-/** Kubelets of local machines evict pods below this, and etcd needs room for its log. */
-const LEAST_DISK_BYTES = 1024 ** 3;
-
-/** `w1 has 20 MiB left below /var/lib`, by machine. */
-export function fullDisks({ machines, kube }: Observed): Readonly<Record<string, string>> {
-  const pressed = (kube?.nodes ?? []).filter(({ pressures }) => pressures?.includes('DiskPressure'));
-  const full = Object.values(machines).flatMap(({ name, facts }): [string, string][] =>
-    facts !== undefined && facts.diskFreeBytes < LEAST_DISK_BYTES
-      ? [[name, `${name} has ${Math.floor(facts.diskFreeBytes / 1024 ** 2)} MiB left below /var/lib`]]
-      : [],
-  );
-  return {
-    ...Object.fromEntries(pressed.map(({ name }) => [name, `the kubelet of ${name} reports DiskPressure`])),
-    ...Object.fromEntries(full),
-  };
-}
-
-const disksHaveRoom: Condition = {
-  id: 'disks',
-  title: 'disks have room',
-  check: (_spec, observed) => {
-    const free = Object.values(observed.machines).flatMap(({ facts }) => (facts ? [facts.diskFreeBytes] : []));
-    if (free.length === 0) return skipped('no machine answers');
-    return expectNone(Object.values(fullDisks(observed)), `${Math.floor(Math.min(...free) / 1024 ** 3)} GiB at least`);
-  },
-};
-
 const unitsRun: Condition = {
   id: 'services',
   title: 'every service runs',
@@ -118,6 +92,23 @@ export function idleUnits(spec: ClusterSpec, { machines }: Observed): readonly s
 
 function describeUnit(machine: string, unit: string, state = 'not installed'): string {
   return `${unit.replace(/\.service$/, '')} is ${state} on ${machine}`;
+}
+
+const rulesLoaded: Condition = {
+  id: 'network-rules',
+  title: 'the rules for the firewall and for Services are loaded',
+  check: (spec, observed) =>
+    Object.values(observed.machines).some(({ facts }) => facts !== undefined)
+      ? expectNone(notInForce(spec, observed), 'on every machine that answers')
+      : skipped('no machine answers'),
+};
+
+/** `w1: nftables has no table inet quorate` */
+export function notInForce(spec: ClusterSpec, { machines }: Observed): readonly string[] {
+  return spec.machines.flatMap((machine) => {
+    const facts = machines[machine.name]?.facts;
+    return facts ? driftOn(spec, machine, facts).map((what) => `${machine.name}: ${what}`) : [];
+  });
 }
 
 const etcdQuorum: Condition = {
@@ -333,6 +324,7 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   clocksAgree,
   disksHaveRoom,
   unitsRun,
+  rulesLoaded,
   etcdQuorum,
   etcdMembers,
   etcdLeader,

@@ -15,7 +15,8 @@ import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.t
 import { joinedByHand } from '../observe/joined-by-hand.ts';
 import type { DialledPath } from '../observe/network.ts';
 import type { Observed } from '../observe/observed.ts';
-import { freeLeases, fullDisks, idleUnits } from './health.ts';
+import { fullDisks } from './disks.ts';
+import { freeLeases, idleUnits, notInForce } from './health.ts';
 import { missingObjects } from './objects.ts';
 import { cutOffMachines, explain } from './paths.ts';
 import type { Situation } from './situations.ts';
@@ -53,12 +54,12 @@ function more(count: number): string {
 }
 
 export const fullMachines: Rule = (_spec, observed) =>
-  Object.entries(fullDisks(observed)).map(([name, found]) => ({
+  Object.entries(fullDisks(observed)).map(([name, { found, directory }]) => ({
     id: 'disk-nearly-full',
     title: `the disk of ${name} is full`,
     found: [found],
     does: 'shows what takes the space; the runbook says what may go',
-    command: `quorate machine exec ${name} -- du -xh --max-depth=3 /var`,
+    command: `quorate machine exec ${name} -- du -xh --max-depth=3 ${directory}`,
   }));
 
 /**
@@ -162,6 +163,7 @@ export const drift: Rule = (spec, observed) => {
       'registers them again, and replaces pods that lost their addresses',
     ],
     ['services do not run', idleUnits(spec, observed), 'starts them, and says what keeps them from running'],
+    ['network rules are missing', notInForce(spec, observed), 'loads them again'],
     ['objects of the cluster were deleted', missingObjects(spec, observed), 'applies them again'],
     [
       'nodes do not have the labels or taints of their role',

@@ -13,6 +13,8 @@ export interface LookRequest {
   readonly targets: readonly string[];
   /** How long to measure the disk, milliseconds; 0: not at all. */
   readonly diskMs: number;
+  /** Kernel modules that it must be able to load. */
+  readonly modules?: readonly string[];
   /** Whether to try what Cilium needs of the kernel. */
   readonly bpf?: boolean;
 }
@@ -39,9 +41,6 @@ export interface Look {
   readonly missing: readonly string[];
 }
 
-/** Kernel modules that pods and Services need (node/kernel-settings.ts, kube-proxy's nftables mode). */
-const MODULES = ['overlay', 'vxlan', 'nf_tables', 'nf_conntrack'];
-
 /** The environment in which facts.sh runs look.pl. */
 export function lookEnvironment({
   onlyNew,
@@ -49,6 +48,7 @@ export function lookEnvironment({
   targets,
   diskMs,
   bpf,
+  modules = [],
 }: LookRequest): Readonly<Record<string, string>> {
   return {
     LOOK: tryBpf + look,
@@ -56,7 +56,7 @@ export function lookEnvironment({
     LOOK_PORTS: ports.join(' '),
     LOOK_TARGETS: targets.join(' '),
     LOOK_DISK_MS: String(diskMs),
-    LOOK_MODULES: MODULES.join(' '),
+    LOOK_MODULES: modules.join(' '),
     LOOK_BPF: bpf ? 'bpf' : '',
   };
 }

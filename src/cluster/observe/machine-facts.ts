@@ -7,6 +7,7 @@ import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
 import { MANAGED_PATHS, OBSERVED_UNITS } from '../../node/catalogue.ts';
 import type {
   BackupState,
+  Disk,
   FileState,
   MachineFacts,
   RehearsalState,
@@ -80,6 +81,7 @@ export interface ReadingTime {
 export function parseMachineFacts(text: string, address: string, at: ReadingTime): MachineFacts {
   const records = recordsByKind(text);
   const of = (kind: string) => records.get(kind) ?? [];
+  const lines = (kind: string) => of(kind).flatMap(([line]) => (line ? [line] : []));
   const facts = Object.fromEntries(of('fact').map(([name = '', value = '']) => [name, value]));
   const number = (name: string) => Number(facts[name] ?? 0);
   const addresses = of('address').map(([name = '', cidr = '']) => ({ name, ip: cidr.split('/')[0] ?? '' }));
@@ -92,20 +94,21 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
     bootId: facts['boot-id'] ?? '',
     cpus: number('cpus'),
     memoryBytes: number('memory-kib') * 1024,
-    diskFreeBytes: number('disk-free-kib') * 1024,
+    disks: of('filesystem').map(parseDisk),
     cgroup: facts.cgroup === 'v2' ? 'v2' : 'v1',
     hasCapSysResource: ((BigInt(`0x${facts.capabilities || '0'}`) >> CAP_SYS_RESOURCE) & 1n) === 1n,
     nofileHard: facts.nofile === 'unlimited' ? 1_048_576 : number('nofile'),
     interface: addresses.find(({ ip }) => ip === address)?.name ?? '',
     addresses: addresses.map(({ ip }) => ip).filter((ip) => ip !== '127.0.0.1'),
     clockSkewMs: skewOf(number('now') / 1e6, number(facts.end === undefined ? 'now' : 'end') / 1e6, at),
-    swap: facts.swap === 'yes',
     ...etcdUserOf(of('etcd-user')[0]),
     files: parseFiles(of('stat'), of('sum')),
     units: parseUnits(of('unit').map(([line = '']) => line)),
     certificates: { ...certificateFiles(of('certificate')), ...decoded(of('pem')) },
     authorities: decoded(of('authority')),
-    images: of('image').flatMap(([reference = '']) => (reference === '' ? [] : [reference])),
+    images: lines('image'),
+    pinnedImages: lines('pinned'),
+    ...parseTables(lines('table')),
     binaries: JSON.parse(fromBase64(of('binaries')[0]?.[0] ?? '') || '{}') as MachineFacts['binaries'],
     backends: parseBackends(of('haproxy').map(([line = '']) => line)),
     packages: of('package').flatMap(([name = '', status]) => (status === 'installed' ? [name] : [])),
@@ -121,6 +124,15 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
     ...parseBackup(of('backup')),
     etcdFlags: Object.fromEntries(of('etcd').map(([name = '', value = '']) => [name, value])),
   };
+}
+
+function parseDisk([path = '', size, free, mountPoint = '']: readonly string[]): Disk {
+  return { path, mountPoint, sizeBytes: Number(size) * 1024, freeBytes: Number(free) * 1024 };
+}
+
+/** The script ends a complete list with `listed`. */
+function parseTables(lines: readonly string[]): Pick<MachineFacts, 'tables'> {
+  return lines.at(-1) === 'listed' ? { tables: lines.slice(0, -1).map((line) => line.replace(/^table /, '')) } : {};
 }
 
 /** Counts back from the script's own start, so that a clock that was set since the boot does not matter. */

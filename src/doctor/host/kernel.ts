@@ -1,4 +1,4 @@
-import { MINIMUM_SYSCTLS } from '../../machines/local/index.ts';
+import { MINIMUM_SYSCTLS } from '../../node/kernel-settings.ts';
 import tryBpf from '../../node/scripts/try-bpf.pl';
 import type { Host } from './host.ts';
 import { failed, type HostCheck, type HostFinding, ok, skipped, warning } from './types.ts';

@@ -87,6 +87,10 @@ function compareSpace(free: number, need: number, path: string, variable: string
   return failed(evidence, `free some space, or use another disk: export ${variable}=/path/on/a/larger/disk`);
 }
 
+/** A control plane's own pods request 950m, and CoreDNS 100m. */
+export const NO_ROOM_FOR_DNS = 'without a worker, CoreDNS finds no node with enough CPU';
+export const hasNoWorkers = ({ machines }: ClusterSpec): boolean => !machines.some(({ role }) => role === 'worker');
+
 /** Three API servers that start together use every core. */
 export const cpuCheck: HostCheck = {
   id: 'cpu',
@@ -96,6 +100,7 @@ export const cpuCheck: HostCheck = {
     const cores = (await host.read('/proc/cpuinfo'))?.match(/^processor\s*:/gm)?.length ?? 0;
     if (cores === 0) return skipped('/proc/cpuinfo has no value');
     const evidence = `${count(cores, 'core')} for ${count(spec.machines.length, 'machine')}`;
+    if (cores < 2 && hasNoWorkers(spec)) return failed(`${evidence}: ${NO_ROOM_FOR_DNS}`, 'use a host with two cores');
     return cores >= 2
       ? ok(evidence)
       : warning(evidence, 'use a host with at least two cores; otherwise leader leases expire under load');

@@ -1,11 +1,15 @@
 // Resources and system of each machine. Local machines share this host, which has its own checks.
 
 import { goArch } from '../../artifacts/components.ts';
+import { leastFreeBytes } from '../../cluster/health/disks.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../cluster/health/health.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
+import type { Disk } from '../../node/facts.ts';
 import { LEAST_BYTES, LEAST_CONTROL_PLANE_BYTES } from '../../spec/checks/machines.ts';
+import { differsIn } from '../../spec/local-differences.ts';
 import { etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { P99_LIMIT_MS } from '../host/disk-latency.ts';
+import { hasNoWorkers, NO_ROOM_FOR_DNS } from '../host/resources.ts';
 import {
   type MachineCheck,
   type MachineProblem,
@@ -19,6 +23,7 @@ const GIB = 1024 ** 3;
 /** Binaries and images need 2 GB on a node. Below 10 % of free space, the kubelet evicts pods. */
 const LEAST_DISK_BYTES = 2 * GIB;
 const GOOD_DISK_BYTES = 5 * GIB;
+const IMAGE_PATHS = ['/var/lib', '/var/lib/containerd'];
 /** Needed for a 99th percentile. A plan measures fewer. */
 const SURE_WRITES = 500;
 /** kube-proxy's nftables mode (kubernetes.io, "Virtual IPs and Service Proxies"). */
@@ -36,7 +41,7 @@ function eachHost(
     title,
     find: (question) =>
       seenMachines(question)
-        .filter(({ machine }) => machine.driver !== 'local')
+        .filter(({ machine }) => !differsIn('checks', machine))
         .flatMap((seen) => {
           const wrong = judge(seen, question);
           return wrong === undefined ? [] : [{ machine: seen.machine.name, ...wrong }];
@@ -46,11 +51,20 @@ function eachHost(
 
 const isHeavy = ({ role }: MachineSpec) => role === 'control-plane' || role === 'etcd';
 
-export const machineCpuCheck = eachHost('machine-cpu', 'every machine has the processor cores for its role', (seen) => {
-  if (!isHeavy(seen.machine) || seen.facts.cpus >= 2) return undefined;
-  const what = `has ${count(seen.facts.cpus, 'processor core')}; a ${seen.machine.role} machine needs 2`;
-  return { state: 'warning', what, fix: `give ${seen.machine.name} another core, or its role to a larger host` };
-});
+export const machineCpuCheck = eachHost(
+  'machine-cpu',
+  'every machine has the processor cores for its role',
+  (seen, question) => {
+    const { machine, facts } = seen;
+    if (!isHeavy(machine) || facts.cpus >= 2) return undefined;
+    const what = `has ${count(facts.cpus, 'processor core')}; a ${machine.role} machine needs 2`;
+    const fix = `give ${machine.name} another core, or its role to a larger host`;
+    const isLarger = (other: SeenMachine) => isNode(other.machine) && other.facts.cpus >= 2;
+    if (!isNode(machine) || !hasNoWorkers(question.spec) || seenMachines(question).some(isLarger))
+      return { state: 'warning', what, fix };
+    return { state: unlessJoined(seen), what: `${what}: ${NO_ROOM_FOR_DNS}`, fix };
+  },
+);
 
 export const machineMemoryCheck = eachHost('machine-memory', 'every machine has the memory for its role', (seen) => {
   const { machine, facts } = seen;
@@ -66,12 +80,14 @@ export const machineMemoryCheck = eachHost('machine-memory', 'every machine has 
 
 export const machineDiskCheck = eachHost('machine-disk', 'every machine has disk space', (seen) => {
   const { machine, facts, isNew } = seen;
-  const wanted = isNew && isNode(machine) ? GOOD_DISK_BYTES : GIB;
-  if (facts.diskFreeBytes >= wanted) return undefined;
+  const hasImages = ({ path }: Disk) => isNode(machine) && IMAGE_PATHS.includes(path);
+  const wanted = (disk: Disk) => (isNew && hasImages(disk) ? GOOD_DISK_BYTES : leastFreeBytes(disk));
+  const disk = facts.disks.find((one) => one.freeBytes < wanted(one));
+  if (disk === undefined) return undefined;
   return {
-    state: isNode(machine) && facts.diskFreeBytes < LEAST_DISK_BYTES ? unlessJoined(seen) : 'warning',
-    what: `has ${bytes(facts.diskFreeBytes)} free in /var/lib; it needs ${bytes(wanted)}`,
-    fix: `find large directories: quorate machine exec ${machine.name} -- du -xhd2 /var | sort -h`,
+    state: hasImages(disk) && disk.freeBytes < LEAST_DISK_BYTES ? unlessJoined(seen) : 'warning',
+    what: `has ${bytes(disk.freeBytes)} free in ${disk.path}; it needs ${bytes(wanted(disk))}`,
+    fix: `find large directories: quorate machine exec ${machine.name} -- du -xhd2 ${disk.mountPoint} | sort -h`,
   };
 });
 
@@ -114,9 +130,8 @@ export const machineSystemCheck = eachHost('machine-system', 'every machine has 
     const what = `runs Linux ${facts.kernel}; kube-proxy needs ${LEAST_KERNEL.join('.')} or later`;
     return { state: unlessJoined(seen), what, fix: `upgrade ${machine.name} to a current Debian or Ubuntu` };
   }
-  const needed = isNode(machine) ? missing : missing.filter((name) => !name.startsWith('the kernel module'));
-  if (needed.length === 0) return undefined;
-  const what = `lacks ${needed.join(', ')}`;
+  if (missing.length === 0) return undefined;
+  const what = `lacks ${missing.join(', ')}`;
   return { state: unlessJoined(seen), what, fix: `install Debian or Ubuntu with its own kernel on ${machine.name}` };
 });
 

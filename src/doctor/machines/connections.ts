@@ -1,6 +1,8 @@
 // Connections between machines: which ones to try, and which were answered.
 import type { LookRequest } from '../../cluster/observe/look.ts';
 import { podNetworkOf } from '../../node/cni.ts';
+import { kernelModules } from '../../node/kernel-settings.ts';
+import { differsIn } from '../../spec/local-differences.ts';
 import {
   API_SERVER_PORT,
   CONTROLLER_MANAGER_PORT,
@@ -50,8 +52,8 @@ export function lookRequests(
         onlyNew,
         ports: neededPorts(spec, machine),
         targets: [...targetsOf(spec, machine), ...outsideOf(spec, machine)].map(({ target }) => target),
-        // Local machines use this host's disk, which has its own check.
-        diskMs: carriers.includes(machine.name) && machine.driver !== 'local' ? diskMs : 0,
+        diskMs: carriers.includes(machine.name) && !differsIn('checks', machine) ? diskMs : 0,
+        modules: kernelModules(spec, machine),
         bpf: spec.networking.cni === 'cilium' && isNode(machine),
       };
       return [machine.name, request];

@@ -27,7 +27,7 @@ export const nameServerCheck: MachineCheck = {
       const base = { machine: machine.name, fix };
       if (servers.length === 0)
         return [
-          { ...base, state: 'warning', what: `has no name server in ${path}: pods resolve only names of the cluster` },
+          { ...base, state: unlessJoined(seen), what: `has no name server in ${path}: CoreDNS would exit there` },
         ];
       if (loopback.length === 0) return [];
       const what = `has ${loopback.join(', ')} in ${path}, which pods cannot reach: CoreDNS would ask itself and exit`;

@@ -1,8 +1,10 @@
 // Which scenarios a command line means, which of them this cluster can run, and in which order. Pure.
+
 import { createHash } from 'node:crypto';
 import { tolerance } from '../../cluster/quorum.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
+import { differsIn } from '../../spec/local-differences.ts';
 import { didYouMean } from '../../spec/suggest.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, loadBalancers, machinesOf } from '../../spec/types.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
@@ -113,7 +115,7 @@ function lackOfHaproxy({ loadBalancer: { type } }: ClusterSpec): string | undefi
 
 /** Local machines have the clock of this host. */
 export function sharesClock({ machines }: ClusterSpec): boolean {
-  return machines.every(({ driver }) => driver === 'local');
+  return machines.every((machine) => differsIn('clock', machine));
 }
 
 /**

@@ -21,7 +21,7 @@ import { machineLayout } from './layout.ts';
 import { enterArgv, joinArgv, leaderOf, localMachine } from './local-machine.ts';
 import { isNetworkReady } from './network.ts';
 import type { NodeImage } from './node-image.ts';
-import { bootMachine, pullPlug, STOP_DEADLINE_MS, shutDown } from './power.ts';
+import { bootMachine, pullPlug, shutDown } from './power.ts';
 import {
   type LocalClusterRecord,
   listMachineDirs,
@@ -30,6 +30,7 @@ import {
   readMachineRecord,
 } from './records.ts';
 import { ensureBaseImage } from './rootfs.ts';
+import { STOP_DEADLINE_MS } from './start-plan.ts';
 import { liveSupervisor } from './supervisor.ts';
 
 export interface LocalOptions {

@@ -32,16 +32,22 @@ ${table} {
 /** Replaces an older table in the same transaction. */
 export async function ensureNat(ctx: Context, bridge: string, subnet: string): Promise<void> {
   await runCommand(ctx, ['nft', '-f', '-'], { stdin: natRules(bridge, subnet) });
-  if (!(await dropsForwarded(ctx))) return;
-  for (const rule of forwardRules(bridge))
-    if ((await iptables(ctx, ['-C', 'FORWARD', ...rule])).exitCode !== 0)
-      await iptables(ctx, ['-I', 'FORWARD', ...rule]);
+  // Also while the policy is ACCEPT: Docker may start later.
+  for (const rule of await missingRules(ctx, bridge)) await iptables(ctx, ['-I', 'FORWARD', ...rule]);
 }
 
 /** Only ensureNat writes the table, so its content is not checked. */
 export async function hasNat(ctx: Context, bridge: string): Promise<boolean> {
   const { exitCode } = await runCommand(ctx, ['nft', 'list', 'table', 'ip', tableName(bridge)], { allowFailure: true });
-  return exitCode === 0;
+  if (exitCode !== 0) return false;
+  return !(await dropsForwarded(ctx)) || (await missingRules(ctx, bridge)).length === 0;
+}
+
+async function missingRules(ctx: Context, bridge: string): Promise<readonly (readonly string[])[]> {
+  const missing = [];
+  for (const rule of forwardRules(bridge))
+    if ((await iptables(ctx, ['-C', 'FORWARD', ...rule])).exitCode !== 0) missing.push(rule);
+  return missing;
 }
 
 /** Idempotent. */

@@ -1,9 +1,13 @@
 // Programs and kernel settings that local machines need on this host.
-import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeAtomic } from '../../core/atomic-file.ts';
+import { runCommand } from '../../core/command.ts';
+import type { Context } from '../../core/context.ts';
 import { findProgram, readTextOrUndefined } from '../../core/file.ts';
 import { stateDir } from '../../core/paths.ts';
+import { kernelModules, MINIMUM_SYSCTLS, prepareKernelScript } from '../../node/kernel-settings.ts';
+import { renderScript } from '../../node/script.ts';
+import restoreKernel from '../../node/scripts/restore-kernel.sh';
+import { differsIn } from '../../spec/local-differences.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface HostTool {
@@ -31,32 +35,6 @@ export function isRoot(): boolean {
   return process.geteuid?.() === 0;
 }
 
-/** Minimum values; a higher one of this host stays. */
-export const MINIMUM_SYSCTLS: Readonly<Record<string, number>> = {
-  // Machines reach other networks through this host.
-  'net.ipv4.ip_forward': 1,
-  // Container runtimes, kubelets and systemd watch files. The default of 128 is too low for five machines.
-  'fs.inotify.max_user_instances': 8192,
-  'fs.inotify.max_user_watches': 524_288,
-  // All machines share one kernel.
-  'kernel.pid_max': 262_144,
-};
-
-/**
- * Kernel settings that programs change from inside a machine: the kubelet (kubernetes pkg/util/sysctl and
- * pkg/kubelet/cm, setupKernelTunables) and Cilium (pkg/datapath/loader, Reinitialize). quorate only restores them.
- */
-const CHANGED_BY_MACHINES: readonly string[] = [
-  'vm.overcommit_memory',
-  'vm.panic_on_oom',
-  'kernel.panic',
-  'kernel.panic_on_oops',
-  'kernel.keys.root_maxkeys',
-  'kernel.keys.root_maxbytes',
-  'kernel.timer_migration',
-  'net.core.bpf_jit_enable',
-];
-
 /** Cilium sets it to 1, and the kernel keeps that until it boots again. */
 const UNPRIVILEGED_BPF = 'kernel.unprivileged_bpf_disabled';
 
@@ -67,7 +45,7 @@ export async function willLockBpf({ networking }: ClusterSpec): Promise<boolean>
 }
 
 const sysctlPath = (key: string) => join('/proc/sys', ...key.split('.'));
-const savedFile = () => join(stateDir(), 'host-sysctls.json');
+const savedFile = () => join(stateDir(), 'host-sysctls');
 
 async function readSysctl(key: string): Promise<string | undefined> {
   return (await readTextOrUndefined(sysctlPath(key)))?.trim();
@@ -83,29 +61,18 @@ export async function lowSysctls(): Promise<readonly { key: string; needed: numb
   return low;
 }
 
-/** The first cluster saves the original values. Keys that an older release did not know are added. */
-export async function raiseSysctls(): Promise<void> {
-  const saved = await savedSysctls();
-  const added: Record<string, string> = {};
-  for (const key of [...Object.keys(MINIMUM_SYSCTLS), ...CHANGED_BY_MACHINES]) {
-    const value = saved?.[key] === undefined ? await readSysctl(key) : undefined;
-    if (value !== undefined) added[key] = value;
-  }
-  if (Object.keys(added).length > 0)
-    await writeAtomic(savedFile(), `${JSON.stringify({ ...saved, ...added }, null, 2)}\n`, 0o600);
-  for (const { key, needed } of await lowSysctls()) await writeFile(sysctlPath(key), String(needed));
+/** The first cluster saves the original values. */
+export async function raiseSysctls(ctx: Context): Promise<void> {
+  await runCommand(ctx, ['sh', '-c', prepareKernelScript(), 'prepare-kernel', savedFile()]);
 }
 
-async function savedSysctls(): Promise<Readonly<Record<string, string>> | undefined> {
-  const text = await readTextOrUndefined(savedFile());
-  return text === undefined ? undefined : JSON.parse(text);
+/** Idempotent. */
+export async function restoreSysctls(ctx: Context): Promise<void> {
+  await runCommand(ctx, ['sh', '-c', renderScript(restoreKernel), 'restore-kernel', savedFile()]);
 }
 
-/** Restores the saved values. Idempotent. */
-export async function restoreSysctls(): Promise<void> {
-  for (const [key, value] of Object.entries((await savedSysctls()) ?? {})) {
-    const now = await readSysctl(key);
-    if (now !== undefined && now !== value) await writeFile(sysctlPath(key), value);
-  }
-  await rm(savedFile(), { force: true });
+/** What the machines would load themselves, and the bridge between them. */
+export function hostModules(spec: ClusterSpec): readonly string[] {
+  const local = spec.machines.filter((machine) => differsIn('kernel', machine));
+  return [...new Set(['bridge', 'veth', 'overlay', 'nf_nat', ...local.flatMap((one) => kernelModules(spec, one))])];
 }

@@ -11,7 +11,15 @@ import { mountTree, unmountTree } from './cgroup-tree.ts';
 import { removeClusterGroups } from './cgroups.ts';
 import { removeTree } from './disk.ts';
 import { readHostFacts } from './host-facts.ts';
-import { isRoot, lowSysctls, missingTools, raiseSysctls, restoreSysctls, willLockBpf } from './host-needs.ts';
+import {
+  hostModules,
+  isRoot,
+  lowSysctls,
+  missingTools,
+  raiseSysctls,
+  restoreSysctls,
+  willLockBpf,
+} from './host-needs.ts';
 import { areImagesReady } from './images.ts';
 import { bridgeName, clusterDir } from './layout.ts';
 import { ensureNetwork, interfaceNames, isNetworkReady, refuseClash, removeNetwork } from './network.ts';
@@ -23,9 +31,6 @@ import {
   readMachineRecord,
   writeClusterRecord,
 } from './records.ts';
-
-/** Kernel modules that machines cannot load themselves. Many kernels have them built in. */
-const MODULES: readonly string[] = ['overlay', 'bridge', 'veth', 'vxlan', 'nf_tables', 'nf_conntrack', 'nf_nat'];
 
 /** Throws NOT_ROOT, or HOST_TOOL_MISSING with the command that installs missing programs. */
 export async function requireFitHost(): Promise<void> {
@@ -53,9 +58,10 @@ export async function setUpHost(ctx: Context, spec: ClusterSpec): Promise<LocalC
     const record: LocalClusterRecord = { spec, bridge, createdMs: earlier?.createdMs ?? Date.now() };
     if (earlier === undefined || !isSameSpec(earlier.spec, spec)) await writeClusterRecord(record);
     // A failure may be a built-in module. `doctor` checks the features themselves.
-    for (const module of MODULES)
-      await runCommand(ctx, ['modprobe', '--quiet', module], { allowFailure: true }).catch(() => {});
-    await raiseSysctls();
+    await runCommand(ctx, ['modprobe', '--quiet', '--all', ...hostModules(spec)], { allowFailure: true }).catch(
+      () => {},
+    );
+    await raiseSysctls(ctx);
     await mountTree(ctx);
     if (await willLockBpf(spec))
       ctx.emit('note', {
@@ -98,7 +104,7 @@ export async function tearDownHost(ctx: Context, cluster: string): Promise<void>
     await removeClusterGroups(await readHostFacts(), cluster);
     await removeTree(ctx, clusterDir(cluster));
     if ((await listLocalClusters()).length > 0) return;
-    await restoreSysctls();
+    await restoreSysctls(ctx);
     await unmountTree(ctx);
   });
 }

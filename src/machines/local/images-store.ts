@@ -8,6 +8,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
+import { PINNED_LABEL } from '../../node/facts.ts';
 
 export type CachedImage = CachedArtifact & { readonly artifact: ImageArtifact };
 
@@ -22,8 +23,8 @@ const IMPORT_LANES = 2;
 const IMPORT_DEADLINE_MS = 10 * 60_000;
 const START_DEADLINE_MS = 20_000;
 
-/** containerd's CRI plugin sets the first. `pinned` protects images from the kubelet's garbage collection. */
-const IMAGE_LABELS: readonly string[] = ['io.cri-containerd.image=managed', 'io.cri-containerd.pinned=pinned'];
+/** containerd's CRI plugin would set the first. */
+const IMAGE_LABELS: readonly string[] = ['io.cri-containerd.image=managed', `${PINNED_LABEL}=pinned`];
 
 /** Parts of a store that belong to one containerd. */
 const OWN_TO_ONE: readonly string[] = ['io.containerd.grpc.v1.introspection', 'tmpmounts'];

@@ -15,15 +15,13 @@ import { readHostFacts } from './host-facts.ts';
 import { linkName, type MachineLayout, machineLayout } from './layout.ts';
 import { enterArgv } from './local-machine.ts';
 import { removeLink, silenceLink } from './network.ts';
-import { startArgv } from './start-plan.ts';
+import { STOP_DEADLINE_MS, startArgv } from './start-plan.ts';
 import { findLeader, liveSupervisor } from './supervisor.ts';
 
 /** A machine boots in half a second; during a build it has taken twenty times as long. */
 const BOOT_DEADLINE_MS = 90_000;
 /** A killed process exits after its disk requests; with several clusters on two cores that has taken 40 s. */
 const KILL_DEADLINE_MS = 90_000;
-/** logind gives the kubelet 20 s for its pods. */
-export const STOP_DEADLINE_MS = 30_000;
 const ASK_DEADLINE_MS = 5_000;
 /** SIGRTMIN+4 is "power off" for systemd (systemd(1)); glibc's SIGRTMIN is 34. */
 const SIGNAL_POWEROFF = 38;

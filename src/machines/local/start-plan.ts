@@ -1,4 +1,5 @@
 // The command that starts a machine. Pure, so that tests cover hosts with other cgroup versions and init systems.
+import { scaled } from '../../core/time-factor.ts';
 import { renderScript } from '../../node/script.ts';
 import detach from '../../node/scripts/detach.sh';
 import launchMachine from '../../node/scripts/launch-machine.sh';
@@ -16,6 +17,9 @@ interface StartInput {
   /** Read-only layers of the root, topmost first. */
   readonly lowerDirs: readonly string[];
 }
+
+/** logind gives the kubelet 20 s for its pods. */
+export const STOP_DEADLINE_MS = 30_000;
 
 const LAUNCH_SCRIPT = renderScript(launchMachine);
 
@@ -50,6 +54,8 @@ function unitProperties({ facts, machine, layout }: StartInput): readonly string
   return [
     'Delegate=yes',
     'KillMode=mixed',
+    // When this host shuts down, an API server whose etcd is gone would hold it up for systemd's 90 s.
+    `TimeoutStopSec=${scaled(STOP_DEADLINE_MS)}ms`,
     'TasksMax=infinity',
     // If one process runs out of memory, the machine continues.
     'OOMPolicy=continue',

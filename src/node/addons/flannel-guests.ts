@@ -6,6 +6,7 @@ import type { KubeObject } from '../object.ts';
 import { CONFLIST_PATH, FLANNEL_LEASE_PATH } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import writeConflist from '../scripts/write-cni-conflist.sh';
+import { hostMounts, hostVolumes, LIBRARY_DIRS } from './host-programs.ts';
 import { configMap } from './rbac.ts';
 
 const NAMESPACE = 'kube-flannel';
@@ -15,11 +16,7 @@ const FILES_DIR = '/etc/flannel-cni';
 const CNI_DIR = CONFLIST_PATH.slice(0, CONFLIST_PATH.lastIndexOf('/'));
 
 /** The image has no shell and no nft, so the machine's own programs run, as for kube-proxy. */
-const SYSTEM_DIRS = [
-  { name: 'usr', path: '/usr', mountPath: '/usr' },
-  { name: 'lib', path: '/usr/lib', mountPath: '/lib' },
-  { name: 'lib64', path: '/usr/lib64', mountPath: '/lib64' },
-];
+const SYSTEM_DIRS = [{ name: 'usr', path: '/usr', mountPath: '/usr' }, ...LIBRARY_DIRS];
 
 const COMMAND = `until [ -s ${FLANNEL_LEASE_PATH} ]; do sleep 1; done
 sh ${FILES_DIR}/write-cni-conflist && nft -f ${FILES_DIR}/masquerade.nft && exec sleep infinity`;
@@ -63,7 +60,7 @@ function podSpec(spec: ClusterSpec, nodes: readonly string[]): object {
           { name: 'files', mountPath: FILES_DIR },
           { name: 'run', mountPath: '/run/flannel', readOnly: true },
           { name: 'cni', mountPath: CNI_DIR },
-          ...SYSTEM_DIRS.map(({ name, mountPath }) => ({ name, mountPath, readOnly: true })),
+          ...hostMounts(SYSTEM_DIRS),
         ],
       },
     ],
@@ -75,7 +72,7 @@ function podSpec(spec: ClusterSpec, nodes: readonly string[]): object {
       { name: 'files', configMap: { name: NAME } },
       { name: 'run', hostPath: { path: '/run/flannel', type: 'DirectoryOrCreate' } },
       { name: 'cni', hostPath: { path: CNI_DIR, type: 'DirectoryOrCreate' } },
-      ...SYSTEM_DIRS.map(({ name, path }) => ({ name, hostPath: { path } })),
+      ...hostVolumes(SYSTEM_DIRS),
     ],
   };
 }

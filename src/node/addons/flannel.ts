@@ -4,14 +4,19 @@ import { VXLAN_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
+import { hostMounts, hostVolumes, NFT_AND_IPTABLES_DIRS } from './host-programs.ts';
 import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from './rbac.ts';
 
 const NAMESPACE = 'kube-flannel';
 const LABELS = { app: 'flannel', 'k8s-app': 'flannel', tier: 'node' };
 const HEALTH_PORT = 8081;
+const CONFIG_DIR = '/etc/kube-flannel/';
+/** Last on the PATH, for nodes that joined by hand without iptables: flanneld only insists on a version number. */
+const NO_IPTABLES = '#!/usr/sbin/nft --version\n';
 
 /** Names as in upstream's kube-flannel.yml. */
 export function flannelObjects(spec: ClusterSpec): readonly KubeObject[] {
+  const files = { 'net-conf.json': networkConfiguration(spec), iptables: NO_IPTABLES, ip6tables: NO_IPTABLES };
   return [
     {
       apiVersion: 'v1',
@@ -28,19 +33,19 @@ export function flannelObjects(spec: ClusterSpec): readonly KubeObject[] {
     ]),
     clusterRoleBinding('flannel', 'flannel', { kind: 'ServiceAccount', name: 'flannel', namespace: NAMESPACE }),
     serviceAccount(NAMESPACE, 'flannel'),
-    configMap(NAMESPACE, 'kube-flannel-cfg', { 'net-conf.json': networkConfiguration(spec) }, LABELS),
+    configMap(NAMESPACE, 'kube-flannel-cfg', files, LABELS),
     daemonSet(spec),
   ];
 }
 
 /**
- * False although nothing uses iptables: with true, flanneld exits if there is no iptables whose old rules it can
- * delete (v0.28.4, pkg/trafficmngr).
+ * Without EnableNFTables, flanneld exits unless br_netfilter is loaded (v0.28.4, main.go). With it, flanneld needs nft
+ * for two empty tables, and iptables to delete old rules.
  */
 function networkConfiguration(spec: ClusterSpec): string {
   const configuration = {
     Network: spec.networking.podSubnet,
-    EnableNFTables: false,
+    EnableNFTables: true,
     Backend: { Type: 'vxlan', Port: VXLAN_PORT },
   };
   return `${JSON.stringify(configuration, null, 2)}\n`;
@@ -68,7 +73,8 @@ function podSpec(spec: ClusterSpec): object {
     tolerations: [{ operator: 'Exists' }],
     volumes: [
       { name: 'run', hostPath: { path: '/run/flannel', type: 'DirectoryOrCreate' } },
-      { name: 'flannel-cfg', configMap: { name: 'kube-flannel-cfg' } },
+      { name: 'flannel-cfg', configMap: { name: 'kube-flannel-cfg', defaultMode: 0o755 } },
+      ...hostVolumes(NFT_AND_IPTABLES_DIRS),
     ],
   };
 }
@@ -96,6 +102,7 @@ function container(spec: ClusterSpec): object {
       // The endpoint, because flanneld starts before kube-proxy makes the Service reachable.
       { name: 'KUBERNETES_SERVICE_HOST', value: spec.endpoint.host },
       { name: 'KUBERNETES_SERVICE_PORT', value: String(spec.endpoint.port) },
+      { name: 'PATH', value: `/usr/sbin:${CONFIG_DIR}` },
       { name: 'EVENT_QUEUE_DEPTH', value: '5000' },
       ...http2KeepaliveEnv(),
     ],
@@ -104,7 +111,8 @@ function container(spec: ClusterSpec): object {
     securityContext: { privileged: false, capabilities: { add: ['NET_ADMIN', 'NET_RAW'] } },
     volumeMounts: [
       { name: 'run', mountPath: '/run/flannel' },
-      { name: 'flannel-cfg', mountPath: '/etc/kube-flannel/' },
+      { name: 'flannel-cfg', mountPath: CONFIG_DIR },
+      ...hostMounts(NFT_AND_IPTABLES_DIRS),
     ],
   };
 }

@@ -6,31 +6,15 @@ import { http2KeepaliveEnv } from '../failover.ts';
 import { sha256 } from '../monitoring/alertmanager.ts';
 import { type KubeObject, toYaml } from '../object.ts';
 import { merged } from '../settings.ts';
+import { hostMounts, hostVolumes, NFT_AND_IPTABLES_DIRS, NFT_DIRS } from './host-programs.ts';
 import { clusterRoleBinding, configMap, role, roleBinding, serviceAccount } from './rbac.ts';
 
 const NAMESPACE = 'kube-system';
 const LABELS = { 'k8s-app': 'kube-proxy' };
 const CONFIG_DIR = '/var/lib/kube-proxy';
 
-/**
- * kube-proxy runs the machine's own `nft`, with its libraries, loader and kernel modules. The image has one too, but
- * nft crashes on sets that a later release has written (kubernetes #136786), and all tables of a machine are read
- * together.
- */
-const SYSTEM_DIRS = [
-  { name: 'sbin', path: '/usr/sbin', mountPath: '/usr/sbin' },
-  { name: 'lib', path: '/usr/lib', mountPath: '/lib' },
-  { name: 'lib64', path: '/usr/lib64', mountPath: '/lib64' },
-];
-
-/** Debian's iptables is a link to one of two programs, which load extensions from their own directory. */
-const IPTABLES_DIRS = [
-  { name: 'alternatives', path: '/etc/alternatives', mountPath: '/etc/alternatives' },
-  { name: 'usr-lib', path: '/usr/lib', mountPath: '/usr/lib' },
-];
-
 function systemDirs({ kubeProxy }: ClusterSpec) {
-  return kubeProxy?.mode === 'iptables' ? [...SYSTEM_DIRS, ...IPTABLES_DIRS] : SYSTEM_DIRS;
+  return kubeProxy?.mode === 'iptables' ? NFT_AND_IPTABLES_DIRS : NFT_DIRS;
 }
 
 /** ServiceAccount, rights, configuration and DaemonSet. */
@@ -65,7 +49,7 @@ function proxyConfiguration(spec: ClusterSpec): object {
     mode: 'nftables',
     bindAddress: '0.0.0.0',
     clusterCIDR: spec.networking.podSubnet,
-    // 0 leaves the kernel's conntrack limit as it is: a container on a shared kernel may not change it (MACHINES.md).
+    // 0 leaves the kernel's conntrack limit as it is: a container on a shared kernel may not change it.
     conntrack: { maxPerCore: 0 },
     clientConnection: { kubeconfig: `${CONFIG_DIR}/kubeconfig.conf` },
     // CIS 4.3.1: metrics on the machine itself only.
@@ -130,7 +114,7 @@ function podSpec(spec: ClusterSpec): object {
         volumeMounts: [
           { name: 'kube-proxy', mountPath: CONFIG_DIR },
           { name: 'xtables-lock', mountPath: '/run/xtables.lock' },
-          ...systemDirs(spec).map(({ name, mountPath }) => ({ name, mountPath, readOnly: true })),
+          ...hostMounts(systemDirs(spec)),
         ],
       },
     ],
@@ -142,7 +126,7 @@ function podSpec(spec: ClusterSpec): object {
     volumes: [
       { name: 'kube-proxy', configMap: { name: 'kube-proxy' } },
       { name: 'xtables-lock', hostPath: { path: '/run/xtables.lock', type: 'FileOrCreate' } },
-      ...systemDirs(spec).map(({ name, path }) => ({ name, hostPath: { path } })),
+      ...hostVolumes(systemDirs(spec)),
     ],
   };
 }

@@ -81,8 +81,15 @@ global
 `;
 }
 
+const hasOneServer = (spec: ClusterSpec): boolean => controlPlanes(spec).length === 1;
+
+/** With one API server, a quick check moves no client, and only adds load. */
+function checkTimings(spec: ClusterSpec): { readonly readyzIntervalMs: number; readonly readyzTimeoutMs?: number } {
+  return hasOneServer(spec) ? { readyzIntervalMs: 10_000 } : failoverTimings(spec);
+}
+
 function defaultsSection(spec: ClusterSpec): string {
-  const { readyzTimeoutMs } = failoverTimings(spec);
+  const { readyzTimeoutMs } = checkTimings(spec);
   return `defaults
     mode tcp
     log global
@@ -110,7 +117,13 @@ ${readyzTimeoutMs === undefined ? '' : `    timeout check ${readyzTimeoutMs}ms\n
 
 function backendSection(spec: ClusterSpec): string {
   const servers = controlPlanes(spec).map(({ name, address }) => `    server ${name} ${address}:${API_SERVER_PORT}`);
-  const { readyzIntervalMs } = failoverTimings(spec);
+  const { readyzIntervalMs } = checkTimings(spec);
+  const [comment, action] = hasOneServer(spec)
+    ? ['The only API server keeps its sessions: while it is slow, new TLS handshakes would slow it further.', '']
+    : [
+        'Two answers that are none, and it is out; then its sessions are closed, so that clients do not wait for a dead server.',
+        ' on-marked-down shutdown-sessions',
+      ];
   return `backend kube-apiserver
     # Connections live for hours: what counts is how many each server has. Of two drawn at random, the one with fewer: a server that has just started, cold and
     # busy, would otherwise get every client that comes (HAProxy's manual, random: "the hammering effect").
@@ -119,8 +132,8 @@ function backendSection(spec: ClusterSpec): string {
     option httpchk
     http-check send meth GET uri /readyz ver HTTP/1.1 hdr Host kubernetes
     http-check expect status 200
-    # Two answers that are none, and it is out; then its sessions are closed, so that clients do not wait for a dead server.
-    default-server check check-ssl verify required ca-file ${certificatePath('ca')} check-sni kubernetes verifyhost kubernetes inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2 on-marked-down shutdown-sessions
+    # ${comment}
+    default-server check check-ssl verify required ca-file ${certificatePath('ca')} check-sni kubernetes verifyhost kubernetes inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2${action}
 ${servers.join('\n')}
 
 backend any-kube-apiserver

@@ -60,6 +60,8 @@ export function keepalivedConfig(spec: ClusterSpec, machine: MachineSpec, facts:
     routers.findIndex((router) => router.name === machine.name),
   );
   const { type } = spec.loadBalancer;
+  // Without a peer nobody takes the address over, so a slow check must not give it up.
+  const [seconds, rise] = peers.length === 0 ? [10, 1] : [1, 2];
   return `# Written by quorate.
 global_defs {
     router_id ${machine.name}
@@ -81,10 +83,10 @@ global_defs {
 vrrp_script ${type} {
     # By way of the shell: keepalived -t refuses a script that is not there yet, and tests this file before anything is written.
     script "${SHELL} ${checkPath(spec)}"
-    interval 1
-    timeout 1
+    interval ${seconds}
+    timeout ${seconds}
     fall 2
-    rise 2
+    rise ${rise}
 }
 
 vrrp_instance kube_apiserver {

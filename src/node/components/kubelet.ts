@@ -8,6 +8,7 @@ import {
   KUBELET_SERVER_LINK,
 } from '../../certificates/pki/names.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
+import { differsIn } from '../../spec/local-differences.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { CIPHER_SUITES } from '../cipher-suites.ts';
@@ -66,9 +67,9 @@ export function kubeletConfiguration(spec: ClusterSpec, machine: MachineSpec, fa
     ...cgroupSettings(facts),
     ...resolverSettings(facts),
     ...(facts.hasCapSysResource ? {} : { featureGates: { KubeletInUserNamespace: true } }),
-    // A kubelet refuses to start with swap otherwise. Containers still get none.
-    ...(facts.swap ? { failSwapOn: false } : {}),
-    ...(machine.driver === 'local' ? sharedDiskSettings : {}),
+    // Swap that is off now may be on after the next boot. Containers still get none.
+    failSwapOn: false,
+    ...(differsIn('disk', machine) ? sharedDiskSettings : {}),
     ...(machine.role === 'control-plane' ? controlPlaneSettings(spec) : {}),
     ...(taints.length > 0 ? { registerWithTaints: taints } : {}),
     // Cloud controller managers delete a new node that they cannot find in the cloud.
@@ -150,10 +151,6 @@ function resolverSettings(facts: MachineFacts): Record<string, unknown> {
   return { resolvConf: resolved ? '/run/systemd/resolve/resolv.conf' : '/etc/resolv.conf' };
 }
 
-/**
- * Local machines share this host's disk. With upstream's percentages, they would evict pods and delete images on a
- * disk that is 90 % full of other files.
- */
 const sharedDiskSettings = {
   evictionHard: {
     'memory.available': '100Mi',

@@ -12,17 +12,33 @@ import {
   NODE_EXPORTER_PORT,
   SCHEDULER_PORT,
 } from '../../spec/ports.ts';
-import { type ClusterSpec, controlPlanes, etcdMachines, loadBalancers, type MachineSpec } from '../../spec/types.ts';
+import {
+  type ClusterSpec,
+  controlPlanes,
+  etcdMachines,
+  isNode,
+  loadBalancers,
+  type MachineSpec,
+} from '../../spec/types.ts';
 import { FLANNEL_NODES, podNetworkOf } from '../cni.ts';
-import { type Component, PLACES, unitPath } from '../component.ts';
-import { textFile } from '../file.ts';
-import { KERNEL_MODULES_PATH, kernelModules, SYSCTL_PATH, sysctlSettings } from '../kernel-settings.ts';
+import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
+import type { MachineFacts } from '../facts.ts';
+import { scriptFile, textFile } from '../file.ts';
+import {
+  KERNEL_MODULES_PATH,
+  kernelModules,
+  prepareKernelScript,
+  SYSCTL_PATH,
+  sysctlSettings,
+} from '../kernel-settings.ts';
 import { replaceTable } from '../masquerade.ts';
-import { CLUSTER_PATH } from '../paths.ts';
+import { CLUSTER_PATH, FORMER_SETTINGS_PATH, SCRIPTS_DIR } from '../paths.ts';
 
 const FIREWALL_PATH = '/etc/quorate/nftables/firewall.nft';
 /** Pods reach the outside with their node's address. flannel does not masquerade (addons/flannel.ts). */
 export const MASQUERADE_PATH = '/etc/quorate/nftables/masquerade.nft';
+
+const PREPARE_KERNEL_PATH = `${SCRIPTS_DIR}/prepare-kernel`;
 
 const UNIT = 'quorate-network.service';
 const EFFECT = { restarts: UNIT };
@@ -33,21 +49,54 @@ export const network: Component = {
   about: 'Kernel settings, and a firewall that closes internal ports to machines outside the cluster.',
   runsOn: PLACES.all,
   files: [
-    textFile(
-      KERNEL_MODULES_PATH,
-      ({ whole, machine }) => kernelModules(machine, podNetworkOf(whole).kernelModules),
-      EFFECT,
-    ),
+    textFile(KERNEL_MODULES_PATH, modulesFile, EFFECT),
+    scriptFile(PREPARE_KERNEL_PATH, ({ machine }) => prepareKernelScript(machine), EFFECT),
     textFile(SYSCTL_PATH, ({ whole, machine }) => sysctlSettings(whole, machine), EFFECT),
     textFile(FIREWALL_PATH, ({ whole }) => firewall(whole), EFFECT),
     // Among the first files that a machine gets: it marks the machine as taken.
     textFile(CLUSTER_PATH, ({ spec }) => `${spec.name}\n`),
     textFile(unitPath(UNIT), ({ whole, machine }) => networkUnit(whole, machine)),
+    textFile(`${unitPath('nftables.service')}.d/quorate-network.conf`, () => NFTABLES_DROP_IN),
   ],
   units: [UNIT],
+  drift: missingTables,
   owns: ['/etc/quorate'],
   change: 'in place',
 };
+
+function modulesFile({ whole, machine }: NodeInput): string {
+  return ['# Written by quorate.', ...kernelModules(whole, machine), ''].join('\n');
+}
+
+const PROXY_TABLE = 'ip kube-proxy';
+
+/** In its other modes, kube-proxy notices deleted rules itself. */
+const hasProxyTable = ({ kubeProxy }: ClusterSpec): boolean => (kubeProxy?.mode ?? 'nftables') === 'nftables';
+
+function missingTables(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
+  const { tables, files, startedMs } = facts;
+  if (tables === undefined) return ['`nft list tables` fails'];
+  const wanted = [
+    'inet quorate',
+    ...(FLANNEL_NODES.has(spec, machine) && files[MASQUERADE_PATH] !== undefined ? ['ip quorate_masquerade'] : []),
+    ...(hasProxyTable(spec) && startedMs?.['kube-proxy'] !== undefined ? [PROXY_TABLE] : []),
+  ];
+  const missing = wanted.filter((table) => !tables.includes(table));
+  return missing.length === 0 ? [] : [`nftables has no table ${missing.join(', ')}`];
+}
+
+const RELOAD_RULES = `-/usr/bin/systemctl --no-block try-restart ${UNIT}`;
+
+/** PartOf= would miss a start of nftables.service, and would leave the firewall open after a stop. */
+const NFTABLES_DROP_IN = `# Written by quorate. nftables.service deletes all tables when it starts, reloads and stops.
+[Service]
+ExecStartPost=${RELOAD_RULES}
+ExecReload=${RELOAD_RULES}
+ExecStopPost=${RELOAD_RULES}
+`;
+
+/** kube-proxy writes a deleted table again only after an hour, or when it restarts. */
+const RESTART_PROXY = `nft list tables | grep -qx "table ${PROXY_TABLE}" || pkill -x --ns 1 --nslist net kube-proxy || true`;
 
 /** The same on every machine. */
 const firewall = perObject(firewallRules);
@@ -118,6 +167,10 @@ function addressSet(name: string, machines: readonly MachineSpec[]): string {
  */
 export function networkUnit(spec: ClusterSpec, machine: MachineSpec): string {
   const masquerades = FLANNEL_NODES.has(spec, machine);
+  const more = [
+    ...(masquerades ? [`ExecStart=/usr/sbin/nft -f ${MASQUERADE_PATH}\n`] : []),
+    ...(isNode(machine) && hasProxyTable(spec) ? [`ExecStartPost=/bin/sh -c '${RESTART_PROXY}'\n`] : []),
+  ];
   return `[Unit]
 Description=quorate: firewall of the control plane${masquerades ? ' and masquerading for pods' : ''}
 DefaultDependencies=no
@@ -125,14 +178,16 @@ Wants=network-pre.target
 Before=network-pre.target shutdown.target
 After=local-fs.target systemd-modules-load.service nftables.service
 Conflicts=shutdown.target
+StartLimitIntervalSec=0
 
 [Service]
 Type=oneshot
 RemainAfterExit=yes
 ExecStartPre=-/lib/systemd/systemd-modules-load
+ExecStartPre=-${PREPARE_KERNEL_PATH} ${FORMER_SETTINGS_PATH}
 ExecStartPre=-/lib/systemd/systemd-sysctl ${SYSCTL_PATH}
 ExecStart=/usr/sbin/nft -f ${FIREWALL_PATH}
-${masquerades ? `ExecStart=/usr/sbin/nft -f ${MASQUERADE_PATH}\n` : ''}
+${more.join('')}
 [Install]
 WantedBy=multi-user.target
 `;

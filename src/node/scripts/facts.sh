@@ -27,12 +27,12 @@ first_line kernel /proc/sys/kernel/osrelease
 fact arch "$(uname -m)"
 first_line machine-id /etc/machine-id
 first_line boot-id /proc/sys/kernel/random/boot_id
-fact cpus "$(nproc)"
+# As the kubelet counts: nproc leaves out isolated CPUs.
+fact cpus "$(getconf _NPROCESSORS_ONLN)"
 while read -r key value _; do [ "$key" = MemTotal: ] && fact memory-kib "$value" && break; done < /proc/meminfo
 while read -r key value _; do [ "$key" = CapBnd: ] && fact capabilities "$value" && break; done < /proc/1/status
 while read -r a b _ _ hard _; do [ "$a $b" = 'Max open' ] && fact nofile "$hard" && break; done < /proc/1/limits
 [ -f /sys/fs/cgroup/cgroup.controllers ] && fact cgroup v2 || fact cgroup v1
-lines=0; while read -r _; do lines=$((lines + 1)); done < /proc/swaps; [ "$lines" -gt 1 ] && fact swap yes
 [ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH"
 foreign
 
@@ -58,6 +58,8 @@ for file in /proc/[0-9]*/comm; do
   case $program in
     etcd | kube-apiserver) printf 'running\t%s\n' "$program" ;;
     kube-scheduler) started kube-scheduler "${file%comm}stat" ;;
+    # Containers on the machine may have their own.
+    kube-proxy) [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started kube-proxy "${file%comm}stat" ;;
     # The kernel cuts names after 15 characters.
     kube-controller) started kube-controller-manager "${file%comm}stat" ;;
     cilium-agent)
@@ -76,7 +78,9 @@ done
 [ -n "$paths" ] && find $paths -xdev -type f -printf 'stat\t%m\t%T@\t%p\n'
 # One awk marks the lines of several programs.
 {
-  echo @disk; df -Pk /var/lib
+  echo @disk
+  df -k --output=file,size,avail,target /var/lib /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log 2>/dev/null
+  echo @table; timeout $((10 * TIME_FACTOR)) nft list tables 2>/dev/null && echo listed
   echo @owner; getent passwd etcd; getent group etcd
   echo @address; ip -o -4 addr show 2>/dev/null
   # shellcheck disable=SC2086
@@ -85,17 +89,18 @@ done
   systemctl show "$UTC_TIMESTAMPS" \
     -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload "$@" 2>/dev/null
   [ -S /run/containerd/containerd.sock ] && command -v ctr >/dev/null && echo @image &&
-    timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null
+    timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null && echo @pinned &&
+    timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q "labels.\"$PINNED_LABEL\"==pinned" 2>/dev/null
   [ -S "$HAPROXY_STATS_SOCKET" ] && command -v socat >/dev/null && echo @haproxy &&
     echo 'show stat' | timeout $((3 * TIME_FACTOR)) socat -t $((2 * TIME_FACTOR)) stdio "$HAPROXY_STATS_SOCKET" 2>/dev/null
 } | awk '
   /^@/ { kind = substr($0, 2); next }
-  kind == "disk" { free = $4 }
+  kind == "disk" && /^\// && !seen[$4]++ { print "filesystem\t" $1 "\t" $2 "\t" $3 "\t" $4 }
   kind == "owner" { split($0, field, ":"); owner = owner "\t" field[3] }
   kind == "address" { print "address\t" $2 "\t" $4 }
   kind == "sum" { print "sum\t" $1 "\t" substr($0, 67) }
-  kind ~ /^(unit|image|haproxy)$/ { print kind "\t" $0 }
-  END { print "fact\tdisk-free-kib\t" free; print "etcd-user" owner }'
+  kind ~ /^(unit|image|pinned|table|haproxy)$/ { print kind "\t" $0 }
+  END { print "etcd-user" owner }'
 
 set --
 for path in /etc/kubernetes/pki/*.crt /etc/kubernetes/pki/etcd/*.crt /etc/kubernetes/*.conf \

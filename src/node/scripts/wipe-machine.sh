@@ -6,6 +6,7 @@
 set -u
 . lib/flannel-address.sh
 . lib/foreign.sh
+. lib/kernel.sh
 . lib/programs.sh
 . lib/remove-cilium.sh
 . lib/stand-ins.sh
@@ -29,12 +30,22 @@ remove_foreign() {
     case $patterns in ''|/var/snap/*) ;; *) rm -rf $patterns ;; esac
   done
   # Rules that kube-proxy and pod networks leave behind would answer for the new cluster's addresses.
-  for tables in iptables ip6tables; do
-    command -v $tables-save >/dev/null || continue
-    $tables-save | grep -Ev 'KUBE-|CNI-|cali-|CILIUM_|FLANNEL' | $tables-restore
-  done
+  drop_rules 'KUBE-|CNI-|cali-|CILIUM_|FLANNEL'
   for link in kube-ipvs0 cilium_vxlan cilium_host vxlan.calico tunl0 nodelocaldns; do
     ip link delete "$link" 2>/dev/null
+  done
+}
+# drop_rules PATTERN: rules and chains of iptables, and the tables that only they needed.
+drop_rules() {
+  for family in ip ip6; do
+    rules=$(${family}tables-save 2>/dev/null) || continue
+    tables=$(echo "$rules" | awk -v pattern="$1" '/^\*/ { table = substr($0, 2) } $0 ~ pattern && !seen[table]++ { print table }')
+    [ -n "$tables" ] || continue
+    echo "$rules" | grep -Ev "$1" | ${family}tables-restore
+    for table in $tables; do
+      rest=$(nft list table $family "$table" 2>/dev/null) || continue
+      echo "$rest" | grep -qEv '^\s*(table |chain |type .* policy accept;$|}$|#|$)' || nft delete table $family "$table"
+    done
   done
 }
 # unmount PATTERN: the deepest first.
@@ -80,10 +91,13 @@ systemctl disable --now containerd 2>/dev/null
 own pkill -KILL -f '[c]ontainerd-shim.* -namespace k8s.io ' 2>/dev/null
 unmount '^/var/lib/kubelet|^/run/containerd|^/run/netns/cni'
 rm -f /run/netns/cni-*
-for table in 'inet quorate' 'ip quorate_masquerade' 'ip kube-proxy' 'ip6 kube-proxy'; do
+for table in 'inet quorate' 'ip quorate_masquerade' 'ip kube-proxy' 'ip6 kube-proxy' 'ip flannel-ipv4' \
+  'ip6 flannel-ipv6' 'ip cni_hostport'; do
   # shellcheck disable=SC2086 # two words
   nft delete table $table 2>/dev/null
 done
+# Of the kubelet, and of kube-proxy in iptables mode.
+drop_rules KUBE-
 for link in cni0 flannel.1; do ip link delete "$link" 2>/dev/null; done
 drop_flannel_address
 remove_cilium
@@ -102,8 +116,14 @@ rmdir "$UNITS_DIR"/*.service.d 2>/dev/null
 for path in $DATA_PATHS; do
   [ "$path" != /var/lib/containerd ] || [ -z "$others" ] || continue
   # It may be a disk of its own.
-  if [ -d "$path" ]; then find "$path/" -mindepth 1 -xdev -delete 2>/dev/null; else rm -f "$path"; fi
+  if [ -d "$path" ]; then
+    find "$path/" -mindepth 1 -xdev ! -path "$path/lost+found" -delete 2>/dev/null
+    rmdir "$path" 2>/dev/null
+  else
+    rm -f "$path"
+  fi
 done
+restore_settings "$FORMER_SETTINGS_PATH"
 if [ -d /var/lib/quorate ]; then
   kept=" $3 "
   # Beside journals, drills are reports; on other machines they are faults.
@@ -113,6 +133,15 @@ if [ -d /var/lib/quorate ]; then
   done
 fi
 installed_programs | while IFS= read -r path; do rm -f "$path"; done
+# The kubelet and containerd have made these.
+systemctl stop kubepods.slice 2>/dev/null
+if [ -e /etc/systemd/logind.conf.d/99-kubelet.conf ]; then
+  rm -f /etc/systemd/logind.conf.d/99-kubelet.conf
+  systemctl kill --signal=HUP systemd-logind.service
+fi
+for path in /etc/systemd/logind.conf.d /etc/cni /opt/cni /opt/containerd /usr/libexec/kubernetes /var/log/kubernetes; do
+  [ ! -d $path ] || find $path -xdev -type d -empty -delete
+done
 systemctl daemon-reload
 # The owner's containerd, where a package has one.
 [ -z "$others" ] || systemctl enable --now containerd 2>/dev/null

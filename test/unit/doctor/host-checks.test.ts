@@ -31,6 +31,13 @@ describe('host checks', () => {
     },
   );
 
+  it('refuse one core for a cluster without workers, where CoreDNS would stay Pending', async () => {
+    const files = { '/proc/cpuinfo': 'processor\t: 0\n' };
+    const single = { ...SPEC, machines: SPEC.machines.slice(0, 1) };
+    expect(await ask('cpu', { files }, single)).toMatchObject({ state: 'failed' });
+    expect(await ask('cpu', { files })).toMatchObject({ state: 'warning' });
+  });
+
   it('try what Cilium needs of the kernel only for a cluster with Cilium', async () => {
     const files = { '/proc/filesystems': 'nodev\tcgroup2\n' };
     const spec = { ...SPEC, networking: ciliumNetworking() };

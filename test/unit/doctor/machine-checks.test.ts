@@ -9,6 +9,7 @@ import { silentContext } from '../../../src/core/context.ts';
 import { judgeMachines, lookRequests, MACHINE_CHECKS, machineProblems } from '../../../src/doctor/machines/index.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
+import { rootDisk } from '../../helpers/disks.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
@@ -17,7 +18,7 @@ const spec = makeSpec({ driver: 'ssh' });
 const GOOD_FACTS = {
   cpus: 4,
   memoryBytes: 8 * GIB,
-  diskFreeBytes: 50 * GIB,
+  disks: [rootDisk(50 * GIB)],
   kernel: '6.1.0-28-amd64',
   arch: '',
   units: {},
@@ -68,6 +69,14 @@ describe('the checks of machines', () => {
     const results = judgeMachines(question({}));
     expect(results.map(({ id, state }) => [id, state])).toEqual(MACHINE_CHECKS.map(({ id }) => [id, 'ok']));
     expect(results[0]?.machines).toEqual(['cp1', 'cp2', 'cp3', 'w1', 'w2']);
+  });
+
+  it('refuse one core for the only node, where CoreDNS would stay Pending', () => {
+    const { observed } = question({ facts: { cp1: { cpus: 1 } } });
+    const states = (machines: typeof spec.machines) =>
+      machineProblems({ spec: { ...spec, machines }, observed }).map(({ id, state }) => `${id} ${state}`);
+    expect(states(spec.machines.slice(0, 1))).toEqual(['machine-cpu failed']);
+    expect(states(spec.machines)).toEqual(['machine-cpu warning']);
   });
 
   it.each<[id: string, state: string, evidence: RegExp, fix: RegExp, setup: Setup]>([
@@ -136,7 +145,7 @@ describe('the checks of machines', () => {
       /more memory/,
       { facts: { cp1: { memoryBytes: GIB / 2 } } },
     ],
-    ['machine-disk', 'failed', /^w1 has 1 GiB free/, /du -xhd2/, { facts: { w1: { diskFreeBytes: GIB } } }],
+    ['machine-disk', 'failed', /^w1 has 1 GiB free/, /du -xhd2/, { facts: { w1: { disks: [rootDisk(GIB)] } } }],
     [
       'machine-disk-latency',
       'warning',
@@ -210,6 +219,13 @@ describe('the checks of machines', () => {
       /^w1 drops forwarded packets \(table ip filter\)/,
       /iptables -P FORWARD ACCEPT/,
       { looks: { w1: { dropping: [{ hook: 'forward', table: 'ip filter' }] } } },
+    ],
+    [
+      'machine-name-servers',
+      'failed',
+      /^cp2 has no name server in \/etc\/resolv\.conf/,
+      /write a name server that pods can reach/,
+      { looks: { cp2: { nameServers: {} } } },
     ],
     [
       'machine-name-servers',

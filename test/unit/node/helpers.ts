@@ -16,6 +16,7 @@ import { staticPods } from '../../../src/node/components/static-pods.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import type { RenderedFile } from '../../../src/node/file.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
+import { rootDisk } from '../../helpers/disks.ts';
 import { filesFrom, nodeInput } from '../../helpers/files.ts';
 
 const GIB = 1024 ** 3;
@@ -31,14 +32,14 @@ export function makeFacts(fields: Partial<MachineFacts> = {}): MachineFacts {
     bootId: '0',
     cpus: 4,
     memoryBytes: 7.6 * GIB,
-    diskFreeBytes: 50 * GIB,
+    disks: [rootDisk(50 * GIB)],
     cgroup: 'v2',
     hasCapSysResource: true,
     nofileHard: 1_048_576,
     interface: 'eth0',
     addresses: [],
     clockSkewMs: 0,
-    swap: false,
+    pinnedImages: [],
     files: {},
     units: {},
     certificates: {},

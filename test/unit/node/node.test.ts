@@ -68,6 +68,10 @@ describe('kubelet configuration', () => {
     expect(kubelet('w1')).toMatchObject({ resolvConf: '/etc/resolv.conf' });
   });
 
+  it('starts with swap, which may be on after the next boot', () => {
+    for (const name of ['cp1', 'w1']) expect(kubelet(name)).toMatchObject({ failSwapOn: false });
+  });
+
   it('does not let a full host disk evict pods of local machines', () => {
     const local = makeSpec({ driver: 'local' });
     expect(kubelet('w1', makeFacts(), local)).toMatchObject({ imageGCHighThresholdPercent: 100 });
@@ -188,6 +192,15 @@ describe('load balancer', () => {
         expect(connections).toBeLessThan(descriptors ?? 0);
       }),
     );
+  });
+
+  it('cuts no connection and keeps the address when the only control plane is slow', () => {
+    const single = makeSpec({ controlPlanes: 1 });
+    expect(haproxyConfig(spec, makeFacts())).toContain('inter 1000ms');
+    expect(haproxyConfig(spec, makeFacts())).toContain('shutdown-sessions');
+    expect(haproxyConfig(single, makeFacts())).toContain('inter 10000ms');
+    expect(haproxyConfig(single, makeFacts())).not.toContain('shutdown-sessions');
+    expect(keepalivedConfig(single, machineOf(single, 'cp1'), makeFacts())).toContain('timeout 10\n');
   });
 
   it('lets NGINX listen on an address that another machine holds, and no other machine', () => {

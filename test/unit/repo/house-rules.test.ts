@@ -37,6 +37,12 @@ describe('house rules', () => {
     expect(offenders(/import .*\bstringify\b.* from 'yaml'/, others)).toEqual([]);
   });
 
+  it('local machines get special treatment only through the table of differences', () => {
+    const shared = /^src\/(node|change|backup|certificates|security|drills|doctor\/machines|cluster\/health)\//;
+    const files = sourcesBelow('src').filter(({ path }) => shared.test(path));
+    expect(offenders(/driver [!=]== '/, files)).toEqual([]);
+  });
+
   it('there are no default exports and no enums', () => {
     // Vitest loads its configuration and its reporters by their default export.
     const ours = FILES.filter(({ path }) => !/vitest\.config|test\/reporter/.test(path));

@@ -95,7 +95,6 @@ describe('timeouts follow the time factor', () => {
         'src/drills/faults/etcd-operation.ts': 'etcdctl() scales it',
         'src/drills/probes/etcd.ts': 'etcdctl() scales it',
         'src/node/addons/': "upstream's settings",
-        'src/node/components/keepalived.ts': 'failover',
         'src/node/components/nginx.ts': 'failover',
         'src/node/etcd-keys.ts': 'ten minutes for one page of keys',
       }),

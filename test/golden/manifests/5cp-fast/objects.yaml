@@ -535,10 +535,14 @@ metadata:
 ---
 apiVersion: v1
 data:
+  ip6tables: |
+    #!/usr/sbin/nft --version
+  iptables: |
+    #!/usr/sbin/nft --version
   net-conf.json: |
     {
       "Network": "10.42.0.0/16",
-      "EnableNFTables": false,
+      "EnableNFTables": true,
       "Backend": {
         "Type": "vxlan",
         "Port": 8472
@@ -676,6 +680,8 @@ spec:
               value: 10.88.0.10
             - name: KUBERNETES_SERVICE_PORT
               value: "6443"
+            - name: PATH
+              value: /usr/sbin:/etc/kube-flannel/
             - name: EVENT_QUEUE_DEPTH
               value: "5000"
             - name: HTTP2_READ_IDLE_TIMEOUT_SECONDS
@@ -707,6 +713,21 @@ spec:
               name: run
             - mountPath: /etc/kube-flannel/
               name: flannel-cfg
+            - mountPath: /usr/sbin
+              name: sbin
+              readOnly: true
+            - mountPath: /lib
+              name: lib
+              readOnly: true
+            - mountPath: /lib64
+              name: lib64
+              readOnly: true
+            - mountPath: /etc/alternatives
+              name: alternatives
+              readOnly: true
+            - mountPath: /usr/lib
+              name: usr-lib
+              readOnly: true
       hostNetwork: true
       nodeSelector:
         kubernetes.io/os: linux
@@ -720,8 +741,24 @@ spec:
             type: DirectoryOrCreate
           name: run
         - configMap:
+            defaultMode: 493
             name: kube-flannel-cfg
           name: flannel-cfg
+        - hostPath:
+            path: /usr/sbin
+          name: sbin
+        - hostPath:
+            path: /usr/lib
+          name: lib
+        - hostPath:
+            path: /usr/lib64
+          name: lib64
+        - hostPath:
+            path: /etc/alternatives
+          name: alternatives
+        - hostPath:
+            path: /usr/lib
+          name: usr-lib
 ---
 # group dns
 apiVersion: v1

@@ -12,12 +12,12 @@ import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 import { recordingContext, useSandbox } from '../../artifacts/support/sandbox.ts';
-import { withFacts } from '../phases/scenario.ts';
+import { planned, withFacts } from '../phases/scenario.ts';
 
 const sandbox = useSandbox();
 
 const CTR = `#!/bin/sh
-case $4 in ls) ;; import) cat > "$0.image" ;; esac
+case $4 in ls) ;; import) cat > "$0.image" ;; label) echo "$5 $6" >> "$0.labels" ;; esac
 `;
 
 it.each([
@@ -59,4 +59,21 @@ it.each([
   const path = archives[0]?.path ?? expect.fail('was asked for');
   expect(sent).toEqual([isDistant ? `${path}.gz` : path]);
   expect((await readFile(`${ctr}.image`)).equals(await readFile(path))).toBe(true);
+  const [reference] = observed.machines.cp1?.facts?.images ?? [];
+  expect(await readFile(`${ctr}.labels`, 'utf8')).toBe(`${reference} io.cri-containerd.pinned=pinned\n`);
+});
+
+it('pins images that an earlier release has loaded', async () => {
+  const spec = makeSpec();
+  const observed = withFacts(await healthyCluster(spec), 'w1', ({ images }) => ({ pinnedImages: images.slice(1) }));
+  expect(planned(spec, observed)).toMatchObject([{ id: 'w1/images', title: 'pin 1 image (kube-apiserver)' }]);
+});
+
+it("unpins the images of a former version, and not those of the machine's owner", async () => {
+  const spec = makeSpec();
+  const more = ['registry.k8s.io/kube-proxy:v1.35.0', 'registry.example/shop:1', 'sha256:00'];
+  const observed = withFacts(await healthyCluster(spec), 'w1', ({ images }) => ({
+    pinnedImages: [...images, ...more],
+  }));
+  expect(planned(spec, observed)).toMatchObject([{ phase: 'finish-change', id: 'w1/unpin', title: 'unpin 1 image' }]);
 });

@@ -1,4 +1,5 @@
 // What people do to a cluster whose etcd is well: health sees it, and recover names the command.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderDiagnosis } from '../../../../src/cli/commands/recover/diagnose.ts';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
@@ -10,6 +11,7 @@ import type { CloserLook } from '../../../../src/cluster/observe/closer-look.ts'
 import type { DialledPath } from '../../../../src/cluster/observe/network.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
+import { rootDisk } from '../../../helpers/disks.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { planned, withFacts, withMembers, withNode } from '../../change/phases/scenario.ts';
@@ -100,8 +102,53 @@ describe('certificates that have expired', () => {
   });
 });
 
+describe('disks besides the root disk', () => {
+  const MIB = 1024 ** 2;
+  const withDisk = (path: string, sizeBytes: number, freeBytes: number) =>
+    withFacts(healthy, 'cp1', ({ disks }) => ({ disks: [...disks, { path, mountPoint: path, sizeBytes, freeBytes }] }));
+
+  it("finds etcd's own disk full, and looks there", () => {
+    const full = withDisk('/var/lib/etcd', 20_000 * MIB, 300 * MIB);
+    expect(failing(full)).toEqual(['disks: cp1 has 300 MiB left below /var/lib/etcd']);
+    expect(commands(full)[0]?.[1]).toBe('quorate machine exec cp1 -- du -xh --max-depth=3 /var/lib/etcd');
+  });
+
+  it('asks no gigabyte of a small disk for logs', () => {
+    expect(failing(withDisk('/var/log', 128 * MIB, 100 * MIB))).toEqual([]);
+    expect(failing(withDisk('/var/log', 128 * MIB, 2 * MIB))).toEqual(['disks: cp1 has 2 MiB left below /var/log']);
+  });
+
+  it('does not take disks that it cannot read for empty', () => {
+    expect(failing(withFacts(healthy, 'w1', () => ({ disks: [] })))).toEqual(['disks: df does not work on w1']);
+  });
+});
+
+describe('nftables tables that another program has deleted', () => {
+  const proxy = { startedMs: { 'kube-proxy': 1 } };
+
+  it('make the cluster unhealthy, and up loads them', () => {
+    const flushed = withFacts(healthy, 'w1', () => ({ ...proxy, tables: ['inet filter'] }));
+    const what = 'nftables has no table inet quorate, ip quorate_masquerade, ip kube-proxy';
+    expect(failing(flushed)).toEqual([`network-rules: w1: ${what}`]);
+    expect(commands(flushed)).toEqual([['changed-by-hand', 'quorate up']]);
+    expect(planned(spec, flushed)).toMatchObject([{ machine: 'w1', title: 'restart quorate-network', why: what }]);
+  });
+
+  it("include kube-proxy's only while it runs", () => {
+    const tables = ['inet quorate', 'ip quorate_masquerade'];
+    expect(failing(withFacts(healthy, 'w1', () => ({ tables })))).toEqual([]);
+    expect(failing(withFacts(healthy, 'w1', () => ({ ...proxy, tables })))).toHaveLength(1);
+  });
+
+  it('are not taken for loaded when nft fails', () => {
+    const { tables: _, ...facts } = healthy.machines.w1?.facts ?? expect.fail('answers');
+    const machines = { ...healthy.machines, w1: { name: 'w1', state: 'running' as const, facts } };
+    expect(failing({ ...healthy, machines })).toEqual(['network-rules: w1: `nft list tables` fails']);
+  });
+});
+
 it('a full disk, by its size or by the word of its kubelet', () => {
-  const full = withFacts(healthy, 'cp1', () => ({ diskFreeBytes: 20 * 1024 ** 2 }));
+  const full = withFacts(healthy, 'cp1', () => ({ disks: [rootDisk(20 * 1024 ** 2)] }));
   expect(failing(full)).toEqual(['disks: cp1 has 20 MiB left below /var/lib']);
   const pressed = withNode(healthy, 'w1', { pressures: ['DiskPressure'] });
   expect(failing(pressed)).toEqual(['disks: the kubelet of w1 reports DiskPressure']);

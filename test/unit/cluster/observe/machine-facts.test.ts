@@ -164,7 +164,8 @@ describe('machine facts', () => {
     const real = parseMachineFacts(text, '127.0.0.1', { fromMs, toMs: Date.now() });
     expect(real.cpus).toBeGreaterThan(0);
     expect(real.memoryBytes).toBeGreaterThan(0);
-    expect(real.diskFreeBytes).toBeGreaterThan(0);
+    expect(real.disks[0]).toMatchObject({ path: '/var/lib', mountPoint: expect.stringMatching(/^\//) });
+    expect(real.disks[0]?.sizeBytes).toBeGreaterThan(real.disks[0]?.freeBytes ?? Number.NaN);
     expect(real.clockSkewMs).toBe(0);
     if (existsSync('/usr/bin/dpkg-query')) expect(real.packages).toContain('util-linux');
   });

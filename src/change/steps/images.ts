@@ -1,0 +1,97 @@
+// The images of a cluster on its nodes. They are pinned: the kubelet would delete unused ones from a disk that fills
+// up, and a node may not reach a registry when it needs them.
+import { allArtifacts, requiredArtifacts } from '../../artifacts/catalog.ts';
+import { compressedArchive } from '../../artifacts/compressed.ts';
+import type { Artifact, ImageArtifact } from '../../artifacts/types.ts';
+import type { Context } from '../../core/context.ts';
+import { count } from '../../core/terminal/format.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { UPLOAD_DEADLINE_MS } from '../../machines/remote-files.ts';
+import { type MachineFacts, PINNED_LABEL } from '../../node/facts.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import type { Step } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
+
+const IMAGES = ['ctr', '-n', 'k8s.io', 'images'];
+/** Reads no compressed archives. Every Debian and Ubuntu has gzip. */
+const IMPORT = [...IMAGES, 'import', '--local', '-'];
+
+function wantedImages(spec: ClusterSpec, machine: MachineSpec): ImageArtifact[] {
+  return isNode(machine) ? requiredArtifacts(spec).filter(isImage) : [];
+}
+
+/** All images while containerd does not run. */
+export function missingImages(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): ImageArtifact[] {
+  return wantedImages(spec, machine).filter(({ reference }) => !facts.images.includes(reference));
+}
+
+export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts, lane: string): Step[] {
+  const missing = missingImages(spec, machine, facts);
+  const unpinned = wantedImages(spec, machine).filter(({ reference }) => !facts.pinnedImages.includes(reference));
+  if (missing.length + unpinned.length === 0) return [];
+  const isKnown = facts.units['containerd.service']?.active === true;
+  const list = (images: readonly ImageArtifact[]) =>
+    `${count(images.length, 'image')} (${images.map(({ name }) => name).join(', ')})`;
+  const words = !isKnown
+    ? { title: 'load images', why: 'those that its image store lacks, once containerd runs' }
+    : missing.length > 0
+      ? { title: `load ${list(missing)}`, why: 'not in its image store' }
+      : { title: `pin ${list(unpinned)}`, why: 'the kubelet may delete images that are not pinned' };
+  const run: Step['run'] = async (ctx, tools) => {
+    const remote = tools.fleet.machine(machine.name);
+    await loadImages(ctx, tools, remote, missing);
+    await label(ctx, remote, 'pinned', [...new Set([...missing, ...unpinned].map(({ reference }) => reference))]);
+  };
+  return [{ id: `${machine.name}/images`, lane, machine: machine.name, ...words, run }];
+}
+
+/** Leaves quorate's images that the cluster has stopped using, such as those of its former version, to the kubelet. */
+export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImages }: MachineFacts): Step[] {
+  if (pinnedImages.length === 0 || !isNode(machine)) return [];
+  const wanted = wantedImages(spec, machine).map(({ reference }) => reference);
+  const repository = (reference: string) => reference.slice(0, reference.lastIndexOf(':'));
+  const own = allArtifacts(spec.kubernetesVersion).flatMap((one) => (isImage(one) ? [repository(one.reference)] : []));
+  const unused = pinnedImages.filter((image) => own.includes(repository(image)) && !wanted.includes(image));
+  if (unused.length === 0) return [];
+  return [
+    {
+      id: `${machine.name}/unpin`,
+      lane: machine.name,
+      machine: machine.name,
+      title: `unpin ${count(unused.length, 'image')}`,
+      why: 'not in use, so the kubelet may delete them',
+      run: (ctx, { fleet }) => label(ctx, fleet.machine(machine.name), '', unused),
+    },
+  ];
+}
+
+/** An empty value removes the label. */
+async function label(ctx: Context, machine: Machine, value: string, references: readonly string[]): Promise<void> {
+  const script = `for image; do ${IMAGES.join(' ')} label "$image" ${PINNED_LABEL}=${value} || exit; done`;
+  await machine.exec(ctx, ['sh', '-c', script, 'label', ...references]);
+}
+
+/** Another step may have loaded some since the observation. */
+async function loadImages(
+  ctx: Context,
+  tools: Pick<Toolbox, 'artifacts'>,
+  machine: Machine,
+  images: readonly ImageArtifact[],
+): Promise<void> {
+  if (images.length === 0) return;
+  const present = (await machine.exec(ctx, [...IMAGES, 'ls', '-q'])).stdout.split('\n');
+  const missing = images.filter(({ reference }) => !present.includes(reference));
+  if (missing.length === 0) return;
+  for (const archive of await tools.artifacts(ctx, missing)) {
+    const compressed = machine.isDistant ? await compressedArchive(ctx, archive) : undefined;
+    // From standard input, so that the archive takes no space on the machine.
+    await machine.exec(ctx, compressed === undefined ? IMPORT : ['sh', '-c', `gzip -dc | ${IMPORT.join(' ')}`], {
+      stdin: { file: compressed ?? archive.path },
+      timeoutMs: UPLOAD_DEADLINE_MS,
+    });
+  }
+}
+
+function isImage(artifact: Artifact): artifact is ImageArtifact {
+  return artifact.kind === 'image';
+}

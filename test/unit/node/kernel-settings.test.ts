@@ -1,0 +1,102 @@
+// The scripts run against directories that stand for /proc/sys and /sys/class/net.
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { hostModules } from '../../../src/machines/local/host-needs.ts';
+import { flannelObjects } from '../../../src/node/addons/flannel.ts';
+import { kernelModules, prepareKernelScript } from '../../../src/node/kernel-settings.ts';
+import { renderScript } from '../../../src/node/script.ts';
+import restoreKernel from '../../../src/node/scripts/restore-kernel.sh';
+import { makeSpec } from '../../helpers/spec.ts';
+
+const spec = makeSpec({ driver: 'local' });
+
+describe('kernel modules', () => {
+  it.each(['flannel', 'cilium', 'none'] as const)('this host loads all that its machines need with %s', (cni) => {
+    const own = { ...spec, networking: { ...spec.networking, cni } };
+    for (const machine of own.machines)
+      expect(hostModules(own)).toEqual(expect.arrayContaining([...kernelModules(own, machine)]));
+    expect(hostModules(own).includes('br_netfilter')).toBe(cni === 'none');
+  });
+
+  it('flannel runs in the mode that does not ask for br_netfilter', () => {
+    expect(JSON.stringify(flannelObjects(spec))).toContain('\\"EnableNFTables\\": true');
+  });
+});
+
+describe('kernel settings', () => {
+  const STOCK = {
+    'net.ipv4.ip_forward': '0',
+    'net.ipv4.tcp_retries2': '15',
+    'fs.inotify.max_user_instances': '128',
+    'fs.inotify.max_user_watches': '1048576',
+    'kernel.panic': '0',
+    'kernel.panic_on_oops': '0',
+  };
+  let directory = '';
+  const file = () => join(directory, 'state/saved');
+  const pathOf = (key: string) => join(directory, 'sys', ...key.split('.'));
+  const set = (values: Record<string, string>) => {
+    for (const [key, value] of Object.entries(values)) {
+      mkdirSync(dirname(pathOf(key)), { recursive: true });
+      writeFileSync(pathOf(key), `${value}\n`);
+    }
+  };
+  const values = () =>
+    Object.fromEntries(Object.keys(STOCK).map((key) => [key, readFileSync(pathOf(key), 'utf8').trim()]));
+  const addBridge = (name: string) => mkdirSync(join(directory, 'net', name, 'bridge'), { recursive: true });
+  const run = (script: string) => {
+    const moved = script
+      .replace(/^PROC_SYS=.*$/m, `PROC_SYS=${directory}/sys`)
+      .replace(/^SYS_NET=.*$/m, `SYS_NET=${directory}/net`);
+    expect(moved).not.toContain('/proc/sys');
+    execFileSync('sh', ['-c', moved, 'sh', file()]);
+  };
+  const prepare = () => run(prepareKernelScript(spec.machines[0]));
+  const restore = () => run(renderScript(restoreKernel));
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), 'kernel-'));
+    set(STOCK);
+  });
+  afterEach(() => rmSync(directory, { recursive: true }));
+
+  it('are raised, and never lowered', () => {
+    prepare();
+    expect(values()).toEqual({ ...STOCK, 'net.ipv4.ip_forward': '1', 'fs.inotify.max_user_instances': '8192' });
+  });
+
+  it('return to their first values, however often the machine has booted', () => {
+    addBridge('br0');
+    prepare();
+    set({ 'kernel.panic': '10', 'kernel.panic_on_oops': '1', 'net.ipv4.tcp_retries2': '8' });
+    prepare();
+    restore();
+    expect(values()).toEqual(STOCK);
+    expect(existsSync(file())).toBe(false);
+    restore();
+    expect(values()).toEqual(STOCK);
+  });
+
+  it('keep forwarding on for a Docker that was started since', () => {
+    prepare();
+    addBridge('docker0');
+    restore();
+    expect(values()).toEqual({ ...STOCK, 'net.ipv4.ip_forward': '1' });
+  });
+
+  it.each([true, false])('return to what an earlier release has saved (up first: %s)', (hasRunUp) => {
+    mkdirSync(dirname(file()));
+    writeFileSync(
+      `${file()}.json`,
+      `${JSON.stringify({ 'net.ipv4.ip_forward': '0', 'kernel.panic': '0' }, null, 2)}\n`,
+    );
+    set({ 'net.ipv4.ip_forward': '1', 'kernel.panic': '10' });
+    if (hasRunUp) prepare();
+    restore();
+    expect(values()).toEqual(STOCK);
+    expect(existsSync(`${file()}.json`)).toBe(false);
+  });
+});
