@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = aws contract systems install manual clusters look usage policies change loss drills monitoring upgrades recovery alerts
-.PHONY: help setup setup-tests up down status check test test-all test-browser $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock site pictures screenshots fmt clean
+.PHONY: help setup setup-tests up down status check test test-all test-vm test-browser $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -32,8 +32,12 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 test: setup-tests ## check, the dashboard in a browser, and a real cluster (root)
 	@$(TEST) check browser main
 
-test-all: setup-tests ## all suites, one after the other; many hours (root)
+test-all: setup-tests ## all suites but test-vm, one after the other; many hours (root)
 	@$(TEST) check browser main $(SUITES)
+
+test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debian's own kernel; run it alone; KVM=1 uses KVM (root)
+	@sh scripts/setup-host.sh vm
+	@QUORATE_TEST_KVM=$(KVM) $(TEST) vm
 
 test-browser: ## the dashboard in Chromium, with recorded states
 test-aws: ## the Terraform module for AWS, planned and applied without an account

@@ -101,6 +101,8 @@ const PROJECTS: readonly TestProjectInlineConfiguration[] = [
   onOwnMachines('install'),
   onOwnMachines('manual'),
   onOwnMachines('upgrades'),
+  // An emulated machine uses one core, so two files run at a time.
+  { test: { name: 'vm', include: ['test/vm/*.test.ts'], ...ON_MACHINES, fileParallelism: true, maxWorkers: 2 } },
   {
     test: {
       name: 'monitoring',

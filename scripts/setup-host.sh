@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs the Debian packages that this host lacks: `setup-host.sh` for a cluster on this host, `setup-host.sh tests` also for
-# the tests. Without root it only names them. A unit test compares the first list with what quorate looks for.
+# Installs the Debian packages that this host lacks: `setup-host.sh` for a cluster on this host, with `tests` or `vm` also
+# for those tests. Without root it only names them. A unit test compares the first list with what quorate looks for.
 set -eu
 
 # A program on the PATH, or a file, and the package that has it.
@@ -26,10 +26,17 @@ shellcheck           shellcheck
 socat                socat
 ssh                  openssh-client
 '
+vm='
+qemu-system-x86_64   qemu-system-x86
+dnsmasq              dnsmasq-base
+mke2fs               e2fsprogs
+ssh                  openssh-client
+'
 case ${1:-cluster} in
   cluster) needs=$cluster ;;
   tests) needs=$cluster$tests ;;
-  *) echo "usage: setup-host.sh [tests]" >&2; exit 2 ;;
+  vm) needs=$cluster$vm ;;
+  *) echo "usage: setup-host.sh [tests|vm]" >&2; exit 2 ;;
 esac
 
 missing=$(printf '%s' "$needs" | while read -r what package; do

@@ -25,6 +25,10 @@ const SUITES: Readonly<Record<string, () => Promise<void>>> = {
   },
   // Here, too.
   manual: () => vitest('manual', ['--bail=1']),
+  vm: async () => {
+    await command('vm', 'the components of a cluster', ['./quorate', 'artifacts', 'pull', '-o', 'plain']);
+    await vitest('vm', ['--bail=1']);
+  },
   recovery: () => {
     process.env.QUORATE_TEST_DATABASE_MIB ??= '1024';
     return vitest('recovery');

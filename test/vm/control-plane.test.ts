@@ -1,0 +1,42 @@
+// The VM is the user's server, as the only control plane. Each step needs the one before it.
+import { rm } from 'node:fs/promises';
+import { afterAll, describe, expect, it } from 'vitest';
+import { makeLab } from '../contract/ssh-subject.ts';
+import { addImages } from './support/preload.ts';
+import { useServer } from './support/server.ts';
+
+const PREFIX = '172.29.79';
+const { keyPath, directory } = makeLab();
+const server = useServer({ name: 'single', prefix: PREFIX, keyPath, clock: 'slow, dated', add: addImages });
+afterAll(() => rm(directory, { recursive: true }));
+
+describe('Debian 13 as the control plane', () => {
+  it('becomes a healthy cluster, with etcd on its own disk', async () => {
+    const { vm, up } = server();
+    await up({ name: 'cp1', role: 'control-plane' }, { allowSchedulingOnControlPlanes: true });
+    expect(await vm.must('findmnt -n -o SOURCE --target /var/lib/etcd/member')).toBe('/dev/vdb');
+  });
+
+  it('runs a pod, and saves a backup', async () => {
+    const { operator, startPod } = server();
+    await startPod('cp1');
+    await operator.must(['etcd', 'snapshot', 'save']);
+    expect(await operator.must(['etcd', 'snapshot', 'verify', 'latest'])).toContain('is undamaged');
+  });
+
+  it("is unhealthy when etcd's disk is almost full", async () => {
+    const { vm, operator } = server();
+    await vm.must('fallocate --length 3G /var/lib/etcd/filler');
+    const { all } = await operator.run(['health']);
+    await vm.must('rm /var/lib/etcd/filler');
+    expect(all).toMatch(/cp1 has \d+ MiB left below \/var\/lib\/etcd/);
+  });
+
+  it('is healthy after a reboot, and holds the virtual IP', async () => {
+    const { vm, expectHealthyAfterReboot } = server();
+    await expectHealthyAfterReboot();
+    expect(await vm.must('ip -o -4 address')).toContain(`${PREFIX}.10/`);
+  });
+
+  it('is as it was after down, apart from what the manual names', () => server().expectAsBeforeAfterDown());
+});

@@ -1,0 +1,68 @@
+// What is on a disk before a test: a clone, a cache, images. Emulation is too slow to make them in the VM.
+import { mkdir, stat, utimes } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { execa } from 'execa';
+import { rehearsalPrograms, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
+import { pullArtifacts } from '../../../src/artifacts/pull.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { cacheDir } from '../../../src/core/paths.ts';
+import { bakeNodeImage } from '../../../src/machines/local/index.ts';
+import { findPart } from '../../../src/machines/local/kept-images.ts';
+import type { NodeImage } from '../../../src/machines/local/node-image.ts';
+import { ensureBaseImage } from '../../../src/machines/local/rootfs.ts';
+import { mustRun, ROOT, VERSION } from '../../support/cli.ts';
+import { RELEASE } from './system.ts';
+
+export const CLONE = '/root/quorate';
+const CACHE = '/var/cache/quorate';
+
+async function copy(from: string, to: string, ...options: readonly string[]): Promise<void> {
+  await mkdir(dirname(to), { recursive: true });
+  await execa('cp', ['--archive', '--no-target-directory', ...options, from, to]);
+}
+
+/** Copies what a cluster and a rehearsal need to another cache. */
+export async function copyArtifacts(cache: string): Promise<void> {
+  const wanted = [...requiredArtifacts({ kubernetesVersion: VERSION }), ...rehearsalPrograms(VERSION)];
+  for (const { path } of await pullArtifacts(silentContext(), wanted, {})) {
+    const target = join(cache, relative(cacheDir(), path));
+    for (const suffix of ['', '.json']) await copy(`${path}${suffix}`, `${target}${suffix}`);
+    // mke2fs drops fractions of a second, and quorate reads a file again when its time has changed.
+    const seconds = Math.floor((await stat(target)).mtimeMs / 1000);
+    await utimes(target, seconds, seconds);
+  }
+  const names = wanted.map(({ name }) => name);
+  await mustRun(['artifacts', 'pull', ...new Set(names)], { env: { QUORATE_CACHE_DIR: cache } });
+}
+
+async function nodeImage(): Promise<NodeImage> {
+  const ctx = silentContext();
+  return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts({ kubernetesVersion: VERSION })));
+}
+
+export const IMAGE_STORE = '/var/lib/containerd';
+
+/** Saves a server the minutes that an import takes under emulation. */
+export async function addImages(root: string): Promise<void> {
+  await copy((await nodeImage()).storeDir, join(root, IMAGE_STORE), '--link');
+}
+
+export async function addCloneAndCache(root: string): Promise<void> {
+  await addClone(join(root, CLONE));
+  const ctx = silentContext();
+  const cache = join(root, CACHE);
+  await copyArtifacts(cache);
+  const image = await nodeImage();
+  await copy(image.storeDir, join(cache, relative(cacheDir(), image.storeDir)), '--link');
+  const parts = [['rootfs', await ensureBaseImage(ctx, RELEASE)] as const, ['layers', image.id] as const];
+  for (const [part, id] of parts) await copy((await findPart(part, id)) ?? '', join(cache, part, id));
+}
+
+/** With its npm packages and its bundle. */
+export async function addClone(clone: string): Promise<void> {
+  await mkdir(clone, { recursive: true });
+  const files = await execa('git', ['ls-files', '--cached', '--others', '--exclude-standard', '-z'], { cwd: ROOT });
+  const tar = ['--create', '--ignore-failed-read', '--null', '--files-from=-', 'node_modules'];
+  await execa('tar', tar, { cwd: ROOT, input: files.stdout, buffer: false }).pipe('tar', ['--extract', '-C', clone]);
+  await execa(join(clone, 'quorate'), ['version']);
+}

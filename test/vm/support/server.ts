@@ -1,0 +1,75 @@
+// A VM as a host over SSH, and an operator who is not root, for the tests of one file.
+import { beforeAll, expect } from 'vitest';
+import { codeInText, page, section } from '../../helpers/pages.ts';
+import { VERSION } from '../../support/cli.ts';
+import { hostState, unpackagedPaths } from './host-state.ts';
+import { makeOperator, type Operator } from './operator.ts';
+import { IMAGE_STORE } from './preload.ts';
+import { stockTree } from './system.ts';
+import { startVm, type Vm, type VmOptions } from './vm.ts';
+import { busyboxArchive, expectWeb, startWeb } from './web.ts';
+
+/** Paths that the manual says stay on a host. */
+const STAYS = codeInText(section(page('docs/guides/uninstall.md'), 'What stays on your own hosts')).filter((code) =>
+  code.startsWith('/'),
+);
+const isNamed = (path: string): boolean =>
+  STAYS.some((named) => `${path}/`.startsWith(`${named}/`) || named.startsWith(`${path}/`));
+
+export interface Server {
+  readonly vm: Vm;
+  readonly operator: Operator;
+  /** Writes cluster.yaml with the VM as its last machine, and builds the cluster. */
+  up(machine: object, spec?: object, others?: readonly object[]): Promise<void>;
+  startPod(machine: string): Promise<void>;
+  expectHealthyAfterReboot(): Promise<void>;
+  expectAsBeforeAfterDown(): Promise<void>;
+}
+
+/** Returns a function for use inside tests. */
+export function useServer(options: Omit<VmOptions, 'tree'>): () => Server {
+  let server: Server;
+  beforeAll(async () => {
+    const operator = await makeOperator(options.name, options.keyPath);
+    const vm = await startVm({ ...options, tree: await stockTree() });
+    server = await serverOf(options, vm, operator);
+    return async () => {
+      await vm.remove();
+      await operator.remove();
+    };
+  });
+  return () => server;
+}
+
+async function serverOf({ name, prefix }: Omit<VmOptions, 'tree'>, vm: Vm, operator: Operator): Promise<Server> {
+  const stateBefore = await hostState(vm);
+  const pathsBefore = (await unpackagedPaths(vm)).filter((path) => !path.startsWith(IMAGE_STORE));
+  return {
+    vm,
+    operator,
+    up: async (machine, more = {}, others = []) => {
+      const machines = [...others, { ...machine, ssh: { host: vm.address, user: 'ops', keyPath: operator.keyPath } }];
+      const spec = { kubernetesVersion: VERSION, controlPlaneEndpoint: `${prefix}.10:6443`, machines, ...more };
+      await operator.writeClusterFile({ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name }, spec });
+      expect(await operator.must(['up', '--yes'])).toContain(`cluster ${name} is up and healthy`);
+    },
+    startPod: async (machine) => {
+      await operator.importImage(machine, await busyboxArchive());
+      await startWeb(operator.kubectl, machine);
+      await expectWeb(operator.kubectl, vm.gateway);
+    },
+    expectHealthyAfterReboot: async () => {
+      await vm.reboot();
+      expect(await operator.must(['health', '--wait', '30m'])).toContain(`cluster ${name} is healthy`);
+      await expectWeb(operator.kubectl, vm.gateway);
+      expect(await operator.must(['plan'])).toContain('nothing to change');
+    },
+    expectAsBeforeAfterDown: async () => {
+      await operator.must(['down', '--yes']);
+      const paths = await unpackagedPaths(vm);
+      expect.soft(paths.filter((path) => !pathsBefore.includes(path) && !isNamed(path))).toEqual([]);
+      expect.soft(pathsBefore.filter((path) => !paths.includes(path))).toEqual([]);
+      expect.soft(await hostState(vm)).toEqual(stateBefore);
+    },
+  };
+}
