@@ -7,6 +7,7 @@ import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import { expectHealthy, untilStatus } from '../support/health.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
+import { until } from '../support/wait.ts';
 
 const { inside, asFirmware, clusterFile: fileOfHosts } = useSshHosts('e2e-hosts', '10.93.0');
 let directory = '';
@@ -29,6 +30,21 @@ describe('hosts over SSH', () => {
     expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');
     await expectHealthy(file);
     await untilStatus({ quorum: { voters: 1 }, machines: [{ name: 'cp1' }, { name: 'w1' }] }, file);
+  });
+
+  it('run flannel without iptables, which a node that joined by hand may lack', async () => {
+    const kubectl = async (...args: readonly string[]) =>
+      (await mustRun(['-f', file, 'kubectl', '--namespace=kube-flannel', ...args])).stdout;
+    await inside('w1', 'mv', '/usr/sbin/iptables', '/usr/sbin/ip6tables', '/root/');
+    try {
+      await inside('w1', 'rm', '/run/flannel/subnet.env');
+      await kubectl('delete', 'pod', '--field-selector=spec.nodeName=w1');
+      const lease = await until('flanneld has a lease', () => inside('w1', 'cat', '/run/flannel/subnet.env'));
+      expect(lease.stdout).toContain('FLANNEL_SUBNET=');
+    } finally {
+      await inside('w1', 'mv', '/root/iptables', '/root/ip6tables', '/usr/sbin/');
+    }
+    await expectHealthy(file);
   });
 
   it('are operated over SSH alone while port 6443 is closed to this host', async () => {
@@ -103,7 +119,7 @@ describe('hosts over SSH', () => {
         name,
         'sh',
         '-c',
-        'ls -d /etc/kubernetes /etc/quorate /usr/local/bin/kubelet /var/lib/etcd/member /var/lib/kubelet/config.yaml 2>/dev/null; pgrep -l "kube|etcd|containerd|haproxy|keepalived"; nft list tables | grep -E "quorate|kube-proxy"; exit 0',
+        'ls -d /etc/kubernetes /etc/quorate /usr/local/bin/kubelet /var/lib/etcd/member /var/lib/kubelet/config.yaml 2>/dev/null; pgrep -l "kube|etcd|containerd|haproxy|keepalived"; nft list tables; exit 0',
       );
       expect(left.stdout.trim()).toBe('');
     }

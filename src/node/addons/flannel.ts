@@ -12,7 +12,8 @@ const LABELS = { app: 'flannel', 'k8s-app': 'flannel', tier: 'node' };
 const HEALTH_PORT = 8081;
 const CONFIG_DIR = '/etc/kube-flannel/';
 /** Last on the PATH, for nodes that joined by hand without iptables: flanneld only insists on a version number. */
-const NO_IPTABLES = '#!/usr/sbin/nft --version\n';
+const NO_IPTABLES = '#!/usr/bin/echo v1.8.0\n';
+const SYSTEM_DIRS = [...NFT_AND_IPTABLES_DIRS, { name: 'bin', path: '/usr/bin', mountPath: '/usr/bin' }];
 
 /** Names as in upstream's kube-flannel.yml. */
 export function flannelObjects(spec: ClusterSpec): readonly KubeObject[] {
@@ -74,7 +75,7 @@ function podSpec(spec: ClusterSpec): object {
     volumes: [
       { name: 'run', hostPath: { path: '/run/flannel', type: 'DirectoryOrCreate' } },
       { name: 'flannel-cfg', configMap: { name: 'kube-flannel-cfg', defaultMode: 0o755 } },
-      ...hostVolumes(NFT_AND_IPTABLES_DIRS),
+      ...hostVolumes(SYSTEM_DIRS),
     ],
   };
 }
@@ -112,7 +113,7 @@ function container(spec: ClusterSpec): object {
     volumeMounts: [
       { name: 'run', mountPath: '/run/flannel' },
       { name: 'flannel-cfg', mountPath: CONFIG_DIR },
-      ...hostMounts(NFT_AND_IPTABLES_DIRS),
+      ...hostMounts(SYSTEM_DIRS),
     ],
   };
 }

@@ -536,9 +536,9 @@ metadata:
 apiVersion: v1
 data:
   ip6tables: |
-    #!/usr/sbin/nft --version
+    #!/usr/bin/echo v1.8.0
   iptables: |
-    #!/usr/sbin/nft --version
+    #!/usr/bin/echo v1.8.0
   net-conf.json: |
     {
       "Network": "10.42.0.0/16",
@@ -728,6 +728,9 @@ spec:
             - mountPath: /usr/lib
               name: usr-lib
               readOnly: true
+            - mountPath: /usr/bin
+              name: bin
+              readOnly: true
       hostNetwork: true
       nodeSelector:
         kubernetes.io/os: linux
@@ -759,6 +762,9 @@ spec:
         - hostPath:
             path: /usr/lib
           name: usr-lib
+        - hostPath:
+            path: /usr/bin
+          name: bin
 ---
 # group dns
 apiVersion: v1
