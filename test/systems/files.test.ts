@@ -28,10 +28,7 @@ const CLUSTERS: Readonly<Record<string, ClusterSpec>> = {
 function filesOf(spec: ClusterSpec): readonly RenderedFile[] {
   const [machine, facts] = [machineOf(spec, 'cp1'), makeFacts()];
   return [
-    // What counts for the whole kernel would stay after the test.
-    ...everyFile(spec, machine, facts).map((file) =>
-      file.path === SYSCTL_PATH ? { ...file, content: String(file.content).replace(/^fs\..*\n/gm, '') } : file,
-    ),
+    ...everyFile(spec, machine, facts),
     ...filesOn(spec, machine, backup, exporter),
     ...filesOn(spec, { ...machine, role: 'etcd' }, etcdService),
   ];

@@ -30,6 +30,8 @@ Description=quorate: approve serving certificates of kubelets
 ConditionPathExists=/etc/kubernetes/admin.conf
 
 [Service]
+# Without a home, kubectl would write its cache to /.kube.
+Environment=KUBECACHEDIR=${KUBECTL_CACHE_DIR}
 Type=oneshot
 ExecStart=${APPROVE_PATH}
 TimeoutStartSec=45
@@ -51,6 +53,8 @@ export function approveTimer(): string {
 
 const TIMER = 'quorate-approve-kubelet-serving.timer';
 
+const KUBECTL_CACHE_DIR = '/run/quorate/kubectl-cache';
+
 export const approval: Component = {
   id: 'approval',
   what: 'approval of serving certificates',
@@ -63,5 +67,6 @@ export const approval: Component = {
     textFile(unitPath(TIMER), approveTimer),
   ],
   units: [TIMER],
+  data: [KUBECTL_CACHE_DIR],
   change: 'rolled',
 };

@@ -72,7 +72,7 @@ export SYSTEMCTL_SKIP_SYSV=1
 # The last ones are of other versions of quorate.
 for unit in $UNITS $(cd "$UNITS_DIR" && ls -d quorate-* 2>/dev/null); do
   [ -e "$UNITS_DIR/$unit" ] || [ -e "$UNITS_DIR/$unit.d/10-quorate.conf" ] || continue
-  systemctl disable --now "$unit" 2>/dev/null
+  systemctl disable --now --no-reload "$unit" 2>/dev/null
 done
 # Docker and others have containers in namespaces of their own, in the same containerd.
 others=
@@ -142,6 +142,9 @@ fi
 for path in /etc/systemd/logind.conf.d /etc/cni /opt/cni /opt/containerd /usr/libexec/kubernetes /var/log/kubernetes; do
   [ ! -d $path ] || find $path -xdev -type d -empty -delete
 done
+# Backups put their metrics there, for a node exporter of Debian's that may not be installed.
+dpkg-query --search "$TEXTFILE_METRICS_DIR" >/dev/null 2>&1 ||
+  rmdir "$TEXTFILE_METRICS_DIR" "${TEXTFILE_METRICS_DIR%/*}" 2>/dev/null
 systemctl daemon-reload
 # The owner's containerd, where a package has one.
 [ -z "$others" ] || systemctl enable --now containerd 2>/dev/null
