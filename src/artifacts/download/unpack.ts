@@ -10,7 +10,7 @@ export async function unpack(
   directory: string,
   entries: readonly string[] = [],
 ): Promise<void> {
-  // As root, tar would give the files to the account of whoever packed them.
+  // As root, tar would give the files to the user ID that packed them.
   const flags = ['--no-same-owner', '--no-same-permissions'];
   await runCommand(ctx, ['tar', '-xzf', archive, ...flags, '-C', directory, ...entries], { timeoutMs: TIMEOUT_MS });
 }

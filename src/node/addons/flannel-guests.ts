@@ -6,7 +6,7 @@ import type { KubeObject } from '../object.ts';
 import { CONFLIST_PATH, FLANNEL_LEASE_PATH } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import writeConflist from '../scripts/write-cni-conflist.sh';
-import { hostMounts, hostVolumes, LIBRARY_DIRS } from './host-programs.ts';
+import { LIBRARY_DIRS, programMounts, programVolumes } from './host-programs.ts';
 import { configMap } from './rbac.ts';
 
 const NAMESPACE = 'kube-flannel';
@@ -60,7 +60,7 @@ function podSpec(spec: ClusterSpec, nodes: readonly string[]): object {
           { name: 'files', mountPath: FILES_DIR },
           { name: 'run', mountPath: '/run/flannel', readOnly: true },
           { name: 'cni', mountPath: CNI_DIR },
-          ...hostMounts(SYSTEM_DIRS),
+          ...programMounts(SYSTEM_DIRS),
         ],
       },
     ],
@@ -72,7 +72,7 @@ function podSpec(spec: ClusterSpec, nodes: readonly string[]): object {
       { name: 'files', configMap: { name: NAME } },
       { name: 'run', hostPath: { path: '/run/flannel', type: 'DirectoryOrCreate' } },
       { name: 'cni', hostPath: { path: CNI_DIR, type: 'DirectoryOrCreate' } },
-      ...hostVolumes(SYSTEM_DIRS),
+      ...programVolumes(SYSTEM_DIRS),
     ],
   };
 }

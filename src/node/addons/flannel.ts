@@ -4,7 +4,7 @@ import { VXLAN_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
-import { hostMounts, hostVolumes, NFT_AND_IPTABLES_DIRS } from './host-programs.ts';
+import { NFT_AND_IPTABLES_DIRS, programMounts, programVolumes } from './host-programs.ts';
 import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from './rbac.ts';
 
 const NAMESPACE = 'kube-flannel';
@@ -75,7 +75,7 @@ function podSpec(spec: ClusterSpec): object {
     volumes: [
       { name: 'run', hostPath: { path: '/run/flannel', type: 'DirectoryOrCreate' } },
       { name: 'flannel-cfg', configMap: { name: 'kube-flannel-cfg', defaultMode: 0o755 } },
-      ...hostVolumes(SYSTEM_DIRS),
+      ...programVolumes(SYSTEM_DIRS),
     ],
   };
 }
@@ -113,7 +113,7 @@ function container(spec: ClusterSpec): object {
     volumeMounts: [
       { name: 'run', mountPath: '/run/flannel' },
       { name: 'flannel-cfg', mountPath: CONFIG_DIR },
-      ...hostMounts(SYSTEM_DIRS),
+      ...programMounts(SYSTEM_DIRS),
     ],
   };
 }

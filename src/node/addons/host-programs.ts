@@ -24,10 +24,10 @@ export const NFT_AND_IPTABLES_DIRS: readonly HostDirectory[] = [
   { name: 'usr-lib', path: '/usr/lib', mountPath: '/usr/lib' },
 ];
 
-export function hostMounts(directories: readonly HostDirectory[]): readonly object[] {
+export function programMounts(directories: readonly HostDirectory[]): readonly object[] {
   return directories.map(({ name, mountPath }) => ({ name, mountPath, readOnly: true }));
 }
 
-export function hostVolumes(directories: readonly HostDirectory[]): readonly object[] {
+export function programVolumes(directories: readonly HostDirectory[]): readonly object[] {
   return directories.map(({ name, path }) => ({ name, hostPath: { path } }));
 }

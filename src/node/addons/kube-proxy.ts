@@ -6,7 +6,7 @@ import { http2KeepaliveEnv } from '../failover.ts';
 import { sha256 } from '../monitoring/alertmanager.ts';
 import { type KubeObject, toYaml } from '../object.ts';
 import { merged } from '../settings.ts';
-import { hostMounts, hostVolumes, NFT_AND_IPTABLES_DIRS, NFT_DIRS } from './host-programs.ts';
+import { NFT_AND_IPTABLES_DIRS, NFT_DIRS, programMounts, programVolumes } from './host-programs.ts';
 import { clusterRoleBinding, configMap, role, roleBinding, serviceAccount } from './rbac.ts';
 
 const NAMESPACE = 'kube-system';
@@ -114,7 +114,7 @@ function podSpec(spec: ClusterSpec): object {
         volumeMounts: [
           { name: 'kube-proxy', mountPath: CONFIG_DIR },
           { name: 'xtables-lock', mountPath: '/run/xtables.lock' },
-          ...hostMounts(systemDirs(spec)),
+          ...programMounts(systemDirs(spec)),
         ],
       },
     ],
@@ -126,7 +126,7 @@ function podSpec(spec: ClusterSpec): object {
     volumes: [
       { name: 'kube-proxy', configMap: { name: 'kube-proxy' } },
       { name: 'xtables-lock', hostPath: { path: '/run/xtables.lock', type: 'FileOrCreate' } },
-      ...hostVolumes(systemDirs(spec)),
+      ...programVolumes(systemDirs(spec)),
     ],
   };
 }
