@@ -1,7 +1,7 @@
 # `make` lists the targets. Each one installs what it needs.
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
-SUITES = aws contract systems install manual clusters look usage policies change loss drills monitoring upgrades recovery alerts
+SUITES = aws contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
 .PHONY: help setup setup-tests up down status check test test-all test-vm test-browser $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
@@ -48,6 +48,7 @@ test-manual: ## the commands of the first pages, typed into a terminal
 test-clusters: ## interrupted runs, hosts over SSH, external etcd
 test-look: ## a new cluster: status, workloads, ports, kubeadm's commands
 test-usage: ## mistakes of users: deleted objects, refused pods, firewalls
+test-reports: ## what public bug reports did to other tools: full disks, dead APIs, lost addresses
 test-policies: ## Kubernetes' own tests of NetworkPolicy with Cilium, examples of the guide
 test-change: ## added, removed and replaced machines, certificates
 test-loss: ## crashes, backups, a lost quorum, lost control planes
@@ -55,6 +56,7 @@ test-drills: ## drills, and an operator that is killed during a fault
 test-monitoring: ## Prometheus, alerts, the dashboard with 500 machines
 test-upgrades: ## patch and minor upgrades, the way back, a cluster of the first release
 test-recovery: ## replaced authorities and keys, a restore of a gigabyte
+test-histories: ## random operations and mishaps on one cluster; SEED=1 STEPS=15 replays a walk
 test-alerts: ## every alert that a drill can fire; two hours
 test-browser $(SUITES:%=test-%): setup-tests
 	@$(TEST) $(@:test-%=%)

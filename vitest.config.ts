@@ -101,6 +101,7 @@ const PROJECTS: readonly TestProjectInlineConfiguration[] = [
   onOwnMachines('install'),
   onOwnMachines('manual'),
   onOwnMachines('upgrades'),
+  onOwnMachines('histories'),
   // An emulated machine uses one core, so two files run at a time.
   { test: { name: 'vm', include: ['test/vm/*.test.ts'], ...ON_MACHINES, fileParallelism: true, maxWorkers: 2 } },
   {
@@ -111,7 +112,7 @@ const PROJECTS: readonly TestProjectInlineConfiguration[] = [
       ...ON_MACHINES,
     },
   },
-  ...['look', 'usage', 'change', 'loss', 'drills', 'recovery', 'alerts'].map(onSharedCluster),
+  ...['look', 'usage', 'reports', 'change', 'loss', 'drills', 'recovery', 'alerts'].map(onSharedCluster),
 ];
 
 // What each suite proves: docs/development/testing.md. `unit` needs neither root nor network, `browser` only Chromium.
