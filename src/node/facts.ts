@@ -125,6 +125,8 @@ export interface MachineFacts {
    * haveWAL), and a log that begins later does not count.
    */
   readonly hasEtcdData: boolean;
+  /** True when ETCD_MEMBER_MARK exists. */
+  readonly etcdHadData: boolean;
   /** `etcd` and `kube-apiserver`, if they run. */
   readonly running: readonly string[];
   /** When its scheduler, controller-manager and kube-proxy started, by its clock: milliseconds since the Unix epoch. */

@@ -65,6 +65,7 @@ function plainFacts(facts: MachineFacts): Record<string, string | number> {
     ...(facts.cluster === undefined ? {} : { cluster: facts.cluster }),
     ...(facts.hasEnvoy === undefined ? {} : { envoy: facts.hasEnvoy ? 'yes' : 'no' }),
     ...(facts.hasEtcdData ? { 'etcd-data': 'yes' } : {}),
+    ...(facts.etcdHadData ? { 'etcd-had-data': 'yes' } : {}),
     'os-id': facts.os.id,
     'os-version': facts.os.versionId,
     'os-name': facts.os.name,

@@ -235,6 +235,7 @@ function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
     backends: {},
     packages: machine.driver === 'ssh' ? [] : HOST_PACKAGES,
     hasEtcdData: false,
+    etcdHadData: false,
     running: [],
     etcdFlags: {},
   };
@@ -314,6 +315,7 @@ function factsOf(
     certificates: certificatesOf(files, material.authorities.ca.certificate),
     backends: asksApiServers ? Object.fromEntries(controlPlanes(spec).map(({ name }) => [name, 'UP'])) : {},
     hasEtcdData: isMember,
+    etcdHadData: isMember,
     running: [...(isMember ? ['etcd'] : []), ...(machine.role === 'control-plane' ? ['kube-apiserver'] : [])],
     ...(machine.role === 'control-plane'
       ? { startedMs: { 'kube-controller-manager': now - 60_000, 'kube-scheduler': now - 60_000 } }

@@ -117,6 +117,7 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
       ? {}
       : { foreign: of('foreign').map(([name = '', place = '']) => ({ name, place })) }),
     hasEtcdData: facts['etcd-data'] === 'yes',
+    etcdHadData: facts['etcd-had-data'] === 'yes',
     ...renewalOf(of('renewal')[0]?.[0]),
     running: [...new Set(of('running').map(([name = '']) => name))],
     ...parseStarts(of('started'), number('now') / 1e6),

@@ -53,6 +53,7 @@ for wal in /var/lib/etcd/member/wal/*.wal; do
   fact etcd-data yes
   break
 done
+[ -e "$ETCD_MEMBER_MARK" ] && fact etcd-had-data yes
 for file in /proc/[0-9]*/comm; do
   read -r program < "$file"
   case $program in

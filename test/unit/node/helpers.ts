@@ -51,6 +51,7 @@ export function makeFacts(fields: Partial<MachineFacts> = {}): MachineFacts {
     etcdFlags: {},
     packages: [],
     hasEtcdData: false,
+    etcdHadData: false,
     ...fields,
   };
 }

@@ -106,6 +106,11 @@ describe('machine facts', () => {
     });
   });
 
+  it('knows whether the etcd member once had data', () => {
+    const marked = parseMachineFacts(`${RECORDS}\nfact\tetcd-had-data\tyes`, '', { fromMs: 0, toMs: 0 });
+    expect([facts.etcdHadData, marked.etcdHadData]).toEqual([false, true]);
+  });
+
   it('finds the interface of the address and the virtual IP beside it', () => {
     expect(facts.interface).toBe('host0');
     expect(facts.addresses).toEqual(['10.87.0.11', '10.87.0.10']);
