@@ -1,6 +1,8 @@
 // The two clusters that are compared: the same five machines, one network each.
+
 import { supportedKubernetesVersions } from '../src/artifacts/catalog.ts';
 import { parseSpec } from '../src/spec/load.ts';
+import { SECURITY_DEFAULTS_YAML } from '../src/spec/security-defaults.ts';
 import type { ClusterSpec } from '../src/spec/types.ts';
 
 export interface BenchCluster {
@@ -34,7 +36,7 @@ metadata:
 spec:
   kubernetesVersion: ${supportedKubernetesVersions()[0]}
   controlPlaneEndpoint: ${network}.10:${port}
-  machines:
+${SECURITY_DEFAULTS_YAML}  machines:
 ${machines.map((machine) => `    - ${machine}\n`).join('')}`;
   return { yaml, spec: parseSpec(yaml, `${name}.yaml`).spec };
 }

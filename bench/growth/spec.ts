@@ -1,5 +1,7 @@
 // Clusters of any size: three control planes, the rest workers.
+
 import { supportedKubernetesVersions } from '../../src/artifacts/catalog.ts';
+import { SECURITY_DEFAULTS_YAML } from '../../src/spec/security-defaults.ts';
 import type { ClusterSpec, MachineSpec, Role } from '../../src/spec/types.ts';
 
 const CONTROL_PLANES = 3;
@@ -69,6 +71,6 @@ spec:
   kubernetesVersion: ${supportedKubernetesVersions()[0]}
   controlPlaneEndpoint: 10.89.0.10:6443
   networking: { podSubnet: ${POD_SUBNET}, serviceSubnet: 10.44.0.0/16 }
-  machines:
+${SECURITY_DEFAULTS_YAML}  machines:
 ${lines.join('')}`;
 }

@@ -1,4 +1,5 @@
 // make bench-network: flannel and Cilium, one after the other, on the same machines.
+
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { runCommand } from '../../src/core/command.ts';
 import { type Context, silentContext } from '../../src/core/context.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
+import { SECURITY_DEFAULTS_YAML } from '../../src/spec/security-defaults.ts';
 import { busyCores, describeHost } from '../host.ts';
 import { destroyMachines } from '../machines.ts';
 import { type CliSetup, runUp, type UpRun } from '../quorate.ts';
@@ -30,7 +32,7 @@ spec:
   kubernetesVersion: ${DEFAULT_KUBERNETES_VERSION}
   controlPlaneEndpoint: 10.95.0.10:6443
   networking: { cni: ${cni} }
-  machines:
+${SECURITY_DEFAULTS_YAML}  machines:
     - { name: cp1, role: control-plane, local: {} }
     - { name: w1, role: worker, local: {} }
     - { name: w2, role: worker, local: {} }

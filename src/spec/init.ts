@@ -6,6 +6,7 @@ import { DEFAULTS, DEMO, FIRST_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from '.
 import { parseSpec } from './load.ts';
 import type { Problem } from './problem.ts';
 import { DEFAULT_KUBERNETES_VERSION } from './releases.ts';
+import { SECURITY_DEFAULTS_YAML } from './security-defaults.ts';
 import { hasIPv6, NO_IPV6 } from './syntax.ts';
 import type { ClusterSpec } from './types.ts';
 
@@ -126,14 +127,7 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
   # Prometheus and Alertmanager in the cluster, and a node exporter on every machine.
   monitoring:
     enabled: false
-  # Pods cannot take over their machine. A namespace can have a level of its own (docs/guides/hardening.md).
-  security:
-    podSecurity: { enforce: baseline }
-    longLivedTokens: false
-  # Flags and fields of Kubernetes' own components, with upstream's names (docs/guides/settings.md).
-  # apiServer: { extraArgs: { event-ttl: 2h } }
-  kubelet: { seccompDefault: true, podPidsLimit: 4096 }
-  # Control planes run only the cluster's own pods, unless this is true.
+${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: ${options.single === true}
   # ${countComment(options)}
   machines:
