@@ -33,7 +33,12 @@ describe('help', () => {
     const { exitCode, stdout } = await cli(argv);
     expect(exitCode).toBe(0);
     expect(stdout).toContain('Examples:');
-    await expect(stdout).toMatchFileSnapshot(`../../golden/cli/help-${words.join('-')}.txt`);
+  });
+
+  // The texts of all commands are in docs/reference/cli.md, which a test keeps current.
+  it.each(['machine', 'drill run'])('of %s has this layout', async (name) => {
+    const { stdout } = await cli([...name.split(' '), '--help']);
+    await expect(stdout).toMatchFileSnapshot(`../../golden/cli/help-${name.replace(' ', '-')}.txt`);
   });
 
   it('of a command in a group is that of the command, however it is asked for', async () => {

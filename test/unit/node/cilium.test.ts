@@ -5,7 +5,8 @@ import type { KubeObject } from '../../../src/node/object.ts';
 import { toYaml } from '../../../src/node/object.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../src/spec/types.ts';
 import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
-import { asText, everyFile, machineOf, makeFacts } from './helpers.ts';
+import { everyFile, machineOf, makeFacts } from './helpers.ts';
+import { fileDifferences } from './reference-cluster.ts';
 
 const GOLDEN = '../../golden/manifests/3cp-2w-cilium';
 
@@ -29,10 +30,8 @@ describe('a cluster with Cilium', () => {
   });
 
   it('has files that differ from those with flannel only where the network matters', async () => {
-    const files = (spec: ClusterSpec) => everyFile(spec, machineOf(spec, 'w1'), makeFacts());
-    const flannel = new Map(files(makeSpec({ driver: 'ssh' })).map((file) => [file.path, asText([file])]));
-    const changed = files(cluster()).filter((file) => flannel.get(file.path) !== asText([file]));
-    await expect(asText(changed)).toMatchFileSnapshot(`${GOLDEN}/changed-files.txt`);
+    const files = everyFile(cluster(), machineOf(cluster(), 'w1'), makeFacts());
+    await expect(fileDifferences('w1', files)).toMatchFileSnapshot(`${GOLDEN}/w1.diff`);
   });
 
   it('has no kube-proxy if Cilium replaces it', () => {

@@ -9,7 +9,8 @@ import { staticPodDigests, staticPods } from '../../../src/node/components/stati
 import { etcdPod } from '../../../src/node/etcd.ts';
 import { filesFrom, nodeInput } from '../../helpers/files.ts';
 import { makeSpec } from '../../helpers/spec.ts';
-import { asText, fileOf, filesOn, machineOf, makeFacts, RESTRICTED_HOST } from './helpers.ts';
+import { fileOf, filesOn, machineOf, makeFacts, RESTRICTED_HOST } from './helpers.ts';
+import { fileDifferences } from './reference-cluster.ts';
 
 const spec = makeSpec({ etcdMachines: 3, workers: 1, driver: 'ssh' });
 const BOOTSTRAP = { etcdToken: 'demo-1', initialClusterState: 'new' } as const;
@@ -26,7 +27,7 @@ const flags = (lines: readonly string[]) =>
 describe('an etcd machine', () => {
   it('gets these files', async () => {
     const files = filesOn(spec, etcd1, network, etcdFiles, etcdService);
-    await expect(asText(files)).toMatchFileSnapshot('../../golden/manifests/3etcd/etcd1.txt');
+    await expect(fileDifferences('etcd1', files)).toMatchFileSnapshot('../../golden/manifests/3etcd/etcd1.diff');
   });
 
   it('runs its member with the very flags of the static pod', () => {

@@ -6,67 +6,77 @@ import { toYaml } from '../../../src/node/object.ts';
 import { isNode } from '../../../src/spec/types.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { asText, everyFile, machineOf, makeFacts, RESTRICTED_HOST } from './helpers.ts';
+import { CA, fileDifferences, objectDifferences, REFERENCE } from './reference-cluster.ts';
 
 const GOLDEN = '../../golden/manifests';
-const CA = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 
 const CLUSTERS = [
-  { title: '3cp-2w', spec: makeSpec({ driver: 'ssh' }), facts: makeFacts() },
+  { title: '3cp-2w', spec: REFERENCE, facts: makeFacts(), shown: ['cp3'] },
   {
     title: '1cp-restricted-host',
+    shown: ['cp1'],
     spec: makeSpec({ controlPlanes: 1, workers: 0, driver: 'local' }),
     facts: makeFacts(RESTRICTED_HOST),
   },
   {
     title: '5cp-fast',
+    shown: ['cp1', 'cp5', 'w1'],
     spec: makeSpec({ controlPlanes: 5, workers: 1, driver: 'ssh', overrides: { failover: 'fast' } }),
     facts: makeFacts(),
   },
   {
     title: '3cp-2lb-haproxy',
+    shown: ['cp1', 'lb1'],
     spec: makeSpec({ workers: 0, loadBalancers: 2, driver: 'ssh' }),
     facts: makeFacts(),
   },
   {
     title: '3cp-2lb-nginx',
+    shown: ['cp1', 'lb1'],
     spec: makeSpec({ workers: 0, loadBalancers: 2, driver: 'local', overrides: { loadBalancer: { type: 'nginx' } } }),
     facts: makeFacts(RESTRICTED_HOST),
   },
   {
     title: '3cp-nginx',
+    shown: ['cp1'],
     spec: makeSpec({ workers: 0, driver: 'ssh', overrides: { loadBalancer: { type: 'nginx' } } }),
     facts: makeFacts(),
   },
   {
     title: '3cp-external',
+    shown: ['cp1'],
     spec: makeSpec({ workers: 0, driver: 'ssh', overrides: { loadBalancer: { type: 'external' } } }),
     facts: makeFacts(),
   },
 ];
 
-/**
- * Clusters whose load balancer is the point: only what it changes is kept, or the same text would stand in many
- * files.
- */
-const BALANCING = /nginx|haproxy|keepalived|check-|nftables|sysctl|modules-load|quorate-network/;
-
-describe.each(CLUSTERS)('$title', ({ title, spec, facts }) => {
-  const names = spec.machines.map(({ name }) => name);
-  const isBalancing = /lb|nginx|external/.test(title);
-  const last = isBalancing ? 'lb1' : names.filter((name) => name.startsWith('cp')).at(-1);
-  const shown = names.filter((name) => ['cp1', 'w1', last].includes(name));
-
-  it.each(shown)('writes these files on %s', async (name) => {
-    const files = everyFile(spec, machineOf(spec, name), facts);
-    const text = asText(files.filter(({ path }) => !isBalancing || BALANCING.test(path)));
-    await expect(text).toMatchFileSnapshot(`${GOLDEN}/${title}/${name}.txt`);
+describe('the reference cluster', () => {
+  it.each(['cp1', 'w1'])('has these files on %s', async (name) => {
+    const text = asText(everyFile(REFERENCE, machineOf(REFERENCE, name), makeFacts()));
+    await expect(text).toMatchFileSnapshot(`${GOLDEN}/3cp-2w/${name}.txt`);
   });
 
-  it.skipIf(isBalancing)('applies these objects', async () => {
-    const text = Object.entries(addonGroups(spec, { caCertificate: CA }))
+  it('has these objects', async () => {
+    const text = Object.entries(addonGroups(REFERENCE, { caCertificate: CA }))
       .map(([group, stages]) => `# group ${group}\n${stages.flat().map(toYaml).join('---\n')}`)
       .join('---\n');
-    await expect(text).toMatchFileSnapshot(`${GOLDEN}/${title}/objects.yaml`);
+    await expect(text).toMatchFileSnapshot(`${GOLDEN}/3cp-2w/objects.yaml`);
+  });
+});
+
+describe('objects that differ from the reference cluster', () => {
+  const titles = ['1cp-restricted-host', '5cp-fast'];
+  it.each(CLUSTERS.filter(({ title }) => titles.includes(title)))('are these in $title', async ({ title, spec }) => {
+    await expect(objectDifferences(spec)).toMatchFileSnapshot(`${GOLDEN}/${title}/objects.diff`);
+  });
+});
+
+describe.each(CLUSTERS)('$title', ({ title, spec, facts, shown }) => {
+  const names = spec.machines.map(({ name }) => name);
+
+  it.each(shown)('differs from the reference cluster in these files on %s', async (name) => {
+    const text = fileDifferences(name, everyFile(spec, machineOf(spec, name), facts));
+    await expect(text).toMatchFileSnapshot(`${GOLDEN}/${title}/${name}.diff`);
   });
 
   it('writes YAML that reads back as it was', () => {

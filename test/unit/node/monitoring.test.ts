@@ -2,15 +2,14 @@
 // it.
 import { describe, expect, it } from 'vitest';
 import { addonGroups } from '../../../src/node/addons/index.ts';
-import { haproxy } from '../../../src/node/components/haproxy.ts';
-import { keepalived } from '../../../src/node/components/keepalived.ts';
 import { network } from '../../../src/node/components/network.ts';
 import { exporter } from '../../../src/node/components/node-exporter.ts';
 import { prometheusConfig } from '../../../src/node/monitoring/prometheus.ts';
 import { toYaml } from '../../../src/node/object.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { makeSpec } from '../../helpers/spec.ts';
-import { asText, fileOf, filesOn, machineOf } from './helpers.ts';
+import { everyFile, fileOf, filesOn, machineOf, makeFacts } from './helpers.ts';
+import { fileDifferences } from './reference-cluster.ts';
 
 const GOLDEN = '../../golden/manifests/monitoring';
 const MONITORED = { overrides: { monitoring: { enabled: true } } } as const;
@@ -29,10 +28,8 @@ const targetsOf = (of: ClusterSpec, job: string) =>
 describe('a cluster with monitoring', () => {
   it.each(['cp1', 'w1'])('has these files more on %s', async (name) => {
     const machine = machineOf(spec, name);
-    const others = filesOn(spec, machine, network, haproxy, keepalived);
-    const touched = others.filter(({ path }) => /firewall|haproxy\.cfg|keepalived\.conf|metrics/.test(path));
-    const text = asText([...filesOn(spec, machine, exporter), ...touched]);
-    await expect(text).toMatchFileSnapshot(`${GOLDEN}/${name}.txt`);
+    const files = [...filesOn(spec, machine, exporter), ...everyFile(spec, machine, makeFacts())];
+    await expect(fileDifferences(name, files)).toMatchFileSnapshot(`${GOLDEN}/${name}.diff`);
   });
 
   it('has these objects more', async () => {

@@ -3,21 +3,18 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { addonObjects } from '../../../src/node/addons/index.ts';
 import { etcdService } from '../../../src/node/components/etcd-service.ts';
-import { kubelet } from '../../../src/node/components/kubelet.ts';
 import { staticPodDigests, staticPods } from '../../../src/node/components/static-pods.ts';
-import { toYaml } from '../../../src/node/object.ts';
 import { OWN_MOUNTS } from '../../../src/spec/checks/components/volumes.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { nodeInput } from '../../helpers/files.ts';
 import { makeSpec } from '../../helpers/spec.ts';
-import { asText, fileOf, filesOn, machineOf, makeFacts } from './helpers.ts';
+import { everyFile, fileOf, filesOn, machineOf, makeFacts } from './helpers.ts';
+import { fileDifferences, objectDifferences } from './reference-cluster.ts';
 
 const TEXT = readFileSync(join(import.meta.dirname, '../spec/fixtures/valid-settings.yaml'), 'utf8');
 const SPEC = parseSpec(TEXT).spec;
-const CA = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 
 const digestsOf = (spec: ClusterSpec) => staticPodDigests(nodeInput(spec, machineOf(spec, 'cp1'), makeFacts()));
 
@@ -29,17 +26,12 @@ function replacedBy(change: Partial<ClusterSpec>): readonly string[] {
 
 describe('settings of components', () => {
   it.each(['cp1', 'w1'])('are in the files of %s', async (name) => {
-    const files = filesOn(SPEC, machineOf(SPEC, name), staticPods, kubelet);
-    const text = asText(files.filter(({ path }) => path.endsWith('.yaml')));
-    await expect(text).toMatchFileSnapshot(`../../golden/manifests/settings/${name}.txt`);
+    const text = fileDifferences(name, everyFile(SPEC, machineOf(SPEC, name), makeFacts()));
+    await expect(text).toMatchFileSnapshot(`../../golden/manifests/settings/${name}.diff`);
   });
 
   it("are in kubeadm's records and in kube-proxy", async () => {
-    const names = ['kubeadm-config', 'kubelet-config', 'kube-proxy'];
-    const objects = addonObjects(SPEC, { caCertificate: CA }).filter(
-      ({ kind, metadata }) => ['ConfigMap', 'DaemonSet'].includes(kind) && names.includes(metadata.name),
-    );
-    await expect(objects.map(toYaml).join('---\n')).toMatchFileSnapshot('../../golden/manifests/settings/objects.yaml');
+    await expect(objectDifferences(SPEC)).toMatchFileSnapshot('../../golden/manifests/settings/objects.diff');
   });
 
   it('restart only what reads them', () => {

@@ -1,0 +1,28 @@
+// The one cluster whose golden files are complete. The golden files of other clusters hold their differences from it.
+import { addonObjects } from '../../../src/node/addons/index.ts';
+import type { RenderedFile } from '../../../src/node/file.ts';
+import { type KubeObject, toYaml } from '../../../src/node/object.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { differences, type Sections } from '../../helpers/differences.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+import { asText, everyFile, machineOf, makeFacts } from './helpers.ts';
+
+export const REFERENCE: ClusterSpec = makeSpec({ driver: 'ssh' });
+export const CA = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
+
+/** How the files of a machine differ from those of the reference's worker if it is `w1`, or else its control plane. */
+export function fileDifferences(name: string, files: readonly RenderedFile[]): string {
+  const byPath = (list: readonly RenderedFile[]): Sections =>
+    new Map(list.map((file) => [file.path, asText([file]).replace(`=== ${file.path} `, 'mode ')]));
+  const reference = everyFile(REFERENCE, machineOf(REFERENCE, name === 'w1' ? name : 'cp1'), makeFacts());
+  return differences(byPath(reference), byPath(files));
+}
+
+/** How the add-ons of a cluster differ from those of the reference. */
+export function objectDifferences(spec: ClusterSpec): string {
+  const nameOf = ({ kind, metadata }: KubeObject) =>
+    [kind, metadata.namespace, metadata.name].filter(Boolean).join(' ');
+  const byName = (of: ClusterSpec): Sections =>
+    new Map(addonObjects(of, { caCertificate: CA }).map((object) => [nameOf(object), toYaml(object)]));
+  return differences(byName(REFERENCE), byName(spec));
+}
