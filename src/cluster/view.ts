@@ -198,6 +198,7 @@ function bareFacts(machine: MachineSpec): MachineFacts {
     backends: {},
     packages: [],
     hasEtcdData: false,
+    etcdHadData: false,
     running: [],
     etcdFlags: {},
   };
