@@ -70,11 +70,12 @@ export function allUnitsOf(component: Component): readonly string[] {
   return [...new Set([...(component.units ?? []), ...written])];
 }
 
-/** Units that should run on a machine and do not. Timers that the next change brings are not missed before it. */
+/** Units that do not run on a machine, or are not enabled. Timers that the next change brings are not missed before it. */
 export function idleUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
   const wanted = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(({ units = [] }) => units);
   const isExpected = (unit: string) => unit.endsWith('.service') || facts.files[unitPath(unit)] !== undefined;
-  return wanted.filter((unit) => facts.units[unit]?.state !== 'active' && isExpected(unit));
+  const isIdle = (unit: string) => facts.units[unit]?.state !== 'active' || !facts.units[unit]?.enabled;
+  return wanted.filter((unit) => isIdle(unit) && isExpected(unit));
 }
 
 /** What is not in force on a machine. */

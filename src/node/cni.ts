@@ -64,6 +64,8 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
   none: { objects: () => [], guestObjects: () => [], tunnelPorts: () => [], kernelModules: ['br_netfilter'] },
 };
 
+export const POD_NETWORK_MODULES: readonly string[] = Object.values(POD_NETWORKS).flatMap((one) => one.kernelModules);
+
 export function objectsOf(network: OwnNetwork, spec: ClusterSpec): readonly KubeObject[] {
   return POD_NETWORKS[network].objects(spec);
 }

@@ -67,9 +67,14 @@ export interface ForeignData {
 export interface Disk {
   /** The first of the cluster's directories that it holds. */
   readonly path: string;
+  /** The others. */
+  readonly otherPaths?: readonly string[];
   readonly mountPoint: string;
   readonly sizeBytes: number;
   readonly freeBytes: number;
+  /** Absent where the file system has no fixed number of them. */
+  readonly inodes?: { readonly total: number; readonly free: number };
+  readonly isReadOnly?: true;
 }
 
 /** Read by one script in each observation (scripts/facts.sh). */
@@ -83,8 +88,10 @@ export interface MachineFacts {
   readonly bootId: string;
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** The file systems of /var/lib, etcd, images, the kubelet and logs, each once. */
+  /** The file systems of /var/lib, etcd, images, the kubelet, logs and backups, each once. */
   readonly disks: readonly Disk[];
+  /** Directories whose file system does not respond: `/var/lib/etcd: Input/output error`. */
+  readonly unmeasured?: readonly string[];
   readonly cgroup: 'v1' | 'v2';
   /** false: OOM scores cannot be lowered, and containerd and the kubelet have to know. */
   readonly hasCapSysResource: boolean;
@@ -110,6 +117,14 @@ export interface MachineFacts {
   readonly pinnedImages: readonly string[];
   /** nftables tables, such as `inet quorate`. Absent if nft cannot list them. */
   readonly tables?: readonly string[];
+  /** Tables whose rules differ from those that were loaded. */
+  readonly alteredTables?: readonly string[];
+  /** Current values of the sysctls that quorate sets, if the machine has them and may change them. */
+  readonly sysctls?: Readonly<Record<string, string>>;
+  /** Kernel modules that the machine would load on request, and has not. */
+  readonly unloadedModules?: readonly string[];
+  /** Paths of installed programs that are gone. They are not among `binaries`. */
+  readonly deletedBinaries?: readonly string[];
   /** Installed programs by path. sha256 is hex. */
   readonly binaries: Readonly<Record<string, { readonly version: string; readonly sha256: string }>>;
   /** The machine's HAProxy about each API server: UP, DOWN, `UP 1/2` … */

@@ -1,6 +1,7 @@
 // Kernel modules and settings, for machines and for the host of local machines.
 import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../spec/types.ts';
-import { podNetworkOf } from './cni.ts';
+import { POD_NETWORK_MODULES, podNetworkOf } from './cni.ts';
+import type { MachineFacts } from './facts.ts';
 import { renderScript } from './script.ts';
 import prepareKernel from './scripts/prepare-kernel.sh';
 
@@ -43,22 +44,50 @@ const NGINX = [
   'net.ipv4.tcp_keepalive_probes = 3',
 ];
 
-export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec): string {
+/** Kubernetes' pkg/kubelet/cm, setupKernelTunables. */
+const KUBELET = [
+  '# With protectKernelDefaults, the kubelet does not set these, and exits if one differs.',
+  'vm.overcommit_memory = 1',
+  'vm.panic_on_oom = 0',
+  'kernel.panic = 10',
+  'kernel.panic_on_oops = 1',
+  'kernel.keys.root_maxkeys = 1000000',
+  'kernel.keys.root_maxbytes = 25000000',
+];
+
+function sysctlLines(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
   const usesNginx = spec.loadBalancer.type === 'nginx' && loadBalancers(spec).some(({ name }) => name === machine.name);
-  const lines = [
-    '# Written by quorate.',
+  const isProtected = (machine.kubelet?.protectKernelDefaults ?? spec.kubelet?.protectKernelDefaults) === true;
+  return [
     ...CONNECTIONS,
     ...(isNode(machine) ? NETWORK : []),
     ...(isNode(machine) && spec.networking.cni === 'cilium' ? CILIUM : []),
+    ...(isNode(machine) && isProtected ? KUBELET : []),
     ...(usesNginx ? NGINX : []),
   ];
-  return `${lines.join('\n')}\n`;
 }
+
+export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec): string {
+  return `${['# Written by quorate.', ...sysctlLines(spec, machine)].join('\n')}\n`;
+}
+
+/** Without patterns. */
+function valuesOf(lines: readonly string[]): Readonly<Record<string, string>> {
+  const matches = lines.map((line) => /^-?([\w.-]+) = (.*)/.exec(line));
+  return Object.fromEntries(matches.flatMap((match) => (match ? [[match[1], match[2]]] : [])));
+}
+
+/** What SYSCTL_PATH sets on a machine. */
+export function wantedSysctls(spec: ClusterSpec, machine: MachineSpec): Readonly<Record<string, string>> {
+  return valuesOf(sysctlLines(spec, machine));
+}
+
+const FIREWALL_MODULES = ['nf_tables', 'nf_conntrack'];
+const POD_MODULES = ['overlay', 'veth', 'nf_nat'];
 
 /** For the firewall; on nodes also for containerd, Services and the pod network. */
 export function kernelModules(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
-  const forPods = ['overlay', 'veth', 'nf_nat', ...podNetworkOf(spec).kernelModules];
-  return ['nf_tables', 'nf_conntrack', ...(isNode(machine) ? forPods : [])];
+  return [...FIREWALL_MODULES, ...(isNode(machine) ? [...POD_MODULES, ...podNetworkOf(spec).kernelModules] : [])];
 }
 
 /** For nodes, and for the host of local machines. A higher value stays. */
@@ -75,19 +104,14 @@ export const MINIMUM_SYSCTLS: Readonly<Record<string, number>> = {
  * for the whole kernel, also from a container.
  */
 const SET_BY_COMPONENTS: readonly string[] = [
-  'vm.overcommit_memory',
-  'vm.panic_on_oom',
-  'kernel.panic',
-  'kernel.panic_on_oops',
-  'kernel.keys.root_maxkeys',
-  'kernel.keys.root_maxbytes',
+  ...Object.keys(valuesOf(KUBELET)),
   'kernel.timer_migration',
   'net.core.bpf_jit_enable',
 ];
 
 /** What quorate, kube-proxy and Cilium set in a machine's own network namespace. */
 const SET_IN_NAMESPACE: readonly string[] = [
-  ...[...CONNECTIONS, ...NETWORK, ...NGINX].flatMap((line) => /^-?([\w.-]+) = /.exec(line)?.[1] ?? []),
+  ...Object.keys(valuesOf([...CONNECTIONS, ...NETWORK, ...NGINX])),
   'net.netfilter.nf_conntrack_tcp_timeout_established',
   'net.netfilter.nf_conntrack_tcp_timeout_close_wait',
   'net.ipv4.conf.all.route_localnet',
@@ -102,4 +126,26 @@ export function prepareKernelScript(machine?: MachineSpec): string {
     CHANGED_SETTINGS: [...new Set(changed)].join(' '),
     MINIMUM_SETTINGS: minimums.map(([key, value]) => `${key}=${value}`).join(' '),
   });
+}
+
+/** What an observation reads of the kernel, for any machine of any cluster. */
+export const OBSERVED_SYSCTLS: readonly string[] = Object.keys({
+  ...valuesOf([...CONNECTIONS, ...NETWORK, ...NGINX, ...KUBELET]),
+  ...MINIMUM_SYSCTLS,
+});
+export const OBSERVED_MODULES: readonly string[] = [
+  ...new Set([...FIREWALL_MODULES, ...POD_MODULES, ...POD_NETWORK_MODULES]),
+];
+
+/** Settings and modules that the running kernel lacks. */
+export function kernelDrift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
+  const { sysctls = {}, unloadedModules = [] } = facts;
+  const wanted = wantedSysctls(spec, machine);
+  const settings = Object.entries(sysctls).flatMap(([key, value]) => {
+    if (key in wanted) return value === wanted[key] ? [] : [`${key} is ${value} instead of ${wanted[key]}`];
+    const least = isNode(machine) ? MINIMUM_SYSCTLS[key] : undefined;
+    return least !== undefined && Number(value) < least ? [`${key} is ${value} instead of at least ${least}`] : [];
+  });
+  const modules = kernelModules(spec, machine).filter((name) => unloadedModules.includes(name));
+  return [...settings, ...modules.map((name) => `kernel module ${name} is not loaded`)];
 }

@@ -37,6 +37,8 @@ export const FLANNEL_LEASE_PATH = '/run/flannel/subnet.env';
 
 export const PROC_SYS = '/proc/sys';
 export const SYS_NET = '/sys/class/net';
+/** quorate's nftables tables as nft listed them once they were loaded, in files named FAMILY-TABLE. */
+export const LOADED_TABLES_DIR = '/run/quorate-network';
 /** Kernel settings as they were before the cluster (scripts/lib/kernel.sh). */
 export const FORMER_SETTINGS_PATH = '/var/lib/quorate/kernel-settings';
 

@@ -37,6 +37,7 @@ export function factsText(facts: MachineFacts): string {
     ...(facts.rehearsal ? [['backup', 'rehearsal', base64(JSON.stringify(facts.rehearsal))]] : []),
     ...(facts.renewal ? [['renewal', base64(JSON.stringify(facts.renewal))]] : []),
     ['binaries', base64(JSON.stringify(facts.binaries))],
+    ['fact', 'complete', 'yes'],
   ];
   return `${records.map((record) => record.join('\t')).join('\n')}\n`;
 }

@@ -96,8 +96,7 @@ export function groupWork(facts: MachineFacts, group: ManagedFiles): GroupWork |
   const work = findWork(facts, group);
   const count = work.changed.length + work.idle.length + work.restarts.length + work.reloads.length;
   if (count === 0 && work.retired === undefined) return undefined;
-  const isNew = work.changed.every(({ path }) => facts.files[path] === undefined);
-  return { ...work, title: titleOf(group, work), why: whyOf(work, isNew, group.drift) };
+  return { ...work, title: titleOf(group, work), why: whyOf(facts, work, group.drift) };
 }
 
 interface Changes {
@@ -175,9 +174,15 @@ function titleOf(group: ManagedFiles, { changed, idle, restarts, reloads, retire
   return parts.join(', ');
 }
 
-function whyOf({ changed, idle, restarts, reloads }: Changes, isNew: boolean, drift: readonly Drift[] = []): string {
+function whyOf(
+  facts: MachineFacts,
+  { changed, idle, restarts, reloads }: Changes,
+  drift: readonly Drift[] = [],
+): string {
+  const isNew = changed.every(({ path }) => facts.files[path] === undefined);
   if (changed.length > 0) return isNew ? 'not there yet' : `differs: ${changed.map(({ path }) => path).join(', ')}`;
-  if (idle.length > 0) return `${shortUnits(idle)} not running`;
+  if (idle.length > 0)
+    return `${shortUnits(idle)} not ${idle.every((unit) => facts.units[unit]?.active) ? 'enabled' : 'running'}`;
   if (drift.length > 0) return drift.map(({ what }) => what).join(', ');
   if (restarts.length + reloads.length === 0) return 'cluster.yaml does not ask for it any more';
   return `${shortUnits([...restarts, ...reloads])} older than its configuration`;

@@ -1,7 +1,7 @@
 // Named conditions, decided from an observation alone.
 
 import type { ErrorData } from '../../core/events.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Observed } from '../observe/observed.ts';
 
 /** skipped: it does not apply, or cannot be decided. */
@@ -39,6 +39,31 @@ export function silent(error: ErrorData | undefined): ConditionResult {
 
 export function expectNone(problems: readonly string[], good: string): ConditionResult {
   return problems.length === 0 ? ok(good) : failed(problems.join('; '));
+}
+
+const NAMED_MACHINES = 5;
+
+/** `w1, w2, w3, w4, w5 and 495 more` */
+export function someOf(names: readonly string[]): string {
+  const more = names.length - NAMED_MACHINES;
+  return `${names.slice(0, NAMED_MACHINES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+/** What holds on the other machines says nothing about those that were not checked. */
+export function exceptOn(unchecked: readonly string[], result: ConditionResult): ConditionResult {
+  return result.state === 'failed' || unchecked.length === 0 ? result : skipped(`not checked on ${someOf(unchecked)}`);
+}
+
+/** For a result from the facts of these machines. The condition `machines` fails for those that are unreachable. */
+export function onAllMachines(
+  wanted: readonly MachineSpec[],
+  { machines }: Observed,
+  result: ConditionResult,
+): ConditionResult {
+  return exceptOn(
+    wanted.flatMap(({ name }) => (machines[name]?.facts === undefined ? [name] : [])),
+    result,
+  );
 }
 
 /** `every node is Ready: w1: its kubelet is silent; …`. */

@@ -1,51 +1,80 @@
-// Free space on every file system that a cluster writes to.
-import type { Disk } from '../../node/facts.ts';
+// Whether every file system that a cluster writes to takes more data.
+import type { Disk, MachineFacts } from '../../node/facts.ts';
 import type { Observed } from '../observe/observed.ts';
-import { type Condition, expectNone, skipped } from './condition.ts';
+import { type Condition, expectNone, onAllMachines } from './condition.ts';
 
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
+/** One image can have this many files. */
+const LEAST_INODES = 10_000;
 
 /** etcd needs room for its log, and kubelets of local machines evict pods below 1 GiB. A small /var/log needs less. */
 export function leastFreeBytes({ sizeBytes }: Disk): number {
   return Math.min(GIB, sizeBytes / 5);
 }
 
+export interface FullFileSystem {
+  readonly cause: 'space' | 'inodes' | 'read-only';
+  readonly mountPoint: string;
+  /** The cluster's directories on it: /var/lib/etcd. */
+  readonly paths: readonly string[];
+  /** After the machine's name: `has 20 MiB left below /var/lib/etcd`. */
+  readonly what: string;
+}
+
+/** The file systems of a machine that take no more data, or soon will not. */
+export function fullFileSystems({ disks }: MachineFacts): readonly FullFileSystem[] {
+  return disks.flatMap((disk): FullFileSystem[] => {
+    const { path, otherPaths = [], mountPoint, freeBytes, inodes } = disk;
+    const about = { mountPoint, paths: [path, ...otherPaths] };
+    if (disk.isReadOnly) return [{ ...about, cause: 'read-only', what: `has a read-only file system below ${path}` }];
+    if (freeBytes < leastFreeBytes(disk))
+      return [{ ...about, cause: 'space', what: `has ${Math.floor(freeBytes / MIB)} MiB left below ${path}` }];
+    if (inodes !== undefined && inodes.free < Math.min(LEAST_INODES, inodes.total / 20))
+      return [{ ...about, cause: 'inodes', what: `has ${inodes.free} inodes left below ${path}` }];
+    return [];
+  });
+}
+
 interface FullDisk {
+  readonly machine: string;
+  readonly cause: FullFileSystem['cause'];
   /** `w1 has 20 MiB left below /var/lib` */
-  readonly found: string;
+  readonly found: readonly string[];
   /** Where to look for large files. */
   readonly directory: string;
 }
 
-/** The first full disk of each machine, by its name. */
-export function fullDisks({ machines, kube }: Observed): Readonly<Record<string, FullDisk>> {
-  const pressed = (kube?.nodes ?? [])
-    .filter(({ pressures }) => pressures?.includes('DiskPressure'))
-    .map(({ name }) => [name, { found: `the kubelet of ${name} reports DiskPressure`, directory: '/var' }]);
-  const full = Object.values(machines).flatMap(({ name, facts }) => {
-    const disk = facts?.disks.find((one) => one.freeBytes < leastFreeBytes(one));
-    if (disk === undefined) return [];
-    const found = `${name} has ${Math.floor(disk.freeBytes / MIB)} MiB left below ${disk.path}`;
-    return [[name, { found, directory: disk.mountPoint === '/' ? '/var' : disk.mountPoint }]];
+/** An entry for each machine with full file systems. Cause and directory are those of the first. */
+export function fullDisks({ machines, kube }: Observed): readonly FullDisk[] {
+  const full = Object.values(machines).flatMap(({ name, facts }): FullDisk[] => {
+    const all = facts ? fullFileSystems(facts) : [];
+    const [first] = all;
+    if (first === undefined) return [];
+    const directory = first.mountPoint === '/' ? '/var' : first.mountPoint;
+    return [{ machine: name, cause: first.cause, found: all.map(({ what }) => `${name} ${what}`), directory }];
   });
-  return Object.fromEntries([...pressed, ...full]);
+  const pressed = (kube?.nodes ?? [])
+    .filter(({ name, pressures }) => pressures?.includes('DiskPressure') && !full.some((one) => one.machine === name))
+    .map(({ name }): FullDisk => {
+      const found = [`the kubelet of ${name} reports DiskPressure`];
+      return { machine: name, cause: 'space', found, directory: '/var' };
+    });
+  return [...full, ...pressed];
 }
 
 export const disksHaveRoom: Condition = {
   id: 'disks',
   title: 'disks have room',
-  check: (_spec, observed) => {
+  check: (spec, observed) => {
     const seen = Object.values(observed.machines).flatMap(({ name, facts }) => (facts ? [{ name, ...facts }] : []));
-    if (seen.length === 0) return skipped('no machine answers');
     const problems = [
-      ...Object.values(fullDisks(observed)).map(({ found }) => found),
+      ...fullDisks(observed).flatMap(({ found }) => found),
       ...seen.filter(({ disks }) => disks.length === 0).map(({ name }) => `df does not work on ${name}`),
+      ...seen.flatMap(({ name, unmeasured = [] }) => unmeasured.map((why) => `df fails on ${name} for ${why}`)),
     ];
     const least = Math.min(...seen.flatMap(({ disks }) => disks.map(({ freeBytes }) => freeBytes)));
-    return expectNone(
-      problems,
-      `${least < GIB ? `${Math.floor(least / MIB)} MiB` : `${Math.floor(least / GIB)} GiB`} at least`,
-    );
+    const room = least < GIB ? `${Math.floor(least / MIB)} MiB` : `${Math.floor(least / GIB)} GiB`;
+    return onAllMachines(spec.machines, observed, expectNone(problems, `${room} at least`));
   },
 };

@@ -14,7 +14,7 @@ import { joinedByHand } from '../observe/joined-by-hand.ts';
 import type { Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { dnsSpread, monitoringRuns, workloadsReady } from './addons.ts';
-import { type Condition, expectNone, failed, ok, silent, skipped } from './condition.ts';
+import { type Condition, expectNone, failed, ok, onAllMachines, silent, skipped } from './condition.ts';
 import { disksHaveRoom } from './disks.ts';
 import { objectsThere, podsAdmitted } from './objects.ts';
 import { kubeletsReached, podsReached } from './paths.ts';
@@ -62,25 +62,26 @@ const machinesAnswer: Condition = {
 const clocksAgree: Condition = {
   id: 'clocks',
   title: 'clocks agree',
-  check: (_spec, { machines }) => {
-    const skews = Object.values(machines).flatMap(({ name, facts }) =>
+  check: (spec, observed) => {
+    const skews = Object.values(observed.machines).flatMap(({ name, facts }) =>
       facts ? [{ name, skew: facts.clockSkewMs }] : [],
     );
     const off = skews
       .filter(({ skew }) => Math.abs(skew) > MAX_CLOCK_SKEW_MS)
       .map(({ name, skew }) => `${name} is ${skew} ms off`);
     const widest = Math.max(0, ...skews.map(({ skew }) => Math.abs(skew)));
-    return skews.length === 0 ? skipped('no machine answers') : expectNone(off, `within ${widest} ms`);
+    return onAllMachines(spec.machines, observed, expectNone(off, `within ${widest} ms`));
   },
 };
 
 const unitsRun: Condition = {
   id: 'services',
   title: 'every service runs',
-  check: (spec, observed) => expectNone(idleUnits(spec, observed), 'on every machine that answers'),
+  check: (spec, observed) =>
+    onAllMachines(spec.machines, observed, expectNone(idleUnits(spec, observed), 'on every machine')),
 };
 
-/** `kubelet is failed on w1`: what should run on a machine that answers, and does not. */
+/** `kubelet is failed on w1`: what should run on a machine that answers, and does not, or will not after a reboot. */
 export function idleUnits(spec: ClusterSpec, { machines }: Observed): readonly string[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
@@ -91,16 +92,17 @@ export function idleUnits(spec: ClusterSpec, { machines }: Observed): readonly s
 }
 
 function describeUnit(machine: string, unit: string, state = 'not installed'): string {
-  return `${unit.replace(/\.service$/, '')} is ${state} on ${machine}`;
+  const name = unit.replace(/\.service$/, '');
+  return state === 'active'
+    ? `${name} would not start at the next boot of ${machine}`
+    : `${name} is ${state} on ${machine}`;
 }
 
 const rulesLoaded: Condition = {
   id: 'network-rules',
-  title: 'the rules for the firewall and for Services are loaded',
+  title: 'firewall, Service rules and kernel settings are in force',
   check: (spec, observed) =>
-    Object.values(observed.machines).some(({ facts }) => facts !== undefined)
-      ? expectNone(notInForce(spec, observed), 'on every machine that answers')
-      : skipped('no machine answers'),
+    onAllMachines(spec.machines, observed, expectNone(notInForce(spec, observed), 'on every machine')),
 };
 
 /** `w1: nftables has no table inet quorate` */

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { daysLeftByPath } from '../../certificates/pki/inspect.ts';
 import { findByName } from '../../core/per-object.ts';
+import { shellQuote } from '../../core/text.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
@@ -54,13 +55,24 @@ function more(count: number): string {
 }
 
 export const fullMachines: Rule = (_spec, observed) =>
-  Object.entries(fullDisks(observed)).map(([name, { found, directory }]) => ({
-    id: 'disk-nearly-full',
-    title: `the disk of ${name} is full`,
-    found: [found],
-    does: 'shows what takes the space; the runbook says what may go',
-    command: `quorate machine exec ${name} -- du -xh --max-depth=3 ${directory}`,
-  }));
+  fullDisks(observed).map(({ machine, cause, found, directory }) => {
+    const [about, exec] = [{ id: 'disk-nearly-full', found } as const, `quorate machine exec ${machine} --`];
+    if (cause === 'read-only') {
+      const does = "shows the disk's errors; the runbook says how to go on";
+      return {
+        ...about,
+        title: `a disk of ${machine} is read-only`,
+        does,
+        command: `${exec} journalctl -k -p warning`,
+      };
+    }
+    return {
+      ...about,
+      title: `the disk of ${machine} is full`,
+      does: 'shows what takes the space; the runbook says what may go',
+      command: `${exec} du ${cause === 'inodes' ? '-x --inodes' : '-xh'} --max-depth=3 ${shellQuote(directory)}`,
+    };
+  });
 
 /**
  * Without the binding system:public-info-viewer, load balancers may not ask /readyz. An API server makes
@@ -162,8 +174,12 @@ export const drift: Rule = (spec, observed) => {
       gone.map(({ name }) => `${name} runs, and its node was deleted`),
       'registers them again, and replaces pods that lost their addresses',
     ],
-    ['services do not run', idleUnits(spec, observed), 'starts them, and says what keeps them from running'],
-    ['network rules are missing', notInForce(spec, observed), 'loads them again'],
+    [
+      'services do not run',
+      idleUnits(spec, observed),
+      'enables and starts them, and says what keeps them from running',
+    ],
+    ['network rules or kernel settings are not in force', notInForce(spec, observed), 'loads them again'],
     ['objects of the cluster were deleted', missingObjects(spec, observed), 'applies them again'],
     [
       'nodes do not have the labels or taints of their role',

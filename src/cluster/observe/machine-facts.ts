@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { fromBase64, parseJson } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HOST_PACKAGES } from '../../machines/packages.ts';
@@ -7,20 +8,24 @@ import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
 import { MANAGED_PATHS, OBSERVED_UNITS } from '../../node/catalogue.ts';
 import type {
   BackupState,
-  Disk,
   FileState,
   MachineFacts,
   RehearsalState,
   RenewalState,
   UnitState,
 } from '../../node/facts.ts';
+import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
 import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
+import { DATA_DIRECTORIES, parseKernelFacts } from './kernel-facts.ts';
 import { type Look, type LookRequest, lookEnvironment, parseLook } from './look.ts';
 
 export const FACTS_SCRIPT: string = renderScript(factsScript, {
   UTC_TIMESTAMPS,
   HOST_PACKAGES: HOST_PACKAGES.join(' '),
+  DATA_DIRECTORIES: DATA_DIRECTORIES.join(' '),
+  KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),
+  KERNEL_MODULES: OBSERVED_MODULES.join(' '),
 });
 
 /** See BackupState. Other fields are the writer's own. */
@@ -55,16 +60,28 @@ export async function readMachineFacts(ctx: Context, machine: Machine): Promise<
   return (await lookAtMachine(ctx, machine)).facts;
 }
 
-/** The facts, and the answer to `request`. */
+/** What to find out besides the usual facts. */
+export interface MoreFacts {
+  readonly request?: LookRequest | undefined;
+  readonly backupDirectory?: string | undefined;
+}
+
+/** The facts, and the response to `request`. */
 export async function lookAtMachine(
   ctx: Context,
   machine: Machine,
-  request?: LookRequest,
+  { request, backupDirectory }: MoreFacts = {},
 ): Promise<{ readonly facts: MachineFacts; readonly look?: Look }> {
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
-  const env = request === undefined ? {} : { env: lookEnvironment(request) };
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, ...env });
+  const env = {
+    ...(request === undefined ? {} : lookEnvironment(request)),
+    ...(backupDirectory === undefined ? {} : { BACKUP_DIRECTORY: backupDirectory }),
+  };
+  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env });
+  // What is not listed counts as absent, so half of the facts would be wrong facts.
+  if (!stdout.includes('fact\tcomplete\tyes'))
+    throw new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${machine.name}: its output ends early`);
   // Not the command's own duration: the login before it can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
   const look = request === undefined ? undefined : parseLook(stdout);
@@ -94,7 +111,7 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
     bootId: facts['boot-id'] ?? '',
     cpus: number('cpus'),
     memoryBytes: number('memory-kib') * 1024,
-    disks: of('filesystem').map(parseDisk),
+    ...parseKernelFacts(of),
     cgroup: facts.cgroup === 'v2' ? 'v2' : 'v1',
     hasCapSysResource: ((BigInt(`0x${facts.capabilities || '0'}`) >> CAP_SYS_RESOURCE) & 1n) === 1n,
     nofileHard: facts.nofile === 'unlimited' ? 1_048_576 : number('nofile'),
@@ -108,8 +125,7 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
     authorities: decoded(of('authority')),
     images: lines('image'),
     pinnedImages: lines('pinned'),
-    ...parseTables(lines('table')),
-    binaries: JSON.parse(fromBase64(of('binaries')[0]?.[0] ?? '') || '{}') as MachineFacts['binaries'],
+    ...parseBinaries(of('binaries')[0]?.[0] ?? '', lines('deleted')),
     backends: parseBackends(of('haproxy').map(([line = '']) => line)),
     packages: of('package').flatMap(([name = '', status]) => (status === 'installed' ? [name] : [])),
     ...(facts.cluster ? { cluster: facts.cluster } : {}),
@@ -127,13 +143,12 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
   };
 }
 
-function parseDisk([path = '', size, free, mountPoint = '']: readonly string[]): Disk {
-  return { path, mountPoint, sizeBytes: Number(size) * 1024, freeBytes: Number(free) * 1024 };
-}
-
-/** The script ends a complete list with `listed`. */
-function parseTables(lines: readonly string[]): Pick<MachineFacts, 'tables'> {
-  return lines.at(-1) === 'listed' ? { tables: lines.slice(0, -1).map((line) => line.replace(/^table /, '')) } : {};
+/** A program that was deleted goes on running, and is installed again like one that never was. */
+function parseBinaries(stamp: string, deleted: readonly string[]): Pick<MachineFacts, 'binaries' | 'deletedBinaries'> {
+  const binaries = JSON.parse(fromBase64(stamp) || '{}') as MachineFacts['binaries'];
+  if (deleted.length === 0) return { binaries };
+  const present = Object.entries(binaries).filter(([path]) => !deleted.includes(path));
+  return { binaries: Object.fromEntries(present), deletedBinaries: deleted };
 }
 
 /** Counts back from the script's own start, so that a clock that was set since the boot does not matter. */

@@ -135,19 +135,25 @@ async function observeMachines(
 ): Promise<Record<string, ObservedMachine>> {
   const statuses = (await fleet.provider?.status(ctx, withLeaving(fleet.spec, fleet.leaving))) ?? [];
   const states = new Map(statuses.map(({ name, state }) => [name, state]));
-  const seen = await mapLimit(fleet.machines, MACHINES_AT_ONCE, async ({ name, local }): Promise<ObservedMachine> => {
-    const state = states.get(name) ?? 'running';
-    if (state !== 'running') return { name, state };
-    try {
-      const { facts: seen, ...look } = await lookAtMachine(ctx, fleet.machine(name), looks[name]);
-      const facts = ownFacts(fleet, name, seen);
-      // A local machine sees all memory of this host, and may use less.
-      const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);
-      return { name, state, facts: { ...facts, memoryBytes }, ...look };
-    } catch (error) {
-      return { name, state: 'unreachable', error: asData(error) };
-    }
-  });
+  const seen = await mapLimit(
+    fleet.machines,
+    MACHINES_AT_ONCE,
+    async ({ name, local, role }): Promise<ObservedMachine> => {
+      const state = states.get(name) ?? 'running';
+      if (state !== 'running') return { name, state };
+      try {
+        const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
+        const more = { request: looks[name], backupDirectory };
+        const { facts: seen, ...look } = await lookAtMachine(ctx, fleet.machine(name), more);
+        const facts = ownFacts(fleet, name, seen);
+        // A local machine sees all memory of this host, and may use less.
+        const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);
+        return { name, state, facts: { ...facts, memoryBytes }, ...look };
+      } catch (error) {
+        return { name, state: 'unreachable', error: asData(error) };
+      }
+    },
+  );
   return Object.fromEntries(seen.map((machine) => [machine.name, machine]));
 }
 

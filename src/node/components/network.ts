@@ -1,4 +1,5 @@
 // Two nftables tables: a firewall, and the pods' way out of the cluster. They do not depend on kube-proxy's tables.
+import { basename } from 'node:path/posix';
 import { perObject } from '../../core/per-object.ts';
 import {
   CONTROLLER_MANAGER_PORT,
@@ -26,13 +27,14 @@ import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import {
   KERNEL_MODULES_PATH,
+  kernelDrift,
   kernelModules,
   prepareKernelScript,
   SYSCTL_PATH,
   sysctlSettings,
 } from '../kernel-settings.ts';
 import { replaceTable } from '../masquerade.ts';
-import { CLUSTER_PATH, FORMER_SETTINGS_PATH, SCRIPTS_DIR } from '../paths.ts';
+import { CLUSTER_PATH, FORMER_SETTINGS_PATH, LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
 
 const FIREWALL_PATH = '/etc/quorate/nftables/firewall.nft';
 /** Pods reach the outside with their node's address. flannel does not masquerade (addons/flannel.ts). */
@@ -59,7 +61,7 @@ export const network: Component = {
     textFile(`${unitPath('nftables.service')}.d/quorate-network.conf`, () => NFTABLES_DROP_IN),
   ],
   units: [UNIT],
-  drift: missingTables,
+  drift: (spec, machine, facts) => [...tableDrift(spec, machine, facts), ...kernelDrift(spec, machine, facts)],
   owns: ['/etc/quorate'],
   change: 'in place',
 };
@@ -73,8 +75,8 @@ const PROXY_TABLE = 'ip kube-proxy';
 /** In its other modes, kube-proxy notices deleted rules itself. */
 const hasProxyTable = ({ kubeProxy }: ClusterSpec): boolean => (kubeProxy?.mode ?? 'nftables') === 'nftables';
 
-function missingTables(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
-  const { tables, files, startedMs } = facts;
+function tableDrift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
+  const { tables, alteredTables = [], files, startedMs } = facts;
   if (tables === undefined) return ['`nft list tables` fails'];
   const wanted = [
     'inet quorate',
@@ -82,7 +84,11 @@ function missingTables(spec: ClusterSpec, machine: MachineSpec, facts: MachineFa
     ...(hasProxyTable(spec) && startedMs?.['kube-proxy'] !== undefined ? [PROXY_TABLE] : []),
   ];
   const missing = wanted.filter((table) => !tables.includes(table));
-  return missing.length === 0 ? [] : [`nftables has no table ${missing.join(', ')}`];
+  const altered = wanted.filter((table) => tables.includes(table) && alteredTables.includes(table));
+  return [
+    ...(missing.length === 0 ? [] : [`nftables has no table ${missing.join(', ')}`]),
+    ...(altered.length === 0 ? [] : [`rules were changed in nftables table ${altered.join(', ')}`]),
+  ];
 }
 
 const RELOAD_RULES = `-/usr/bin/systemctl --no-block try-restart ${UNIT}`;
@@ -95,8 +101,12 @@ ExecReload=${RELOAD_RULES}
 ExecStopPost=${RELOAD_RULES}
 `;
 
-/** kube-proxy writes a deleted table again only after an hour, or when it restarts. */
-const RESTART_PROXY = `nft list tables | grep -qx "table ${PROXY_TABLE}" || pkill -x --ns 1 --nslist net kube-proxy || true`;
+/** kube-proxy writes deleted rules again only after an hour, or when it restarts. */
+const RESTART_PROXY = `nft -t list chain ${PROXY_TABLE} services 2>/dev/null | grep -q vmap || pkill -x --ns 1 --nslist net kube-proxy || true`;
+
+/** nft lists rules in words of its own, so observations compare its listings and not the files. */
+const keepListing = (family: string, table: string): string =>
+  `ExecStartPost=-/bin/sh -c 'nft -s list table ${family} ${table} > ${LOADED_TABLES_DIR}/${family}-${table}'\n`;
 
 /** The same on every machine. */
 const firewall = perObject(firewallRules);
@@ -163,12 +173,15 @@ function addressSet(name: string, machines: readonly MachineSpec[]): string {
 
 /**
  * Loads the rules before the network comes up. Modules and settings are loaded here too, so that changes apply at
- * once.
+ * once, and after systemd-sysctl, so that no other file in sysctl.d overrides them at boot.
  */
 export function networkUnit(spec: ClusterSpec, machine: MachineSpec): string {
   const masquerades = FLANNEL_NODES.has(spec, machine);
   const more = [
-    ...(masquerades ? [`ExecStart=/usr/sbin/nft -f ${MASQUERADE_PATH}\n`] : []),
+    ...(masquerades
+      ? [`ExecStart=/usr/sbin/nft -f ${MASQUERADE_PATH}\n`, keepListing('ip', 'quorate_masquerade')]
+      : []),
+    keepListing('inet', 'quorate'),
     ...(isNode(machine) && hasProxyTable(spec) ? [`ExecStartPost=/bin/sh -c '${RESTART_PROXY}'\n`] : []),
   ];
   return `[Unit]
@@ -176,13 +189,14 @@ Description=quorate: firewall of the control plane${masquerades ? ' and masquera
 DefaultDependencies=no
 Wants=network-pre.target
 Before=network-pre.target shutdown.target
-After=local-fs.target systemd-modules-load.service nftables.service
+After=local-fs.target systemd-modules-load.service systemd-sysctl.service nftables.service
 Conflicts=shutdown.target
 StartLimitIntervalSec=0
 
 [Service]
 Type=oneshot
 RemainAfterExit=yes
+RuntimeDirectory=${basename(LOADED_TABLES_DIR)}
 ExecStartPre=-/lib/systemd/systemd-modules-load
 ExecStartPre=-${PREPARE_KERNEL_PATH} ${FORMER_SETTINGS_PATH}
 ExecStartPre=-/lib/systemd/systemd-sysctl ${SYSCTL_PATH}

@@ -5,7 +5,11 @@
 set -eu
 # HAProxy and keepalived ship SysV scripts too. Keeping those in step would take seconds.
 export SYSTEMCTL_SKIP_SYSV=1
-[ -z "$4" ] || systemctl --no-reload enable $4
+[ -z "$4" ] || systemctl --no-reload enable $4 || {
+  systemctl --no-reload unmask $4
+  systemctl --no-reload --runtime unmask $4
+  systemctl --no-reload enable $4
+}
 [ "$1$4" = no ] || systemctl daemon-reload
 [ -z "$2" ] || systemctl restart $2
 [ -z "$3" ] || systemctl reload-or-restart $3

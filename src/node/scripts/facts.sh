@@ -1,8 +1,10 @@
 #!/bin/sh
 # Prints what quorate wants to know of a machine, in records separated by tabs (machine-facts.ts reads them). Arguments:
-# paths to look below, --, systemd units. With LOOK in the environment it also runs that Perl program (look.pl).
+# paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
+# LOOK (look.pl) and NEXT_BOOT (next-boot.sh).
 # Each command looks at each machine, so it starts few programs: the shell reads what it can.
 . lib/foreign.sh
+. lib/programs.sh
 
 fact() { printf 'fact\t%s\t%s\n' "$1" "$2"; }
 # first_line FACT FILE
@@ -75,12 +77,41 @@ done
 # shellcheck source=/dev/null
 ( . /etc/os-release; fact os-id "$ID"; fact os-version "$VERSION_ID"; fact os-name "$PRETTY_NAME" )
 
+# Only those that can be changed: in a container, others belong to its host.
+settings=
+for path in $KERNEL_SETTINGS; do [ -w "$PROC_SYS/$path" ] && settings="$settings $path"; done
+modules=
+[ -e /run/systemd/container ] || for name in $KERNEL_MODULES; do [ -d "/sys/module/$name" ] || modules="$modules $name"; done
+for file in "$LOADED_TABLES_DIR"/*; do
+  [ -s "$file" ] || continue
+  table=${file##*/}
+  timeout $((10 * TIME_FACTOR)) nft -s list table "${table%%-*}" "${table#*-}" 2>/dev/null | cmp -s - "$file" ||
+    printf 'altered\t%s %s\n' "${table%%-*}" "${table#*-}"
+done
+rules=$(timeout $((10 * TIME_FACTOR)) nft -t list chain ip kube-proxy services 2>/dev/null) &&
+  case $rules in *vmap*) ;; *) printf 'altered\tip kube-proxy\n' ;; esac
+for path in $(installed_programs); do [ -x "$path" ] || printf 'deleted\t%s\n' "$path"; done
+
+DF='df -k --output=file,size,avail,itotal,iavail,target'
+# The directory, or the one in which the first backup will create it. A network file system may never answer.
+backup_disk() {
+  # shellcheck disable=SC2016 # the inner shell expands it
+  timeout -s KILL $((5 * TIME_FACTOR)) sh -c 'until [ -e "$1/" ]; do set -- "${1%/*}"; done; exec $0 "$1/"' "$DF" "$1" |
+    awk -v path="$1" '/^\// { $1 = path; print; seen = 1 } END { if (!seen) print "df: " path ": no answer" }'
+}
+
 # shellcheck disable=SC2086 # a list
 [ -n "$paths" ] && find $paths -xdev -type f -printf 'stat\t%m\t%T@\t%p\n'
 # One awk marks the lines of several programs.
 {
   echo @disk
-  df -k --output=file,size,avail,target /var/lib /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log 2>/dev/null
+  # shellcheck disable=SC2086 # a list
+  LC_ALL=C $DF $DATA_DIRECTORIES 2>&1
+  [ -z "${BACKUP_DIRECTORY-}" ] || backup_disk "$BACKUP_DIRECTORY" 2>/dev/null
+  # shellcheck disable=SC2086 # a list
+  echo @setting; (cd "$PROC_SYS" && grep -s '' /dev/null $settings)
+  # shellcheck disable=SC2086 # a list
+  [ -n "$modules" ] && echo @module && modprobe --dry-run --verbose --use-blacklist --all $modules 2>/dev/null
   echo @table; timeout $((10 * TIME_FACTOR)) nft list tables 2>/dev/null && echo listed
   echo @owner; getent passwd etcd; getent group etcd
   echo @address; ip -o -4 addr show 2>/dev/null
@@ -95,12 +126,20 @@ done
   [ -S "$HAPROXY_STATS_SOCKET" ] && command -v socat >/dev/null && echo @haproxy &&
     echo 'show stat' | timeout $((3 * TIME_FACTOR)) socat -t $((2 * TIME_FACTOR)) stdio "$HAPROXY_STATS_SOCKET" 2>/dev/null
 } | awk '
+  # The last mount at a place hides the others. After an error, ext4 says emergency_ro.
+  BEGIN { while ((getline < "/proc/mounts") > 0) { mode[$2] = $4 ~ /(^|,)(emergency_)?ro(,|$)/ ? "ro" : "rw" } }
   /^@/ { kind = substr($0, 2); next }
-  kind == "disk" && /^\// && !seen[$4]++ { print "filesystem\t" $1 "\t" $2 "\t" $3 "\t" $4 }
+  kind == "disk" && /^\// {
+    target = listed = $6
+    for (i = 7; i <= NF; i++) { target = target " " $i; listed = listed "\\040" $i }
+    print "filesystem\t" $1 "\t" $2 "\t" $3 "\t" target "\t" $4 "\t" $5 "\t" mode[listed]
+  }
+  kind == "disk" && /^df: \// && !/No such file/ { print "unmeasured\t" substr($0, 5) }
+  kind == "module" && sub(/^insmod .*\//, "") && sub(/\.ko.*/, "") { print "unloaded\t" $0 }
   kind == "owner" { split($0, field, ":"); owner = owner "\t" field[3] }
   kind == "address" { print "address\t" $2 "\t" $4 }
   kind == "sum" { print "sum\t" $1 "\t" substr($0, 67) }
-  kind ~ /^(unit|image|pinned|table|haproxy)$/ { print kind "\t" $0 }
+  kind ~ /^(unit|image|pinned|table|haproxy|setting)$/ { print kind "\t" $0 }
   END { print "etcd-user" owner }'
 
 set --
@@ -119,8 +158,9 @@ encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
 encoded renewal "$RENEWAL_STATE_PATH"
 encoded binaries "$BINARIES_STAMP"
+[ -z "${NEXT_BOOT-}" ] || sh -c "$NEXT_BOOT" 2>/dev/null
 if [ -n "${LOOK-}" ] && { [ -z "$LOOK_ONLY_NEW" ] || [ ! -e "$CLUSTER_PATH" ]; }; then
   perl -e "$LOOK" "$LOOK_PORTS" "$LOOK_TARGETS" "$LOOK_DISK_MS" "$LOOK_MODULES" "$LOOK_BPF" 2>/dev/null
   fact end "$(date +%s%N)"
 fi
-exit 0
+fact complete yes

@@ -6,7 +6,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hostModules } from '../../../src/machines/local/host-needs.ts';
 import { flannelObjects } from '../../../src/node/addons/flannel.ts';
-import { kernelModules, prepareKernelScript } from '../../../src/node/kernel-settings.ts';
+import { networkUnit } from '../../../src/node/components/network.ts';
+import { kernelModules, prepareKernelScript, wantedSysctls } from '../../../src/node/kernel-settings.ts';
 import { renderScript } from '../../../src/node/script.ts';
 import restoreKernel from '../../../src/node/scripts/restore-kernel.sh';
 import { makeSpec } from '../../helpers/spec.ts';
@@ -23,6 +24,33 @@ describe('kernel modules', () => {
 
   it('flannel runs in the mode that does not ask for br_netfilter', () => {
     expect(JSON.stringify(flannelObjects(spec))).toContain('\\"EnableNFTables\\": true');
+  });
+});
+
+describe('the sysctls that a machine boots with', () => {
+  const [machine = expect.fail('has one')] = spec.machines;
+  const settings = (all?: boolean, own?: boolean) =>
+    wantedSysctls(
+      { ...spec, kubelet: all === undefined ? {} : { protectKernelDefaults: all } },
+      { ...machine, kubelet: own === undefined ? {} : { protectKernelDefaults: own } },
+    );
+
+  it("have the kubelet's six with protectKernelDefaults", () => {
+    for (const found of [settings(true), settings(undefined, true), settings(false, true)])
+      expect(found).toEqual({
+        ...settings(),
+        'vm.overcommit_memory': '1',
+        'vm.panic_on_oom': '0',
+        'kernel.panic': '10',
+        'kernel.panic_on_oops': '1',
+        'kernel.keys.root_maxkeys': '1000000',
+        'kernel.keys.root_maxbytes': '25000000',
+      });
+    for (const found of [settings(), settings(true, false)]) expect(Object.keys(found)).not.toContain('kernel.panic');
+  });
+
+  it('are applied after all other files in sysctl.d', () => {
+    expect(networkUnit(spec, machine)).toMatch(/^After=.* systemd-sysctl\.service/m);
   });
 });
 

@@ -113,6 +113,15 @@ describe('disks besides the root disk', () => {
     expect(commands(full)[0]?.[1]).toBe('quorate machine exec cp1 -- du -xh --max-depth=3 /var/lib/etcd');
   });
 
+  it.each([
+    [{ inodes: { total: 1_000_000, free: 12 } }, 'du -x --inodes --max-depth=3 /var'],
+    [{ isReadOnly: true }, 'journalctl -k -p warning'],
+  ] as const)('finds a disk with space that takes no files: %j', (state, command) => {
+    const observed = withFacts(healthy, 'w1', () => ({ disks: [{ ...rootDisk(50_000 * MIB), ...state }] }));
+    expect(failing(observed)).toEqual([expect.stringMatching(/^disks: w1 has .* below \/var\/lib$/)]);
+    expect(commands(observed)).toEqual([['disk-nearly-full', `quorate machine exec w1 -- ${command}`]]);
+  });
+
   it('asks no gigabyte of a small disk for logs', () => {
     expect(failing(withDisk('/var/log', 128 * MIB, 100 * MIB))).toEqual([]);
     expect(failing(withDisk('/var/log', 128 * MIB, 2 * MIB))).toEqual(['disks: cp1 has 2 MiB left below /var/log']);
@@ -144,6 +153,32 @@ describe('nftables tables that another program has deleted', () => {
     const { tables: _, ...facts } = healthy.machines.w1?.facts ?? expect.fail('answers');
     const machines = { ...healthy.machines, w1: { name: 'w1', state: 'running' as const, facts } };
     expect(failing({ ...healthy, machines })).toEqual(['network-rules: w1: `nft list tables` fails']);
+  });
+});
+
+describe('what is not in force, or will not be after a reboot', () => {
+  it.each([
+    [{ alteredTables: ['inet quorate'] }, 'rules were changed in nftables table inet quorate'],
+    [{ sysctls: { 'net.ipv4.ip_forward': '0', 'vm.overcommit_memory': '0' } }, 'net.ipv4.ip_forward is 0 instead of 1'],
+    [
+      { sysctls: { 'fs.inotify.max_user_instances': '128', 'kernel.pid_max': '4194304' } },
+      'fs.inotify.max_user_instances is 128 instead of at least 8192',
+    ],
+    [{ unloadedModules: ['br_netfilter', 'vxlan'] }, 'kernel module vxlan is not loaded'],
+  ])('makes the cluster unhealthy, and up repairs it: %j', (change, what) => {
+    const observed = withFacts(healthy, 'w1', () => change);
+    expect(failing(observed)).toEqual([`network-rules: w1: ${what}`]);
+    expect(commands(observed)).toEqual([['changed-by-hand', 'quorate up']]);
+    expect(planned(spec, observed)).toMatchObject([{ machine: 'w1', title: 'restart quorate-network', why: what }]);
+  });
+
+  it('includes a service that runs and is not enabled', () => {
+    const unit = { active: true, enabled: false, activeSinceMs: healthy.takenAtMs, state: 'active' };
+    const observed = withFacts(healthy, 'w1', ({ units }) => ({
+      units: { ...units, 'quorate-network.service': unit },
+    }));
+    expect(failing(observed)).toEqual(['services: quorate-network would not start at the next boot of w1']);
+    expect(planned(spec, observed)).toMatchObject([{ machine: 'w1', why: 'quorate-network not enabled' }]);
   });
 });
 
