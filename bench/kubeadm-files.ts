@@ -7,8 +7,6 @@ import { type ClusterSpec, controlPlanes, type MachineSpec } from '../src/spec/t
 
 /** API servers' own port; the load balancer is on the same machines and has the endpoint's. */
 const API_SERVER_PORT = 6443;
-/** Where the configuration is stored on a machine. */
-export const KUBEADM_CONFIG = '/root/kubeadm.yaml';
 
 /**
  * The units of Kubernetes' own packages (kubernetes/release, cmd/krel/templates), with this image's path of the

@@ -1,8 +1,8 @@
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Exercise } from '../exercise.ts';
 import { WHOLE_CLUSTER } from '../goals.ts';
+import { podNetworkYaml } from '../kubeadm/commands.ts';
 import { initConfig } from '../kubeadm/config.ts';
-import { podNetworkYaml } from '../kubeadm/phases.ts';
 import { joinCommand, joinWith } from '../kubeadm/solution.ts';
 import { machineOf } from '../scene.ts';
 

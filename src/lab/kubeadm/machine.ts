@@ -1,6 +1,7 @@
 // A machine as kubeadm's documentation wants it before `kubeadm init` or `kubeadm join`.
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
+import type { FileContent } from '../../core/file.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { filesOf } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
@@ -15,14 +16,19 @@ import type { MachineSpec } from '../../spec/types.ts';
 export const COMMAND_MS = 600_000;
 
 /** quorate's own files for everything that kubeadm expects. kubeadm writes the kubelet's configuration itself. */
-export async function prepareForKubeadm(ctx: Context, { spec, machine }: Fleet, about: MachineSpec): Promise<void> {
+export async function prepareForKubeadm(
+  ctx: Context,
+  { spec, machine }: Fleet,
+  about: MachineSpec,
+  kubeletUnits?: readonly FileContent[],
+): Promise<void> {
   const host = machine(about.name);
   const facts = await readMachineFacts(ctx, host);
   const noMember = { etcdToken: '', initialClusterState: 'new' } as const;
   const input = { spec, whole: spec, machine: about, facts, bootstrap: () => noMember };
   await host.writeFiles(ctx, [
     ...[network, podNetwork, containerd, shellProfile].flatMap((component) => filesOf(component, input)),
-    ...filesOf(kubelet, input).filter(({ path }) => path.startsWith(UNITS_DIR)),
+    ...(kubeletUnits ?? filesOf(kubelet, input).filter(({ path }) => path.startsWith(UNITS_DIR))),
     { path: '/etc/default/kubelet', content: `KUBELET_EXTRA_ARGS=--node-ip=${about.address}\n`, mode: 0o644 },
   ]);
   const options = { timeoutMs: COMMAND_MS };
