@@ -11,7 +11,7 @@ export function clusterFileText(spec: ClusterSpec): string {
   const { authority, port, name, vip } = spec.endpoint;
   const { podSubnet, serviceSubnet, dnsDomain, cni, cilium } = spec.networking;
   const { schedule, retention, recipients, directory, s3 } = spec.etcd.snapshots;
-  const { enabled, alertmanagerConfig } = spec.monitoring;
+  const { enabled, alertmanagerConfig, runbookBaseURL } = spec.monitoring;
   const { featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy } = spec;
   return writeYaml({
     apiVersion: 'quorate/v1alpha1',
@@ -36,7 +36,8 @@ export function clusterFileText(spec: ClusterSpec): string {
       failover: spec.failover,
       timeFactor: spec.timeFactor,
       // Clusters from before there was monitoring have this text on their control planes, without the field.
-      monitoring: enabled || alertmanagerConfig !== undefined ? { enabled, alertmanagerConfig } : undefined,
+      monitoring:
+        enabled || alertmanagerConfig || runbookBaseURL ? { enabled, alertmanagerConfig, runbookBaseURL } : undefined,
       ...{ featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy },
       security: spec.security,
       allowSchedulingOnControlPlanes: spec.machines.some(({ takesWorkloads }) => takesWorkloads) || undefined,

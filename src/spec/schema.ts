@@ -38,6 +38,9 @@ const networking = z.strictObject({
   cilium: about(cilium.optional(), 'Settings of Cilium, with cni: cilium.', { kubeProxyReplacement: true }),
 });
 
+/** Without braces: Prometheus expands annotations as templates. */
+const RUNBOOK_BASE_URL = /^https?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/[A-Za-z0-9._~%@+-]*)*$/;
+
 const monitoring = z.strictObject({
   enabled: about(
     z.boolean().default(false),
@@ -50,6 +53,11 @@ const monitoring = z.strictObject({
     "File on the operator's host that says where alerts go: an alertmanager.yml. It becomes a Secret of the cluster. " +
       'Without it, alerts are only displayed.',
     '~/alertmanager.yml',
+  ),
+  runbookBaseURL: about(
+    matching(RUNBOOK_BASE_URL, 'is not the URL of a directory (https://HOST[:PORT][/PATH])').optional(),
+    'URL of your copy of docs/runbooks. Each alert links to URL/PAGE.md. Without it, alerts have the path docs/runbooks/PAGE.md.',
+    'https://git.example.com/ops/quorate/blob/main/docs/runbooks',
   ),
 });
 

@@ -118,6 +118,8 @@ export interface MonitoringSpec {
   readonly enabled: boolean;
   /** An alertmanager.yml on the operator's host. Absent: alerts are only displayed. */
   readonly alertmanagerConfig?: string;
+  /** Absent: alerts name their runbook by its path in quorate's package. */
+  readonly runbookBaseURL?: string;
 }
 
 /** Files are on the operator's host. */

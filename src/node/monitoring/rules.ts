@@ -1,6 +1,7 @@
 // Alert rules for the cluster's Prometheus, PrometheusRule objects, runbooks and tests.
 import type { ClusterSpec } from '../../spec/types.ts';
 import { toYaml } from '../object.ts';
+import { withRunbookBase } from './rules/alert.ts';
 import { careRules } from './rules/care.ts';
 import { ciliumRules } from './rules/cilium.ts';
 import { controlPlaneRules } from './rules/control-plane.ts';
@@ -47,7 +48,10 @@ export function ruleGroups(spec: ClusterSpec): readonly RuleGroup[] {
     { name: 'quorate-care', rules: careRules(spec) },
     { name: 'quorate-monitoring', rules: selfRules() },
   ];
-  return groups.filter(({ rules }) => rules.length > 0);
+  const { runbookBaseURL } = spec.monitoring;
+  const linked = (rule: AlertRule | RecordingRule) =>
+    'alert' in rule && runbookBaseURL !== undefined ? withRunbookBase(rule, runbookBaseURL) : rule;
+  return groups.filter(({ rules }) => rules.length > 0).map(({ name, rules }) => ({ name, rules: rules.map(linked) }));
 }
 
 /** For `rule_files` of Prometheus. */

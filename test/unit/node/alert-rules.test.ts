@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { FIRED_BY } from '../../../scripts/docs/fired-by.ts';
 import { SCENARIOS } from '../../../src/drills/scenarios/index.ts';
-import { RUNBOOKS_URL } from '../../../src/node/monitoring/rules/alert.ts';
 import { inhibitions } from '../../../src/node/monitoring/rules/inhibitions.ts';
 import { alertsOf, ruleGroups } from '../../../src/node/monitoring/rules.ts';
+import { clusterFileText } from '../../../src/spec/export.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
 import { HEALTHY } from '../../helpers/alerts/healthy.ts';
 import { ALERT_CASES } from '../../helpers/alerts/rule-tests.ts';
 import { metricNames, missingMetrics, ruleExpressions } from '../../helpers/metric-names.ts';
@@ -23,8 +24,21 @@ describe('every alert', () => {
   });
 
   it('leads to a runbook that exists', () => {
-    const pages = alerts.map(({ annotations }) => annotations.runbook_url.replace(`${RUNBOOKS_URL}/`, ''));
-    expect(pages.filter((page) => !existsSync(join(ROOT, 'docs/runbooks', page)))).toEqual([]);
+    const pages = alerts.map(({ annotations }) => annotations.runbook_url);
+    expect(pages.filter((page) => !existsSync(join(ROOT, page)))).toEqual([]);
+  });
+
+  const withBase = (runbookBaseURL: string) =>
+    parseSpec(clusterFileText({ ...spec, monitoring: { enabled: false, runbookBaseURL } })).spec;
+
+  it.each(['https://git.example.com/-/runbooks', 'https://git.example.com/-/runbooks/'])('links below %s', (base) => {
+    expect(alertsOf(withBase(base)).map(({ annotations }) => annotations.runbook_url)).toEqual(
+      alerts.map(({ annotations }) => annotations.runbook_url.replace('docs/', 'https://git.example.com/-/')),
+    );
+  });
+
+  it.each(['runbooks', 'javascript:alert(1)', 'https://example.com/{{ .Value }}'])('cannot link below %s', (base) => {
+    expect(() => withBase(base)).toThrow(/runbookBaseURL/);
   });
 
   it('is in docs/reference/alerts.md', () => {

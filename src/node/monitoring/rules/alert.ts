@@ -1,8 +1,8 @@
 // How the files of this folder write alerts, and how Prometheus gets them.
 import type { AlertRule, Severity } from '../rules.ts';
 
-/** Released clusters link here: pages of docs/runbooks keep their names. */
-export const RUNBOOKS_URL = 'https://github.com/quorate/quorate/blob/main/docs/runbooks';
+/** Where the runbooks are in a clone and in the installed package. Alerts name these pages, so they keep their names. */
+const RUNBOOKS_DIR = 'docs/runbooks';
 
 export interface AlertText {
   readonly severity: Severity;
@@ -26,9 +26,15 @@ export function alert(name: string, text: AlertText): AlertRule {
     annotations: {
       summary: text.summary,
       description: text.description,
-      runbook_url: `${RUNBOOKS_URL}/${text.runbook}.md`,
+      runbook_url: `${RUNBOOKS_DIR}/${text.runbook}.md`,
     },
   };
+}
+
+/** The alert with a link to the same runbook below `baseUrl`. */
+export function withRunbookBase(rule: AlertRule, baseUrl: string): AlertRule {
+  const page = rule.annotations.runbook_url.slice(RUNBOOKS_DIR.length);
+  return { ...rule, annotations: { ...rule.annotations, runbook_url: `${baseUrl.replace(/\/+$/, '')}${page}` } };
 }
 
 function oneLine(expr: string): string {
