@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = aws contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
-.PHONY: help setup setup-tests up down status check test test-all test-vm test-browser $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock site pictures screenshots fmt clean
+.PHONY: help setup setup-tests up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -29,17 +29,22 @@ status: node_modules/.ready ## show the demo cluster on one screen
 check: node_modules/.ready ## types, lint and unit tests: no root, no network, a minute or two
 	@$(TEST) check
 
-test: setup-tests ## check, the dashboard in a browser, and a real cluster (root)
-	@$(TEST) check browser main
+test: setup-tests ## check, the dashboard in a browser, load balancer configuration, and a real cluster (root)
+	@$(TEST) check browser balancers main
 
-test-all: setup-tests ## all suites but test-vm, one after the other; many hours (root)
-	@$(TEST) check browser main $(SUITES)
+test-all: setup-tests ## all suites but test-vm, except those that have passed for this commit; hours (root)
+	@$(TEST) --resume check browser balancers main $(SUITES)
+
+# For .github/workflows/nightly.yml.
+list-tests:
+	@echo test $(SUITES:%=test-%)
 
 test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debian's own kernel; run it alone; KVM=1 uses KVM (root)
 	@sh scripts/setup-host.sh vm
 	@QUORATE_TEST_KVM=$(KVM) $(TEST) vm
 
 test-browser: ## the dashboard in Chromium, with recorded states
+test-balancers: ## HAProxy, keepalived and NGINX check their configuration
 test-aws: ## the Terraform module for AWS, planned and applied without an account
 test-contract: ## machine drivers, errors of the host, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13
@@ -54,11 +59,11 @@ test-change: ## added, removed and replaced machines, certificates
 test-loss: ## crashes, backups, a lost quorum, lost control planes
 test-drills: ## drills, and an operator that is killed during a fault
 test-monitoring: ## Prometheus, alerts, the dashboard with 500 machines
-test-upgrades: ## patch and minor upgrades, the way back, a cluster of the first release
-test-recovery: ## replaced authorities and keys, a restore of a gigabyte
+test-upgrades: ## patch and minor upgrades, rollback, a cluster built before 0.1.0
+test-recovery: ## rotated CAs and keys, a restore of a gigabyte
 test-histories: ## random operations and mishaps on one cluster; SEED=1 STEPS=15 replays a walk
-test-alerts: ## every alert that a drill can fire; two hours
-test-browser $(SUITES:%=test-%): setup-tests
+test-alerts: ## every alert that a drill can fire
+test-browser test-balancers $(SUITES:%=test-%): setup-tests
 	@$(TEST) $(@:test-%=%)
 
 drills: setup ## run all drills on the demo cluster, or those in ARGS; two to three hours (root)
@@ -79,6 +84,9 @@ docs: node_modules/.ready ## generate docs/reference and the JSON Schema
 
 lock: node_modules/.ready ## pin the digests of upstream's downloads, for all listed releases or those in ARGS (internet)
 	@node scripts/run-ts.mjs scripts/lock/main.ts $(ARGS)
+
+record-release: node_modules/.ready ## add today's commands and fields to those that must keep working
+	@node scripts/run-ts.mjs scripts/released/main.ts
 
 site: site/.venv/.ready ## build the manual as a web site, which also works without a web server
 	@site/.venv/bin/sphinx-build --quiet --fail-on-warning -c site -d dist/site-cache . dist/site

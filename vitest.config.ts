@@ -96,6 +96,7 @@ const PROJECTS: readonly TestProjectInlineConfiguration[] = [
     },
   },
   onOwnMachines('aws'),
+  onOwnMachines('balancers'),
   onOwnMachines('contract'),
   onOwnMachines('clusters'),
   onOwnMachines('install'),

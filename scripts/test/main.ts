@@ -1,9 +1,10 @@
 // Runs suites of tests and ends with one line over all of them. A suite that fails does not stop the next one.
-// node scripts/run-ts.mjs scripts/test/main.ts SUITE...
+// node scripts/run-ts.mjs scripts/test/main.ts [--resume] SUITE...
 import { spawn } from 'node:child_process';
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { forgetResults, formatTime, Recorder, readResults } from './results.ts';
+import { renderTable, resume, revisionOf, type SuiteResult, suiteResult } from './resume.ts';
 
 /** Vitest projects that share a name with their suite need no entry (vitest.config.ts). */
 const SUITES: Readonly<Record<string, () => Promise<void>>> = {
@@ -18,7 +19,7 @@ const SUITES: Readonly<Record<string, () => Promise<void>>> = {
   main: async () => {
     // Beforehand, because it shows its progress here, and takes longer beside a running cluster.
     const pull = ['./quorate', 'artifacts', 'pull', '-o', 'plain', '-f', 'test/main/cluster.yaml'];
-    await command('main', 'the parts of a cluster', pull);
+    await command('main', 'the components of a cluster', pull);
     await command('main', 'the image of the workload', [...pull, 'agnhost']);
     // Each step needs the one before it.
     await vitest('main', ['--bail=1']);
@@ -87,6 +88,13 @@ async function vitest(project: string, options: readonly string[] = []): Promise
   console.log(`== ${project}: ${passed} of ${results.length} passed in ${formatTime(durationMs)}`);
 }
 
+async function runSuite(suite: string): Promise<SuiteResult> {
+  const before = readResults().length;
+  const start = Date.now();
+  await (SUITES[suite] ?? (() => vitest(suite)))();
+  return suiteResult(readResults().slice(before), Date.now() - start, stopped !== undefined);
+}
+
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.on(signal, () => {
     stopped = signal;
@@ -94,20 +102,24 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
-const wanted = process.argv.slice(2);
+const isResumed = process.argv[2] === '--resume';
+const wanted = process.argv.slice(isResumed ? 3 : 2);
 if (wanted.length === 0) {
   console.error(
-    'usage: node scripts/run-ts.mjs scripts/test/main.ts SUITE...   (the suites: docs/development/testing.md)',
+    'usage: node scripts/run-ts.mjs scripts/test/main.ts [--resume] SUITE...   (the suites: docs/development/testing.md)',
   );
   process.exit(2);
 }
 forgetResults();
 const start = Date.now();
-for (const suite of wanted) await (SUITES[suite] ?? (() => vitest(suite)))();
+const revision = isResumed ? revisionOf('.') : undefined;
+const rows = isResumed ? await resume('.', wanted, runSuite) : [];
+if (!isResumed) for (const suite of wanted) await runSuite(suite);
 
 const failures = readResults().filter(({ state }) => state === 'failed');
 if (failures.length > 0) console.log('\nfailed:');
 for (const { suite, name, reason } of failures) console.log(`  ${suite}: ${name}${reason ? `\n${reason}` : ''}`);
+if (isResumed) console.log(`\n${revision ?? 'not a git clone, so no result is kept'}\n${renderTable(rows)}`);
 const load = loadavg().map((value) => value.toFixed(1));
 console.log(`\n${formatTime(Date.now() - start)} on ${cpus().length} cores, load ${load.join(' ')}`);
 if (stopped) console.log(`stopped by ${stopped}; the tests that had not run are not counted`);

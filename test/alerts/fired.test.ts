@@ -1,10 +1,12 @@
-// Alerts fired by what they are about: each drill that docs/reference/alerts.md names, held for as long as its alerts
-// wait.
+// Each drill that docs/reference/alerts.md names, and the alerts that it fires. An alert that has been pending for a
+// minute counts: with `for: 1m` it would fire. test/monitoring/rules.test.ts checks the real `for` times.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { drillArguments, FIRED_BY, type FiringDrill } from '../../scripts/docs/fired-by.ts';
+import { alertsOf } from '../../src/node/monitoring/rules.ts';
+import { makeSpec } from '../helpers/spec.ts';
 import { CLUSTER_FILE, json, mustRun, quorate, WORKERS } from '../support/cli.ts';
 import { useSharedCluster } from '../support/health.ts';
-import { firedSince, firing } from '../support/prometheus.ts';
+import { activeSince, askPrometheus, type SeenAlert } from '../support/prometheus.ts';
 import { variant } from '../support/variant.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 
@@ -14,6 +16,18 @@ useSharedCluster();
 const POLL = { everyMs: 10_000 };
 /** EtcdProposalsFail fires for this long after the last failed write. */
 const LOOK_BACK_MS = 15 * 60_000;
+
+const SHORT_FOR_SECONDS = 60;
+
+/** The `for` time of each alert. */
+const FOR_SECONDS: ReadonlyMap<string, number> = new Map(
+  alertsOf(makeSpec()).map(({ alert, for: time = '0s' }) => [
+    alert,
+    Number.parseInt(time, 10) * (time.endsWith('m') ? 60 : 1),
+  ]),
+);
+const shortFor = (alert: string) => Math.min(FOR_SECONDS.get(alert) ?? 0, SHORT_FOR_SECONDS);
+const savedMinutes = (alert: string) => Math.floor(((FOR_SECONDS.get(alert) ?? 0) - shortFor(alert)) / 60);
 
 /** A drill with all alerts that it is to fire; it lasts as long as the slowest of them takes. */
 interface Case extends FiringDrill {
@@ -25,7 +39,7 @@ function cases(): readonly Case[] {
   for (const [alert, by] of Object.entries(FIRED_BY)) {
     if ('why' in by) continue;
     const before = byDrill.get(by.drill);
-    const holdMinutes = Math.max(before?.holdMinutes ?? 0, by.holdMinutes ?? 0);
+    const holdMinutes = Math.max(before?.holdMinutes ?? 0, (by.holdMinutes ?? 0) - savedMinutes(alert));
     byDrill.set(by.drill, {
       ...by,
       ...(holdMinutes === 0 ? {} : { holdMinutes }),
@@ -57,11 +71,11 @@ beforeAll(async () => {
 });
 afterAll(() => mustRun(['apply', '--yes', '-f', CLUSTER_FILE]));
 
-/** What fires, asked from whichever worker answers. */
-async function firingNow(): Promise<readonly string[]> {
+/** Pending and firing alerts, from whichever worker answers. */
+async function activeNow(): Promise<readonly string[]> {
   for (const worker of WORKERS) {
-    const names = await firing(file, worker).catch(() => undefined);
-    if (names !== undefined) return names;
+    const data = await askPrometheus<{ alerts: readonly SeenAlert[] }>(file, worker, 'alerts').catch(() => undefined);
+    if (data !== undefined) return data.alerts.map(({ labels }) => labels.alertname ?? '');
   }
   return [];
 }
@@ -69,12 +83,12 @@ async function firingNow(): Promise<readonly string[]> {
 /** What an earlier drill has fired proves nothing. */
 async function untilQuiet(alerts: readonly string[]): Promise<void> {
   const isQuiet = async () => {
-    const names = await firingNow();
+    const names = await activeNow();
     expect(names).toContain('Watchdog');
     expect(names.filter((name) => alerts.includes(name))).toEqual([]);
     return true;
   };
-  await until('none of its alerts fires', isQuiet, { ...POLL, deadlineMs: LOOK_BACK_MS + DEADLINE_MS });
+  await until('none of its alerts is active', isQuiet, { ...POLL, deadlineMs: LOOK_BACK_MS + DEADLINE_MS });
 }
 
 describe('a drill', () => {
@@ -97,7 +111,9 @@ describe('a drill', () => {
     // Prometheus counts the last repetition one scrape later, and a replica that was off has a gap.
     const seen = new Set<string>();
     const allSeen = async () => {
-      for (const worker of WORKERS) for (const name of await firedSince(file, worker, startMs)) seen.add(name);
+      for (const worker of WORKERS)
+        for (const [name, seconds] of await activeSince(file, worker, startMs))
+          if (seconds >= shortFor(name)) seen.add(name);
       expect(drill.alerts.filter((alert) => !seen.has(alert))).toEqual([]);
       return true;
     };

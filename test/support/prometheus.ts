@@ -20,18 +20,29 @@ export interface SeenAlert {
 }
 
 /** Names of the alerts that fire. */
-export async function firing(file: string, machine: string): Promise<readonly string[]> {
+async function firing(file: string, machine: string): Promise<readonly string[]> {
   const { alerts } = await askPrometheus<{ alerts: readonly SeenAlert[] }>(file, machine, 'alerts');
   return alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.alertname ?? '');
 }
 
-/** Names of the alerts that have fired since a time, as the replica that answers has recorded them. */
-export async function firedSince(file: string, machine: string, sinceMs: number): Promise<readonly string[]> {
-  const seconds = Math.ceil((Date.now() - sinceMs) / 1000);
-  const query = encodeURIComponent(`count_over_time(ALERTS{alertstate="firing"}[${seconds}s])`);
-  type Answer = { result: readonly { metric: SeenAlert['labels'] }[] };
+/** PromQL: for each alert that became active within the last `seconds`, the most seconds that it stayed active. */
+export function activeSecondsQuery(sinceMs: number, seconds: number): string {
+  // The value of ALERTS_FOR_STATE is the time at which the alert became pending.
+  const age = `timestamp(ALERTS_FOR_STATE) - (ALERTS_FOR_STATE >= ${Math.floor(sinceMs / 1000)})`;
+  const byAlert = `max by (alertname) (${age})`;
+  return `max_over_time((${byAlert})[${seconds}s:5s])`;
+}
+
+/** By name, the longest time for which each alert was pending or firing without a break, in seconds. */
+export async function activeSince(
+  file: string,
+  machine: string,
+  sinceMs: number,
+): Promise<ReadonlyMap<string, number>> {
+  const query = encodeURIComponent(activeSecondsQuery(sinceMs, Math.ceil((Date.now() - sinceMs) / 1000)));
+  type Answer = { result: readonly { metric: SeenAlert['labels']; value: readonly [number, string] }[] };
   const { result } = await askPrometheus<Answer>(file, machine, `query?query=${query}`);
-  return result.map(({ metric }) => metric.alertname ?? '');
+  return new Map(result.map(({ metric, value }) => [metric.alertname ?? '', Number(value[1])]));
 }
 
 /** Waits until an alert fires, or has resolved. */

@@ -12,6 +12,7 @@ import type { RenderedFile } from '../../src/node/file.ts';
 import { SYSCTL_PATH } from '../../src/node/kernel-settings.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { makeSpec } from '../helpers/spec.ts';
+import { describeBalancerConfigs } from '../support/balancer-configs.ts';
 import { ROOT } from '../support/cli.ts';
 import { Userland } from '../support/userland.ts';
 import { everyFile, filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';
@@ -67,6 +68,8 @@ describe.each(RELEASES)('the programs of %s', (release) => {
   });
   afterAll(() => userland?.remove());
 
+  if (!hasOldHaproxy(release)) describeBalancerConfigs(() => userland);
+
   describe.each(Object.entries(CLUSTERS))('with %s', (_type, spec) => {
     const files = filesOf(spec);
     beforeAll(() => userland.write(files));
@@ -118,10 +121,9 @@ describe.each(RELEASES)('the programs of %s', (release) => {
   });
 
   it('do what the unit tests of scripts expect', async () => {
-    const tests = [...SCRIPT_TESTS, ...(hasOldHaproxy(release) ? [] : ['node/programs.test.ts'])];
     const vitest =
       'cd "$1"; shift; export NO_COLOR=1; exec node node_modules/vitest/vitest.mjs run --project unit --reporter=dot "$@"';
-    const { exitCode, said } = await run(vitest, ROOT, ...tests.map((name) => `test/unit/${name}`));
+    const { exitCode, said } = await run(vitest, ROOT, ...SCRIPT_TESTS.map((name) => `test/unit/${name}`));
     expect(exitCode, said).toBe(0);
     expect(said).toMatch(/Tests .*passed/);
   });
