@@ -1,0 +1,64 @@
+# The suites of `make test-all`, each on a runner of its own.
+name: nightly
+
+on:
+  schedule:
+    - cron: "23 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      targets: ${{ steps.list.outputs.targets }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "targets=$(make list-tests | jq --raw-input --compact-output 'split(" ")')" >> "$GITHUB_OUTPUT"
+
+  suite:
+    needs: list
+    name: ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        target: ${{ fromJSON(needs.list.outputs.targets) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    # Local machines need a Debian host, and their overlays cannot be on the container's own.
+    container:
+      image: debian:13
+      options: --privileged --init --cgroupns=host
+      volumes:
+        - /tmp
+        - /var/cache/quorate
+        - /var/lib/quorate
+        - /lib/modules:/lib/modules:ro
+    defaults:
+      run:
+        shell: bash
+    env:
+      NO_COLOR: "1"
+      TARGET: ${{ matrix.target }}
+    steps:
+      - name: Install what the README asks for
+        run: apt-get update -q && apt-get install -y -q ca-certificates git jq make nodejs npm
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build an earlier commit.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      - run: make "$TARGET"
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: logs-${{ matrix.target }}
+          path: coverage/logs
+          if-no-files-found: ignore
