@@ -19,7 +19,7 @@ export async function describeHost(ctx: Context): Promise<HostFacts> {
   const os = /^PRETTY_NAME="(.*)"$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? 'unknown';
   const model = cpus()[0]?.model ?? 'unknown';
   return [
-    ['processor', `${model}, ${cpus().length} cores`],
+    ['CPU', `${model}, ${cpus().length} cores`],
     ['memory', `${(totalmem() / 1024 ** 3).toFixed(1)} GiB`],
     ['operating system', `${os}, Linux ${release()}`],
     ['disk of the machines', stdout.trim().replace(/\s+/g, ' on ')],

@@ -91,7 +91,7 @@ async function bench(ctx: Context, options: BenchOptions, directory: string): Pr
     if (wants('whole')) wholeUps.push(await measureWhole(ctx, cli));
   }
   if (rounds.length === 0 || wholeUps.length === 0) return;
-  const text = renderResults({ takenAt: new Date(), version: QUORATE.spec.kubernetesVersion, host, rounds, wholeUps });
+  const text = renderResults({ version: QUORATE.spec.kubernetesVersion, host, rounds, wholeUps });
   process.stdout.write(`${text}\n`);
   if (options.write) writeFileSync(DOCUMENT, replaceGenerated(readFileSync(DOCUMENT, 'utf8'), text));
 }

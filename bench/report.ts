@@ -1,4 +1,5 @@
 // The results as text: the same Markdown on the terminal and in docs/reference/measurements.md.
+import { count } from '../src/core/terminal/format.ts';
 import { CONDITION_TITLES, CONDITIONS, type Finish } from './finish-line.ts';
 import type { HostFacts } from './host.ts';
 import type { KubeadmRun } from './kubeadm.ts';
@@ -21,7 +22,6 @@ export interface WholeUp {
 }
 
 export interface Results {
-  readonly takenAt: Date;
   readonly version: string;
   readonly host: HostFacts;
   readonly rounds: readonly Round[];
@@ -33,14 +33,15 @@ const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(0);
 
 /** All of it. */
 export function renderResults(results: Results): string {
+  const ofRounds = results.rounds.length > 1 ? ' (median of the rounds)' : '';
   return [
-    `Taken ${results.takenAt.toISOString().slice(0, 16).replace('T', ' ')} UTC with \`make bench\`, Kubernetes ${results.version}.`,
+    `${count(results.rounds.length, 'round')} of \`make bench\`, Kubernetes ${results.version}.`,
     table(['this host', ''], results.host),
     '**Time to HA**, seconds until all conditions hold, on booted machines:',
     roundsTable(results.rounds),
-    'When each condition first held, seconds (median of the rounds):',
+    `When each condition first held, seconds${ofRounds}:`,
     conditionsTable(results.rounds),
-    'When each step of kubeadm ended, seconds (median of the rounds):',
+    `When each step of kubeadm ended, seconds${ofRounds}:`,
     stepsTable(results.rounds),
     '**The whole of `quorate up`**, with cached artifacts:',
     wholeTable(results),
@@ -68,8 +69,9 @@ function roundsTable(rounds: readonly Round[]): string {
       ...rounds.map((round, i) =>
         row(`round ${i + 1}`, kubeadm[i] ?? 0, quorate[i] ?? 0, spentOf(round), busyOf(round)),
       ),
-      row('median', median(kubeadm), median(quorate)),
-      row('worst', worst(kubeadm), worst(quorate)),
+      ...(rounds.length > 1
+        ? [row('median', median(kubeadm), median(quorate)), row('worst', worst(kubeadm), worst(quorate))]
+        : []),
     ],
   );
 }
@@ -93,18 +95,21 @@ function stepsTable(rounds: readonly Round[]): string {
 }
 
 function wholeTable({ rounds, wholeUps }: Results): string {
+  const isSingle = rounds.length === 1;
+  const spread = (times: readonly number[]) =>
+    `${seconds(median(times))}${isSingle ? '' : ` (${seconds(worst(times))})`}`;
   const row = (name: string, runs: readonly (CommandRun & { readonly finish?: Finish })[]) => {
     const finishes = runs.flatMap(({ finish }) => (finish ? [finish.totalMs] : []));
     const totals = runs.map(({ totalMs }) => totalMs);
     return [
       name,
-      finishes.length === 0 ? '' : `${seconds(median(finishes))} (${seconds(worst(finishes))})`,
-      `${seconds(median(totals))} (${seconds(worst(totals))})`,
+      finishes.length === 0 ? '' : spread(finishes),
+      spread(totals),
       megabytes(worst(runs.map(({ peakBytes }) => peakBytes))),
     ];
   };
   return table(
-    ['median (worst)', 'all conditions hold, s', 'command ended, s', 'peak RSS, MB'],
+    [isSingle ? '' : 'median (worst)', 'all conditions hold, s', 'command ended, s', 'peak RSS, MB'],
     [
       row(
         'on booted machines',

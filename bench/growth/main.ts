@@ -43,7 +43,7 @@ async function measureFakes(options: GrowthOptions): Promise<number> {
 }
 
 function stamp(command: string): string {
-  return `Taken ${new Date().toISOString().slice(0, 16).replace('T', ' ')} UTC with \`${command}\`.`;
+  return `Measured with \`${command}\`.`;
 }
 
 function publish(text: string, part: string, { write }: GrowthOptions): void {

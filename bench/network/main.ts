@@ -101,7 +101,7 @@ export async function main(args: readonly string[]): Promise<void> {
     const host = (await describeHost(ctx)).slice(0, 3).map(([name, value]) => `${name} ${value}`);
     const busy = runs.map(({ busyBefore }) => busyBefore.toFixed(1)).join(' and ');
     const text = [
-      `Taken ${new Date().toISOString().slice(0, 16).replace('T', ' ')} UTC with \`make bench-network\`, Kubernetes`,
+      'One run of `make bench-network`, Kubernetes',
       `${DEFAULT_KUBERNETES_VERSION}; ${host.join('; ')}; ${busy} cores busy otherwise when the runs began.\n\n${render(runs)}`,
     ].join(' ');
     process.stdout.write(`${text}\n`);

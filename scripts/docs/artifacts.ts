@@ -1,16 +1,17 @@
 import { projects } from '../../src/artifacts/build/index.ts';
-import { allArtifacts, supportedKubernetesVersions } from '../../src/artifacts/catalog.ts';
+import { allArtifacts, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
 import { code, page, table } from './markdown.ts';
 
 export function renderArtifactsPage(): string {
   const versions = supportedKubernetesVersions();
-  const artifacts = allArtifacts(versions[0] ?? '');
+  const forTests = testArtifacts().map(({ name }) => name);
+  const artifacts = allArtifacts(versions[0] ?? '').filter(({ name }) => !forTests.includes(name));
   const of = <K extends Artifact['kind']>(kind: K) =>
     artifacts.filter((artifact): artifact is Extract<Artifact, { kind: K }> => artifact.kind === kind);
   return page(
     'Artifacts',
-    `The upstream programs and images of a cluster, with pinned versions. This release supports Kubernetes ${versions.map(code).join(', ')}; the tables show ${code(versions[0] ?? '')}. Only clusters with [monitoring](../guides/monitoring.md) get Prometheus, Alertmanager and node_exporter, and each cluster has either flannel or [Cilium](cluster-yaml.md). Where the files come from: [Downloads](../guides/downloads.md).`,
+    `The upstream binaries and images of a cluster, with pinned versions. This release supports Kubernetes ${versions.map(code).join(', ')}; the tables show ${code(versions[0] ?? '')}. Only clusters with [monitoring](../guides/monitoring.md) get Prometheus, Alertmanager and node_exporter, and each cluster has either flannel or [Cilium](cluster-yaml.md). Where the files come from: [Downloads](../guides/downloads.md).`,
     [
       '## Binaries on the machines',
       table(
@@ -22,6 +23,7 @@ export function renderArtifactsPage(): string {
         ['image', 'reference'],
         of('image').map(({ name, reference }) => [name, code(reference)]),
       ),
+      `Only quorate's own tests use ${forTests.map(code).join(', ')}.`,
       '## Builds from source',
       'quorate builds components from source if it cannot download them. These builds differ from the official ones:',
       [
