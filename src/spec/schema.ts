@@ -56,7 +56,7 @@ const monitoring = z.strictObject({
   ),
   runbookBaseURL: about(
     matching(RUNBOOK_BASE_URL, 'is not the URL of a directory (https://HOST[:PORT][/PATH])').optional(),
-    'URL of your copy of docs/runbooks. Each alert links to URL/PAGE.md. Without it, alerts have the path docs/runbooks/PAGE.md.',
+    'URL of your copy of docs/runbooks. Each alert links to a page below it. Without it, alerts have only the path of the page.',
     'https://git.example.com/ops/quorate/blob/main/docs/runbooks',
   ),
 });

@@ -6,6 +6,7 @@ import { SCENARIOS } from '../../../src/drills/scenarios/index.ts';
 import { inhibitions } from '../../../src/node/monitoring/rules/inhibitions.ts';
 import { alertsOf, ruleGroups } from '../../../src/node/monitoring/rules.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
+import { demoSpec } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { HEALTHY } from '../../helpers/alerts/healthy.ts';
 import { ALERT_CASES } from '../../helpers/alerts/rule-tests.ts';
@@ -29,16 +30,18 @@ describe('every alert', () => {
   });
 
   const withBase = (runbookBaseURL: string) =>
-    parseSpec(clusterFileText({ ...spec, monitoring: { enabled: false, runbookBaseURL } })).spec;
+    parseSpec(clusterFileText({ ...demoSpec(), monitoring: { enabled: false, runbookBaseURL } })).spec;
 
   it.each(['https://git.example.com/-/runbooks', 'https://git.example.com/-/runbooks/'])('links below %s', (base) => {
     expect(alertsOf(withBase(base)).map(({ annotations }) => annotations.runbook_url)).toEqual(
-      alerts.map(({ annotations }) => annotations.runbook_url.replace('docs/', 'https://git.example.com/-/')),
+      alertsOf(demoSpec()).map(({ annotations }) =>
+        annotations.runbook_url.replace('docs/', 'https://git.example.com/-/'),
+      ),
     );
   });
 
   it.each(['runbooks', 'javascript:alert(1)', 'https://example.com/{{ .Value }}'])('cannot link below %s', (base) => {
-    expect(() => withBase(base)).toThrow(/runbookBaseURL/);
+    expect(() => withBase(base)).toThrow(/is not the URL of a directory/);
   });
 
   it('is in docs/reference/alerts.md', () => {

@@ -1,7 +1,7 @@
 // How the files of this folder write alerts, and how Prometheus gets them.
 import type { AlertRule, Severity } from '../rules.ts';
 
-/** Where the runbooks are in a clone and in the installed package. Alerts name these pages, so they keep their names. */
+/** In a clone and in the installed package. Released alerts link to these pages, so they keep their names. */
 const RUNBOOKS_DIR = 'docs/runbooks';
 
 export interface AlertText {
