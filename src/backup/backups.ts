@@ -6,12 +6,15 @@ import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
+import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import type { ArchiveLabel, ArchiveMeta } from './archive/format.ts';
 import {
   type ArchiveList,
+  BUCKET,
   chooseArchive,
   fetchArchive,
+  firstIntact,
   listArchives,
   removeArchives,
   type StoredArchive,
@@ -139,6 +142,28 @@ export function expired(
   );
 }
 
+/** The newest backup may be damaged, or missing from the bucket. Then an older one is the last of its kind. */
+export async function withoutLastCopies(
+  ctx: Context,
+  fleet: Fleet,
+  archives: readonly StoredArchive[],
+  old: readonly StoredArchive[],
+): Promise<readonly StoredArchive[]> {
+  if (old.length === 0) return old;
+  const intact = await firstIntact(ctx, fleet, archives);
+  const inBucket = archives.find(({ places }) => places.includes(BUCKET));
+  const whyKept = (archive: StoredArchive): string | undefined => {
+    if (intact === undefined) return 'no backup has the checksum of its label';
+    if (archive === intact) return 'all newer backups are damaged';
+    return archive === inBucket ? 'it is the newest backup in the bucket' : undefined;
+  };
+  return old.filter((archive) => {
+    const why = whyKept(archive);
+    if (why !== undefined) ctx.emit('warning', { text: `${archive.name} stays: ${why}` });
+    return why === undefined;
+  });
+}
+
 export interface PruneOptions extends DriverOptions, PruneRules {
   /** Called before anything is removed; throws to decline. */
   readonly confirm: (archives: readonly StoredArchive[]) => Promise<void>;
@@ -155,7 +180,7 @@ export async function pruneBackups(ctx: Context, spec: ClusterSpec, options: Pru
   return changeCluster(ctx, spec, { verb: 'etcd snapshot prune' }, async () => {
     const fleet = openFleet(ctx, spec, options);
     const { archives, problems } = await listArchives(ctx, fleet);
-    const old = expired(archives, options, Date.now());
+    const old = await withoutLastCopies(ctx, fleet, archives, expired(archives, options, Date.now()));
     if (old.length === 0) return { removed: [], kept: archives.length, problems };
     await options.confirm(old);
     const failures: StoreProblem[] = [];

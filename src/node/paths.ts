@@ -77,6 +77,8 @@ export const S3_CREDENTIALS_PATH = `${BACKUP_CONFIG_DIR}/s3-credentials`;
 export const S3_AUTHORITY_PATH = `${BACKUP_CONFIG_DIR}/s3-ca.crt`;
 /** state.json (BackupState) and rehearsal.json (RehearsalState). */
 export const BACKUP_STATE_DIR = '/var/lib/quorate/backup';
+/** Snapshots of etcd that are not encrypted: of upgrades by earlier releases, and of a restore that was killed. */
+export const PLAIN_SNAPSHOTS = '/var/lib/quorate/snapshots/before-v*.db* /var/lib/quorate/restore/snapshot.db';
 /** RenewalState as JSON. */
 export const RENEWAL_STATE_PATH = '/var/lib/quorate/renewal/state.json';
 /** Metrics that quorate's own node exporter reads. */

@@ -1,6 +1,7 @@
 // A cluster goes to the next patch release while a client reads and writes. First with an API server that crashes.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CONTROL_PLANES, mustOnMachine, mustRun, onMachine, PREVIOUS_MINOR, quorate } from '../support/cli.ts';
+import type { StoredArchive } from '../../src/backup/archive/store.ts';
+import { CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, quorate } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { underLoad } from '../support/load.ts';
@@ -48,9 +49,9 @@ describe('the upgrade', () => {
     expectOneAfterAnother(rolled);
     expect(await runningVersions(file)).toEqual([AFTER]);
     expect(await upgradeState(file)).toMatchObject({ version: AFTER, previous: BEFORE });
-    const saved = `/var/lib/quorate/snapshots/before-${BEFORE}-to-${AFTER}-*.db`;
-    const found = await Promise.all(CONTROL_PLANES.map((name) => onMachine(name, `test -s ${saved}`)));
-    expect(found.filter(({ exitCode }) => exitCode === 0)).not.toEqual([]);
+    const { archives } = JSON.parse((await mustRun(['etcd', 'snapshot', 'list', '-f', file, '-o', 'json'])).stdout);
+    expect(archives.map(({ label }: StoredArchive) => label.kubernetesVersion)).toContain(BEFORE);
+    for (const name of CONTROL_PLANES) await mustOnMachine(name, 'test ! -e /var/lib/quorate/snapshots');
     expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');
   });
 });

@@ -177,6 +177,24 @@ export async function fetchArchive(
   throw failures[0] ?? new QuorateError('ARCHIVE_NOT_FOUND', `no place has ${archive.name}`);
 }
 
+/** The first of the archives that a machine has with its label's checksum, or that only the bucket has. */
+export async function firstIntact(
+  ctx: Context,
+  fleet: Fleet,
+  archives: readonly StoredArchive[],
+): Promise<StoredArchive | undefined> {
+  for (const archive of archives) {
+    const { label, places } = archive;
+    const machines = places.filter((place) => place !== BUCKET);
+    if (machines.length === 0) return archive;
+    const argv = ['sha256sum', '--', `${fleet.spec.etcd.snapshots.directory}/${label.archive}`];
+    const options = { allowFailure: true, timeoutMs: BASE_TIMEOUT_MS + label.sizeBytes / SLOWEST_BYTES_PER_MS };
+    for (const name of machines)
+      if ((await fleet.machine(name).exec(ctx, argv, options)).stdout.includes(label.sha256)) return archive;
+  }
+  return undefined;
+}
+
 /** The machine that made it, other machines, then the bucket, which costs money. */
 function nearestFirst({ places, label }: StoredArchive): readonly string[] {
   const rank = (place: string) => (place === label.machine ? 0 : place === BUCKET ? 2 : 1);

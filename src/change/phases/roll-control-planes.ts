@@ -1,16 +1,11 @@
-import { componentVersions } from '../../artifacts/catalog.ts';
-import { saveSnapshot } from '../../cluster/etcd/membership.ts';
 import { CORDON_MARK, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
-import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
-import type { Machine } from '../../machines/machine.ts';
 import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
 import {
   type ClusterSpec,
   controlPlanes,
-  etcdMachines,
   isNode,
   loadBalancers,
   type MachineSpec,
@@ -23,6 +18,7 @@ import { rollStep } from '../machine/roll-machine.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
+import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
 
 /**
  * Changes machines that run: load balancers, machines of etcd, then control planes. One at a time, the leader of etcd
@@ -41,7 +37,7 @@ export const rollControlPlanes: Phase = {
       ...planes.flatMap((machine) => changeSteps(spec, observed, machine)),
     ];
     return [
-      ...snapshotSteps(spec, observed, changes),
+      ...(changes.length === 0 ? [] : upgradeBackupSteps(spec, observed)),
       // Reloading drops no connection, but one at a time a wrong file breaks only one of them.
       ...balancersInOrder(spec, observed).flatMap((machine) => balancerSteps(spec, observed, machine, SERIAL_LANE)),
       ...leftoverSteps(spec, observed, changes),
@@ -88,40 +84,6 @@ function changeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
 export function isRolled(input: GroupInput): boolean {
   const { stage } = clusterView(input.spec, input.observed).machine(input.machine.name);
   return input.machine.role === 'control-plane' && stage === 'running' && machineChange(input) !== undefined;
-}
-
-/** Before an upgrade, in case that everything else fails. */
-function snapshotSteps(spec: ClusterSpec, observed: Observed, changes: readonly Step[]): Step[] {
-  const from = observed.kube?.record?.kubernetesVersion;
-  const view = clusterView(spec, observed);
-  const members = etcdMachines(spec).filter(({ name }) => view.machine(name).stage === 'running');
-  const [holder] = view.leaderLast(members);
-  if (changes.length === 0 || holder === undefined || from === undefined || from === spec.kubernetesVersion) return [];
-  // One for each upgrade, also when it was interrupted.
-  const since = observed.kube?.record?.upgradingSince ?? new Date(observed.takenAtMs).toISOString();
-  const stamp = since.replace(/[-:]|\.\d+/g, '');
-  const path = `/var/lib/quorate/snapshots/before-${from}-to-${spec.kubernetesVersion}-${stamp}.db`;
-  return [
-    {
-      id: 'snapshot',
-      lane: SERIAL_LANE,
-      machine: holder.name,
-      title: `save a snapshot of etcd (${path})`,
-      why: `before going from ${from} to ${spec.kubernetesVersion}, etcd ${componentVersions(spec.kubernetesVersion).etcd}`,
-      run: async (ctx, { fleet }) => {
-        const machines = members.map(({ name }) => fleet.machine(name));
-        if (!(await someHolds(ctx, machines, path))) await saveSnapshot(ctx, fleet.machine(holder.name), path);
-      },
-    },
-  ];
-}
-
-/** An interrupted run may have saved it on another machine. A new one would be from the middle of the upgrade. */
-async function someHolds(ctx: Context, machines: readonly Machine[], path: string): Promise<boolean> {
-  const found = await Promise.all(
-    machines.map(async (machine) => (await machine.exec(ctx, ['test', '-s', path], { allowFailure: true })).exitCode),
-  );
-  return found.includes(0);
 }
 
 /** Undoes what an interrupted run has left, unless a change of the same machine does. */

@@ -23,7 +23,7 @@ import { up } from './up.ts';
 export const command: CommandDefinition = {
   kind: 'Upgrade',
   description:
-    'Without options it shows which versions run, and asks upstream which ones there are. With --to it saves a snapshot of etcd, then changes the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
+    'Without options it shows which versions run, and asks upstream which ones there are. With --to it saves an encrypted backup, then changes the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
   examples: [
     ['quorate upgrade', 'show versions'],
     ['quorate upgrade --to v1.37.3', ''],

@@ -68,7 +68,7 @@ describe('an upgrade', () => {
     await expect(screen(spec, ledBy(old, 'cp2'))).toMatchFileSnapshot('../../../golden/plan/upgrade.txt');
   });
 
-  it('saves a snapshot first, then goes machine by machine, the leader last, workers after the control plane', () => {
+  it('saves a backup first, then goes machine by machine, the leader last, workers after the control plane', () => {
     const lines = outline(spec, ledBy(old, 'cp2'));
     expect(of('roll-control-planes', lines)).toEqual(['snapshot', 'cp1/roll', 'cp3/roll', 'cp2/roll']);
     expect(of('roll-workers', lines)).toEqual(['w1/roll', 'w2/roll']);

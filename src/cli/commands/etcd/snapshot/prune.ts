@@ -10,7 +10,7 @@ import { problemLines } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotPrune',
   description:
-    'Removes backups from control planes and the bucket: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup always stays. It lists what it will remove, and asks. Exits with 12 if it could not reach every place.',
+    'Removes backups from control planes and the bucket: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest one with a correct checksum and the newest one in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every place.',
   examples: [
     ['quorate etcd snapshot prune', 'according to the retention in cluster.yaml'],
     ['quorate etcd snapshot prune --older-than 7d', ''],

@@ -1,0 +1,70 @@
+// The backup before an upgrade: the way back when a rollback is not possible any more.
+import { withoutSuffix } from '../../backup/archive/format.ts';
+import { healthyMachines, runBackupUnit } from '../../backup/archive/run-unit.ts';
+import { listArchives } from '../../backup/archive/store.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { previousOf } from '../engine/version-change.ts';
+import { SERIAL_LANE, type Step } from '../step.ts';
+
+export function upgradeBackupSteps(spec: ClusterSpec, observed: Observed): Step[] {
+  const record = observed.kube?.record;
+  const to = spec.kubernetesVersion;
+  if (record === undefined || record.kubernetesVersion === to) return [];
+  const from = record.kubernetesVersion;
+  const kubeletOf = (name: string) => observed.machines[name]?.facts?.binaries.kubelet?.version;
+  const healthy = healthyMachines(spec, observed);
+  // A backup is labelled with the version of the machine that makes it.
+  const makers = [...healthy].sort((a, b) => Number(kubeletOf(a) === to) - Number(kubeletOf(b) === to));
+  const hasBegun = healthy.some((name) => kubeletOf(name) === to);
+  const run: Step['run'] = async (ctx, { fleet }) => {
+    try {
+      const earlier = hasBegun ? await firstSince(ctx, fleet, record.upgradingSince) : undefined;
+      const name = earlier ?? (await backUp(ctx, fleet, makers));
+      ctx.emit('note', { text: `the backup from before ${to} is ${name}` });
+    } catch (error) {
+      // A rollback may be the repair of what makes backups fail.
+      if (to !== previousOf(record) || !hasCode(error, 'BACKUP_FAILED')) throw error;
+      ctx.emit('warning', { text: `rolling back without a new backup: ${messageOf(error)}` });
+    }
+  };
+  const why = `before going from ${from} to ${to}`;
+  return [{ id: 'snapshot', lane: SERIAL_LANE, machine: makers[0], title: 'save an encrypted backup', why, run }];
+}
+
+/** An interrupted run has saved it. A new one would be from the middle of the upgrade. */
+async function firstSince(ctx: Context, fleet: Fleet, since: string | undefined): Promise<string | undefined> {
+  const { archives } = await listArchives(ctx, fleet);
+  return archives.findLast(({ label }) => Date.parse(label.takenAt) >= Date.parse(since ?? ''))?.name;
+}
+
+/** Tries one control plane after the other, and returns the backup's name. Throws BACKUP_FAILED. */
+async function backUp(ctx: Context, fleet: Fleet, makers: readonly string[]): Promise<string> {
+  const before = await listArchives(ctx, fleet);
+  const known = new Set(before.archives.map(({ name }) => name));
+  // There an old backup could not be told from a new one.
+  const unlisted = before.problems.map(({ place }) => place);
+  const failures: string[] = [];
+  for (const maker of makers) {
+    try {
+      const { archive = '' } = await runBackupUnit(ctx, fleet.machine(maker));
+      return withoutSuffix(archive) ?? archive;
+    } catch (error) {
+      if (!hasCode(error, 'BACKUP_FAILED', 'COMMAND_FAILED')) throw error;
+      failures.push(messageOf(error));
+    }
+    // The unit also fails when only the upload to the bucket does.
+    const { archives } = await listArchives(ctx, fleet);
+    const made = archives.find(({ name, label }) => label.machine === maker && !known.has(name));
+    if (made === undefined || unlisted.includes(maker)) continue;
+    ctx.emit('warning', { text: `${made.name} is only on ${made.places.join(', ')}: ${failures.at(-1)}` });
+    return made.name;
+  }
+  const why = failures.join('\n') || 'no control plane has a healthy etcd member';
+  throw new QuorateError('BACKUP_FAILED', `the upgrade needs a backup:\n${why}`, {
+    hint: 'repair backups until this succeeds: quorate etcd snapshot save; then run the same command again',
+  });
+}
