@@ -11,6 +11,7 @@ import type { FileContent } from '../core/file.ts';
 import { count } from '../core/terminal/format.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
+import { renderScript } from '../node/script.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { createAuthority, newPrivateKey, publicKeyOf } from './pki/certificate.ts';
 import {
@@ -190,10 +191,13 @@ const COMPLETE: Readonly<Partial<Record<RotationStage, RotationStage>>> = {
 };
 
 /** A rename ends the rotation at once; an interrupted removal never looks like a rotation. */
-const FORGET_SCRIPT = `rm -rf ${ROTATION_DIR}.ended
+const FORGET_SCRIPT = renderScript(`. lib/delete.sh
+set -e
+can_delete ${ROTATION_DIR}
+delete_trees ${ROTATION_DIR}.ended
 [ ! -d ${ROTATION_DIR} ] || mv -T ${ROTATION_DIR} ${ROTATION_DIR}.ended
-rm -rf ${ROTATION_DIR}.ended
-`;
+delete_trees ${ROTATION_DIR}.ended
+`);
 
 /** Records that a stage is complete; after the last one, removes the copies of the keys. */
 export function completeStage({ kind, stage }: RotationState): Phase {

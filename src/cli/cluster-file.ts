@@ -41,7 +41,7 @@ async function singleDemo({ file, cluster }: FileOptions): Promise<LoadedSpec['s
   if (standing === undefined) return demoSpec({ single: true });
   if (standing.machines.length === 1) return standing;
   throw new QuorateError('USAGE', `the demo exists and has ${standing.machines.length} machines`, {
-    hint: 'remove it first: quorate down; to keep it, leave out --single',
+    hint: 'to keep it, leave out --single; to delete it with all its data: quorate down --cluster demo',
   });
 }
 

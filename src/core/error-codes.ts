@@ -261,17 +261,22 @@ export const ERRORS = {
   PKI_LOST: {
     family: 'precondition',
     meaning: "etcd has data, but no control plane has the cluster's certificate authorities",
-    hint: 'restore a backup, which contains them: quorate restore latest; or remove the cluster: quorate down',
+    hint: 'restore a backup, which contains them: quorate restore latest; without one, copy /var/lib/etcd off the machines before you start over with quorate down',
   },
   FOREIGN_MACHINE: {
     family: 'precondition',
     meaning: 'a machine belongs to another cluster',
     hint: 'check its address in cluster.yaml; to delete everything that the other cluster has there: quorate up --wipe-foreign NAME',
   },
+  DELETE_REFUSED: {
+    family: 'precondition',
+    meaning: 'a directory was not deleted, because something is mounted in it or still uses it',
+    hint: 'unmount or stop what is named, then run the same command again',
+  },
   PKI_CONFLICT: {
     family: 'precondition',
     meaning: 'control planes have different certificate authorities',
-    hint: 'decide which one is right, and remove the other from its machine',
+    hint: 'decide which one is right, and move the other out of /etc/kubernetes/pki; keep it until the cluster is healthy',
   },
   PKI_LAST_COPY: {
     family: 'precondition',

@@ -5,6 +5,8 @@ import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 import { BINARIES_STAMP, PINNED_LABEL } from './facts.ts';
 import * as paths from './paths.ts';
 import certificates from './scripts/lib/certificates.sh';
+import clusterPaths from './scripts/lib/cluster-paths.sh';
+import deleteTrees from './scripts/lib/delete.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
 import kernel from './scripts/lib/kernel.sh';
@@ -14,6 +16,7 @@ import metrics from './scripts/lib/metrics.sh';
 import programs from './scripts/lib/programs.sh';
 import removeCilium from './scripts/lib/remove-cilium.sh';
 import standIns from './scripts/lib/stand-ins.sh';
+import unmount from './scripts/lib/unmount.sh';
 
 /** Three heartbeats may be lost on a bad line before another operator may take the lock. */
 export const LOCK_STALE_SECONDS = 45;
@@ -30,6 +33,8 @@ const CONSTANTS: Constants = {
 };
 const LIBRARY: Readonly<Record<string, string>> = {
   certificates,
+  'cluster-paths': clusterPaths,
+  delete: deleteTrees,
   'flannel-address': flannelAddress,
   foreign,
   kernel,
@@ -39,6 +44,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   programs,
   'remove-cilium': removeCilium,
   'stand-ins': standIns,
+  unmount,
 };
 
 /** Scripts write a timeout as `$((5 * TIME_FACTOR))`. Commands on machines get the variable (machines/commands.ts). */
@@ -48,16 +54,14 @@ export type Constants = Readonly<Record<string, string | number>>;
 
 /**
  * A script as it runs on a machine, in one file: a line such as `. lib/lock.sh` becomes that file's text, and the
- * constants that the script uses become assignments below its first comment. `library`: the files of such lines.
+ * constants that the script uses become assignments below its first comment. `library`: more files for such lines.
  */
 export function renderScript(
   text: string,
   constants: Constants = {},
-  library: Readonly<Record<string, string>> = LIBRARY,
+  library: Readonly<Record<string, string>> = {},
 ): string {
-  const whole = text
-    .replace(/^\. lib\/([\w-]+)\.sh\n/gm, (line, name) => (name in library ? `\n${library[name]}` : line))
-    .replace(/^ *# shellcheck .*\n/gm, '');
+  const whole = withLibrary(text, { ...LIBRARY, ...library }, new Set()).replace(/^ *# shellcheck .*\n/gm, '');
   const used = new Set([...whole.matchAll(/\$\{?([A-Z][A-Z0-9_]+)/g)].map(([, name]) => name));
   const assignments = Object.entries({ ...CONSTANTS, ...constants })
     .filter(([name]) => used.has(name))
@@ -65,6 +69,17 @@ export function renderScript(
   return whole
     .replaceAll(' * TIME_FACTOR))', () => ` * ${GIVEN_FACTOR}))`)
     .replace(/^(#.*\n)*/, (head) => head + assignments.join(''));
+}
+
+/** Files of the library may need each other. Each is included once. */
+function withLibrary(text: string, library: Readonly<Record<string, string>>, included: Set<string>): string {
+  return text.replace(/^\. lib\/([\w-]+)\.sh\n/gm, (line, name: string) => {
+    const file = library[name];
+    if (file === undefined) return line;
+    if (included.has(name)) return '';
+    included.add(name);
+    return `\n${withLibrary(file, library, included)}`;
+  });
 }
 
 /** A rendered script with numbers for its timeouts, for scripts that stay on a machine. */

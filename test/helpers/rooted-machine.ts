@@ -31,6 +31,7 @@ for word; do
     enable) touch "enabled-$unit"; [ -z "$now" ] || touch "active-$unit" ;;
     disable) rm -f "enabled-$unit"; [ -z "$now" ] || rm -f "active-$unit" ;;
     start | restart | reload-or-restart) touch "active-$unit" ;;
+    is-active) [ -e "active-$unit" ] || exit 3 ;;
     stop) rm -f "active-$unit" ;;
   esac
 done
@@ -54,7 +55,7 @@ export class RootedMachine {
     for (const program of ['rm', 'find', 'rmdir', 'tar']) this.program(program, GUARDED);
     for (const program of ['nft', 'ip', 'umount', 'pkill']) this.program(program, '#!/bin/sh\n');
     this.program('pgrep', '#!/bin/sh\nexit 1\n');
-    this.put('/proc/mounts', '');
+    this.put('/proc/self/mountinfo', '1 0 8:1 / / rw - ext4 /dev/sda1 rw\n');
     const writeFiles = async (_ctx: unknown, files: readonly FileContent[]) => {
       for (const { path, content, mode } of files) this.put(path, content, mode);
     };

@@ -1,6 +1,7 @@
 // Ends a member's process and removes its data, once it has left etcd.
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { deleteCommand } from '../../node/delete.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST } from '../../node/paths.ts';
 import setAside from '../../node/scripts/set-aside-member.sh';
 import { awaitStopped } from './apply-change.ts';
@@ -12,6 +13,6 @@ const STOP_MEMBER_SCRIPT = 'systemctl disable --now etcd 2>/dev/null; rm -f "$1"
 export async function endMember(ctx: Context, host: Machine, data: 'set-aside' | 'rm'): Promise<void> {
   await host.exec(ctx, ['sh', '-c', STOP_MEMBER_SCRIPT, 'end-member', ETCD_MANIFEST]);
   await awaitStopped(ctx, host, 'etcd');
-  const end = data === 'rm' ? 'rm -rf "$1/member"' : setAside;
-  await host.exec(ctx, ['sh', '-c', end, 'end-member', ETCD_DATA_DIR]);
+  const keep = ['sh', '-c', setAside, 'end-member', ETCD_DATA_DIR];
+  await host.exec(ctx, data === 'rm' ? deleteCommand(`${ETCD_DATA_DIR}/member`) : keep);
 }

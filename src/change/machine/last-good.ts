@@ -3,6 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { pathsOf, ROLLED } from '../../node/catalogue.ts';
+import { deleteCommand } from '../../node/delete.ts';
 import { BINARIES_STAMP } from '../../node/facts.ts';
 import { LAST_GOOD_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
@@ -40,5 +41,5 @@ export async function restoreLastGood(ctx: Context, machine: Machine): Promise<v
 }
 
 export async function forgetLastGood(ctx: Context, machine: Machine): Promise<void> {
-  await machine.exec(ctx, ['rm', '-rf', LAST_GOOD_DIR]);
+  await machine.exec(ctx, deleteCommand(LAST_GOOD_DIR));
 }

@@ -6,6 +6,7 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { allUnitsOf, CATALOGUE, pathsOf, placesOf } from '../../node/catalogue.ts';
 import { containerd } from '../../node/components/containerd.ts';
+import { KNOWN_ENTRIES } from '../../node/known-entries.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import wipe from '../../node/scripts/wipe-machine.sh';
@@ -14,6 +15,8 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 const WIPE_DEADLINE_MS = 600_000;
 /** Exit code: the data belongs to another cluster, and nothing was changed. */
 const FOREIGN = 46;
+/** Exit code: something still runs or is still mounted, and no data was deleted. */
+const UNSAFE = 47;
 
 /**
  * What the operator keeps in /var/lib/quorate (core/paths.ts). A machine of the cluster can be the host that quorate
@@ -34,18 +37,17 @@ const WIPE_SCRIPT = renderScript(wipe, {
   COMPONENT_PATHS: CATALOGUE.map((component) =>
     [...pathsOf(component), ...placesOf(component)].filter((path) => !`${path}/`.startsWith(MARKS)).join(' '),
   ).join('\n'),
-  DATA_PATHS: CATALOGUE.flatMap(({ data = [] }) => data).join(' '),
+  DATA_PATHS: [...new Set(CATALOGUE.flatMap(({ data = [] }) => data))].join(' '),
+  KNOWN_ENTRIES: Object.entries(KNOWN_ENTRIES)
+    .map((words) => words.join(' '))
+    .join('\n'),
+  // Backups in the default directory stay also after cluster.yaml has named another.
+  KEPT_STATE: [...OPERATORS_OWN, 'backups'].join(' '),
 });
 
-/** What stays in quorate's state directory: the operator's files, and backups, which are encrypted. */
-function keptInState(backups: string): string {
-  const [, top] = /^\/var\/lib\/quorate\/([^/]+)/.exec(backups) ?? [];
-  return [...OPERATORS_OWN, ...(top === undefined ? [] : [top])].join(' ');
-}
-
 /**
- * Removes another cluster's data only if the fleet allows it (wipeForeign). Throws FOREIGN_MACHINE. Returns false,
- * with a warning, if the machine does not answer.
+ * Removes another cluster's data only if the fleet allows it (wipeForeign). Throws FOREIGN_MACHINE, DELETE_REFUSED.
+ * Returns false, with a warning, if the machine does not answer.
  */
 export async function wipeMachine(ctx: Context, fleet: Fleet, machine: MachineSpec): Promise<boolean> {
   if (fleet.provider) {
@@ -55,12 +57,14 @@ export async function wipeMachine(ctx: Context, fleet: Fleet, machine: MachineSp
   }
   const { name, etcd } = fleet.spec;
   const permission = fleet.wipeForeign.includes(machine.name) ? 'foreign' : 'own';
-  const argv = ['sh', '-c', WIPE_SCRIPT, 'wipe', name, permission, keptInState(etcd.snapshots.directory)];
+  const argv = ['sh', '-c', WIPE_SCRIPT, 'wipe', name, permission, etcd.snapshots.directory];
   try {
     const remote = fleet.machine(machine.name);
     const result = await remote.exec(ctx, argv, { timeoutMs: WIPE_DEADLINE_MS, allowFailure: true });
     if (result.exitCode === FOREIGN) throw foreignMachine(fleet.spec, machine, result.stdout);
+    if (result.exitCode === UNSAFE) throw refused(machine, result.stderr);
     if (result.exitCode !== 0) throw commandError(ctx, 'COMMAND_FAILED', result, `exited with code ${result.exitCode}`);
+    for (const text of keptWarnings(machine, result.stdout)) ctx.emit('warning', { text });
     ctx.emit('machine.changed', { machine: machine.name, state: 'wiped' });
     return true;
   } catch (error) {
@@ -69,6 +73,20 @@ export async function wipeMachine(ctx: Context, fleet: Fleet, machine: MachineSp
     ctx.emit('warning', { text });
     return false;
   }
+}
+
+function refused({ name }: MachineSpec, reasons: string): QuorateError {
+  return new QuorateError('DELETE_REFUSED', `the data on ${name} was not deleted:\n${reasons.trim()}`, {
+    hint: `on ${name}, unmount it (umount PATH) or stop it, or reboot; then run the same command again`,
+    data: { machine: name },
+  });
+}
+
+function keptWarnings({ name }: MachineSpec, output: string): readonly string[] {
+  return [...output.matchAll(/^kept\t([^\t]+)\t(.+)$/gm)].map(
+    ([, directory, names = '']) =>
+      `${name}: kept files in ${directory} that may not be the cluster's, such as ${names.replaceAll('\t', ', ')}`,
+  );
 }
 
 function foreignMachine({ name }: ClusterSpec, machine: MachineSpec, found: string): QuorateError {

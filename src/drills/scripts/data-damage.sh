@@ -1,6 +1,7 @@
 #!/bin/sh
 # Damages or deletes the data of a member of etcd.
 . lib/component.sh
+. lib/delete.sh
 . lib/member.sh
 
 why_not() { [ -e "$ETCD_MANIFEST" ] || echo "its etcd is no static pod"; }
@@ -12,7 +13,7 @@ damage_db() { dd if=/dev/urandom of="$ETCD_DATA_DIR/member/snap/db" bs=8192 coun
 # A member that was added later would start without data and vote again, so a file in place of the directory prevents
 # that.
 delete_all() {
-  rm -rf "$ETCD_DATA_DIR/member"
+  delete_trees "$ETCD_DATA_DIR/member"
   if grep -q initial-cluster-state=existing "$FAULT_DIR/etcd.yaml"; then : >"$ETCD_DATA_DIR/member"; fi
 }
 

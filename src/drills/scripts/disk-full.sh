@@ -2,6 +2,7 @@
 # The disk with etcd's data is full. The preparation moves the data to a small filesystem in a file, which the fault
 # fills.
 . lib/component.sh
+. lib/delete.sh
 . lib/member.sh
 
 image=$ETCD_DATA_DIR.drill
@@ -59,7 +60,7 @@ prepare() {
   mv "$ETCD_DATA_DIR/member" "$FAULT_DIR/before"
   : >"$ETCD_DATA_DIR/member"
   mount "$device" "$ETCD_DATA_DIR"
-  rm -rf "$FAULT_DIR/before"
+  delete_trees "$FAULT_DIR/before"
   start_member
   for _ in $(seq $((600 * TIME_FACTOR))); do
     [ -z "$(pids)" ] || return 0

@@ -6,7 +6,7 @@ import { cloneStore } from './images-store.ts';
 import { type MachineLayout, machineLayout } from './layout.ts';
 import type { NodeImage } from './node-image.ts';
 import { type MachineRecord, writeMachineRecord } from './records.ts';
-import { deleteTrees } from './trees.ts';
+import { deleteTrees, requireDeletable } from './trees.ts';
 
 /** Creates a machine's disk. The record is written last: a disk without one is incomplete and is created again. */
 export async function makeDisk(
@@ -42,6 +42,7 @@ export async function unmountLeftovers(ctx: Context, layout: MachineLayout): Pro
 /** Renames the directory first, so that an interrupted removal leaves nothing that looks complete. */
 export async function removeTree(ctx: Context, path: string): Promise<void> {
   const aside = `${path}.removed`;
+  await requireDeletable(ctx, path, aside);
   await rename(path, aside).catch(() => {});
   await deleteTrees(ctx, path, aside);
 }

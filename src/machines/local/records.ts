@@ -68,7 +68,7 @@ async function readJson(path: string): Promise<unknown> {
     return JSON.parse(text);
   } catch (cause) {
     throw new QuorateError('MACHINE_FAILED', `${path} is not valid JSON`, {
-      hint: `restore it, or remove the cluster with: quorate down`,
+      hint: 'restore the file; quorate down would delete the cluster with its volumes and backups',
       cause,
     });
   }

@@ -2,6 +2,7 @@
 # Written by quorate. `backup run` makes a backup, `backup record` notes how an attempt ended (ExecStopPost).
 # shellcheck disable=SC2154 # the configuration sets the variables in lower case
 set -eu
+. lib/delete.sh
 umask 077
 export LC_ALL=C
 etc=$BACKUP_CONFIG_DIR
@@ -13,7 +14,7 @@ root=/
 . "$etc/config"
 retention_seconds=${QUORATE_BACKUP_RETENTION_SECONDS:-$retention_seconds}
 # A killed run leaves its files in $work and $stage. The next run and `record` remove them.
-work=$directory/.quorate-backup-$machine
+work=$(realpath -ms -- "$directory/.quorate-backup-$machine")
 # Only this cluster's archives: its name, the time, the machine.
 ours="$cluster-????????T??????Z-*"
 # The container of a second etcd (read_snapshot_keys).
@@ -61,7 +62,7 @@ finish() {
   put_state '.outcome = $outcome | .durationSeconds = (now - (.lastAttempt | fromdateiso8601) | floor)
     | if $error == "" then del(.error) else .error = $error end' --arg outcome "$1" --arg error "${2:-}"
   put_metrics
-  rm -rf -- "$stage"
+  delete_trees "$stage"
 }
 
 record() {
@@ -80,7 +81,7 @@ record() {
     *) why="ended before it was done (${SERVICE_RESULT:-unknown})" ;;
   esac
   end_copy
-  rm -rf -- "$work"
+  delete_trees "$work"
   finish failed "$why"
 }
 
@@ -88,7 +89,7 @@ run() {
   install -d -m 0700 "$state"
   exec 9>> "$state/lock"
   flock -w $((60 * TIME_FACTOR)) 9 || fail 'another backup of this machine is being made'
-  rm -rf -- "$stage"
+  delete_trees "$stage"
   install -d -m 0700 "$stage"
   put_state '.lastAttempt = (now | floor | todate) | .outcome = "running" | del(.error)'
   code=0
@@ -97,7 +98,7 @@ run() {
   cat "$stage/stderr" >&2
   # First, so that a full disk has room for state.json.
   end_copy
-  rm -rf -- "$work"
+  delete_trees "$work"
   if [ "$code" -eq 0 ]; then
     finish ok
   else
@@ -173,7 +174,7 @@ end_copy() {
   ctr -n k8s.io tasks rm -f $copy > /dev/null 2>&1 || :
   ctr -n k8s.io containers rm $copy > /dev/null 2>&1 || :
   ctr -n k8s.io snapshots rm $copy > /dev/null 2>&1 || :
-  rm -rf -- "$work/copy"
+  delete_trees "$work/copy"
 }
 
 # hash_kv REVISION: etcd's own hash, or null. A member accepts no writes while it hashes (mvcc, HashByRev). That takes
@@ -292,6 +293,7 @@ archives() {
 
 # expired LABELS ARCHIVES: prints the names of archives older than the retention. LABELS is a directory, ARCHIVES a file
 # from `archives`. The newest archive that is whole always stays: its label is readable and has its size.
+# Without such an archive all stay.
 expired() {
   # shellcheck disable=SC2231 # a pattern
   for file in "$1"/$ours.json; do
@@ -309,7 +311,7 @@ expired() {
   done < "$2" >> "$stage/ages"
   awk -v cutoff="$(($(date +%s) - retention_seconds))" '
     { age[$3] = $1 } $2 == "good" { newest = $3 }
-    END { for (name in age) if (age[name] < cutoff && name != newest) print name }' "$stage/ages"
+    END { for (name in age) if (newest != "" && age[name] < cutoff && name != newest) print name }' "$stage/ages"
 }
 
 # time_of NAME: seconds since the epoch, from a name such as CLUSTER-20261121T114500Z-MACHINE.
@@ -319,17 +321,32 @@ time_of() {
   date -u -d "$time" +%s 2>/dev/null || date +%s
 }
 
+# Passes lines of `archives` on, newest first. Up to the first with its label's checksum, they get a size that fits none.
+without_damaged() {
+  sort -r -k 2 | while read -r size item file; do
+    sum=$(jq -r '.sha256 // empty' "$directory/$item.json" 2>/dev/null) || sum=
+    if [ -z "$sum" ]; then
+      echo "$size $item $file"
+    elif [ "$sum" = "$(sha256sum < "$directory/$file" | cut -c 1-64)" ]; then
+      echo "$size $item $file"
+      cat
+    else
+      echo "-1 $item $file"
+    fi
+  done
+}
+
 # Labels go first. An interrupted removal leaves an archive without a label, which the next one removes.
 prune_directory() {
   (cd "$directory" && find . -maxdepth 1 -type f -name "$ours" -printf '%s %f\n') > "$stage/listed"
-  archives < "$stage/listed" > "$stage/sizes"
+  archives < "$stage/listed" | without_damaged > "$stage/sizes"
   for old in $(expired "$directory" "$stage/sizes"); do
     for ending in .json $ARCHIVE_SUFFIXES; do rm -f -- "$directory/$old$ending"; done
   done
 }
 
 prune_bucket() {
-  rm -rf "$stage/labels"
+  delete_trees "$stage/labels"
   mkdir "$stage/labels"
   bucket copy "$remote" "$stage/labels" --max-depth 1 --include "/$ours.json"
   bucket lsf "$remote" --files-only --format sp --separator ' ' --include "/$ours" > "$stage/listed"
@@ -345,7 +362,7 @@ prune_bucket() {
 # Removes what killed runs of this machine have left. The lock is held, so no other run uses it.
 drop_leftovers() {
   end_copy
-  rm -rf -- "$work"
+  delete_trees "$work"
   for file in "$directory/$cluster"-????????T??????Z-"$machine$SUFFIX"; do
     [ ! -f "$file" ] || [ -e "${file%"$SUFFIX"}.json" ] || rm -f -- "$file"
   done
@@ -388,7 +405,7 @@ attempt() {
   # An archive counts once its label is there.
   mv "$work/label" "$directory/$name.json"
   sync "$directory"
-  rm -rf -- "$work"
+  delete_trees "$work"
   if [ -n "$remote" ]; then
     bucket copyto "$directory/$name$SUFFIX" "$remote/$name$SUFFIX"
     bucket copyto "$directory/$name.json" "$remote/$name.json"

@@ -4,6 +4,7 @@
 # has written to is removed, all other data is moved aside. The result is stored before anything moves, because a run
 # may be killed here.
 set -u
+. lib/delete.sh
 . lib/stand-ins.sh
 
 end_stand_ins >/dev/null 2>&1
@@ -25,7 +26,7 @@ while [ $waited -lt $((30 * TIME_FACTOR)) ]; do
   waited=$((waited + 1))
 done
 [ -z "$left" ] || { echo "still running:$left" >&2; exit 1; }
-rm -rf "$ROTATION_DIR"
+delete_trees "$ROTATION_DIR" || exit 1
 
 # read_revision: from JSON.
 read_revision() { sed -n 's/.*"revision":\([0-9]*\).*/\1/p'; }
@@ -35,8 +36,8 @@ stamp=$(read_revision 2>/dev/null < "$RESTORED_PATH")
 found=$(etcdutl snapshot status /var/lib/etcd/member/snap/db -w json 2>/dev/null | read_revision)
 # A copy that was started in the meantime is data worth keeping.
 if [ -e "$UNPROVED_MARK" ] && [ -n "$found" ] && [ "$found" -le "${stamp:-0}" ]; then
-  rm -rf /var/lib/etcd/member
-  exit 0
+  delete_trees /var/lib/etcd/member
+  exit
 fi
 if [ -n "$found" ]; then
   echo "revision $found"
@@ -49,6 +50,6 @@ else
   echo unreadable
 fi
 aside=$FORMER_DATA_PREFIX$(date +%s)
-install -d -m 0700 "$aside"
-mv /var/lib/etcd/member "$aside/member"
+while [ -e "$aside" ]; do aside=$aside-1; done
+install -d -m 0700 "$aside" && mv -T /var/lib/etcd/member "$aside/member" || exit 1
 rm -f "$UNPROVED_MARK"

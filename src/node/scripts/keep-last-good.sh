@@ -3,6 +3,7 @@
 # Prints the state that is kept. A complete copy stays, because a killed run has left a mixture behind. Each run keeps
 # the programs that it replaces, so one that is not in the copy has not been replaced yet.
 set -eu
+. lib/delete.sh
 dir=$LAST_GOOD_DIR
 state=$1
 shift
@@ -24,7 +25,7 @@ keep_programs() {
 if [ -e "$LAST_GOOD_MARK" ]; then
   keep_programs "$@"
 else
-  rm -rf "$dir"
+  delete_trees "$dir"
   install -d -m 0700 "$dir"
   # shellcheck disable=SC2086 # a list
   printf '%s\n' $KEPT_PATHS > "$dir/paths"

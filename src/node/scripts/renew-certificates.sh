@@ -3,6 +3,7 @@
 # systemctl start quorate-renew-certificates
 set -u
 . lib/certificates.sh
+. lib/delete.sh
 . lib/lock.sh
 
 umask 077
@@ -58,7 +59,7 @@ holder=$(printf '{"id":"%s","who":"root@%s","verb":"renewal (its timer)","proces
   "$id" "$(cat /proc/sys/kernel/hostname)" $$)
 lock take "$id" "$holder" >/dev/null || finish postponed "another command is changing the cluster"
 work=$kubernetes/.renewal
-trap 'rm -rf "$work"; lock drop "$id"' EXIT
+trap 'delete_trees "$work"; lock drop "$id"' EXIT
 trap 'exit 1' HUP INT TERM
 
 # problem: why the cluster would not survive a certificate that goes wrong.
@@ -80,7 +81,7 @@ fi
 
 # kubeadm works in a directory of its own (--rootfs), because it overwrites files in place. Its results are checked
 # and then renamed. It reads the key's algorithm from a file, because it would ask the API, and take RSA without one.
-rm -rf "$work"
+delete_trees "$work"
 mkdir -p "$work$pki/etcd" || finish failed "cannot write below $kubernetes"
 for authority in ca etcd/ca front-proxy-ca; do
   for file in $authority.crt $authority.key; do [ ! -f "$pki/$file" ] || ln "$pki/$file" "$work$pki/$file"; done

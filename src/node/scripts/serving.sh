@@ -3,8 +3,9 @@
 # `served TARGET BASE64`, `conf PATH SERVER BASE64`, `program NAME fresh|stale`, separated by tabs. Arguments: targets.
 # etcd presents its certificate before it asks for the client's, so none is needed.
 set -u
+. lib/delete.sh
 dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
+trap 'delete_trees "$dir"' EXIT
 ask() {
   timeout $((8 * TIME_FACTOR)) openssl s_client -connect "$1" </dev/null 2>/dev/null | openssl x509 2>/dev/null |
     base64 -w0 > "$dir/$1"

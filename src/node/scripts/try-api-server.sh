@@ -2,10 +2,11 @@
 # Tries flags and files of an API server that is not in use yet: starts the running version with them, without a
 # network. It reads all of them before it asks for etcd, which it cannot find. Prints why it ended. Arguments: the
 # version, a directory that is removed afterwards, the flags.
+. lib/delete.sh
 version=$1
 dir=$2
 shift 2
-trap 'rm -rf -- "$dir"' EXIT
+trap 'delete_trees "$dir"' EXIT
 pid=$(pgrep -o -x kube-apiserver) || exit 0
 program=/proc/$pid/root/usr/local/bin/kube-apiserver
 [ "$("$program" --version 2>/dev/null)" = "Kubernetes $version" ] || exit 0

@@ -1,34 +1,53 @@
 #!/bin/sh
 # Does what `kubeadm reset` does, and removes all that quorate has put on a machine: units, files, certificates, keys,
 # data. Packages of the distribution and backups stay. Safe to run again, also on a machine that was only half made.
-# Arguments: the cluster's name, `foreign` where another cluster's data may go, and what stays in /var/lib/quorate.
+# Arguments: the cluster's name, `foreign` where another cluster's data may go, and the directory of backups.
 # Exits with 46, and names the other cluster, when the machine is not this one's; then nothing has changed.
+# Exits with 47, and says why, when deleting is not safe; then the cluster's programs may be stopped, but its data stays.
 set -u
+backups=$3
+# Docker and others have containers in namespaces of their own, in the same containerd.
+others=
+. lib/cluster-paths.sh
 . lib/flannel-address.sh
 . lib/foreign.sh
 . lib/kernel.sh
 . lib/programs.sh
 . lib/remove-cilium.sh
 . lib/stand-ins.sh
+. lib/unmount.sh
 
-# Each distribution's uninstaller goes first: it knows its mounts and processes best.
+refuse() {
+  [ $# = 0 ] || echo "$1" >&2
+  [ -z "$others" ] || systemctl enable --now containerd 2>/dev/null
+  exit 47
+}
+
+# Uninstallers know their processes best, but delete through mounts. So the volumes of pods are unmounted first.
 remove_foreign() {
+  for unit in k3s k3s-agent rke2-server rke2-agent k0scontroller k0sworker kubelet etcd; do
+    systemctl disable --now "$unit" 2>/dev/null
+  done
+  volumes=$(ours /var/lib/kubelet /var/lib/k0s/kubelet)
+  on_lines unmount_in "$volumes"
+  on_lines can_delete "$volumes" || refuse
   for uninstall in k3s-uninstall.sh k3s-agent-uninstall.sh rke2-uninstall.sh; do
     if command -v "$uninstall" >/dev/null; then "$uninstall"; fi
   done
   if command -v k0s >/dev/null; then k0s stop; k0s reset; fi
-  if command -v kubeadm >/dev/null; then timeout $((120 * TIME_FACTOR)) kubeadm reset --force; fi
+  # kubeadm empties whatever these lead to.
+  if command -v kubeadm >/dev/null && ! may_be_shared /var/lib/kubelet && ! may_be_shared "$ETCD_DATA_DIR"; then
+    timeout $((120 * TIME_FACTOR)) kubeadm reset --force
+  fi
   for snap in microk8s k8s; do
     if [ -e "/var/snap/$snap" ]; then snap remove --purge "$snap"; fi
   done
-  for unit in k3s k3s-agent rke2-server rke2-agent k0scontroller k0sworker kubelet etcd; do
-    systemctl disable --now "$unit" 2>/dev/null
-  done
-  unmount '^/var/lib/(rancher|k0s|kubelet)/|^/run/(k3s|k0s|netns)/'
-  echo "$left_by_others" | while read -r _ patterns; do
+  unmount_in /var/lib/rancher/k3s/* /var/lib/rancher/rke2/* /var/lib/k0s/* /run/k3s/* /run/k0s/*
+  left=$(echo "$left_by_others" | while read -r _ patterns; do
     # shellcheck disable=SC2086 # the patterns expand here
-    case $patterns in ''|/var/snap/*) ;; *) rm -rf $patterns ;; esac
-  done
+    case $patterns in ''|/var/snap/*) ;; *) printf '%s\n' $patterns ;; esac
+  done)
+  on_lines delete_trees "$left" || refuse
   # Rules that kube-proxy and pod networks leave behind would answer for the new cluster's addresses.
   drop_rules 'KUBE-|CNI-|cali-|CILIUM_|FLANNEL'
   for link in kube-ipvs0 cilium_vxlan cilium_host vxlan.calico tunl0 nodelocaldns; do
@@ -48,13 +67,24 @@ drop_rules() {
     done
   done
 }
-# unmount PATTERN: the deepest first.
-unmount() {
-  awk -v pattern="$1" '$2 ~ pattern { print $2 }' /proc/mounts | sort -r |
-    while read -r path; do umount -l "$path" 2>/dev/null; done
-}
 # Containers and local machines have PID namespaces of their own.
 own() { "$@" --ns 1 --nslist pid; }
+# still_running: names what could still write to the cluster's directories.
+still_running() {
+  for unit in $stopped; do
+    if systemctl is-active --quiet "$unit"; then echo "$unit"; fi
+  done
+  for program in etcd kube-apiserver kubelet; do
+    if own pgrep -x "$program" >/dev/null; then echo "$program"; fi
+  done
+  grep -ls '^[^:]*:[^:]*:/kubepods' /proc/[0-9]*/cgroup | awk -F / '{ print "process " $(NF - 1) " of a pod" }'
+}
+# The data of a disk that is not mounted would outlive the wipe, and return with the disk.
+is_etcd_disk_away() {
+  [ -e "$ETCD_MEMBER_MARK" ] && [ ! -e "$ETCD_DATA_DIR/member" ] || return 1
+  if [ -L "$ETCD_DATA_DIR" ]; then [ ! -e "$ETCD_DATA_DIR" ]; return; fi
+  grep -Eqs "^[^#]\S*\s+$ETCD_DATA_DIR/?\s" /etc/fstab && ! mountpoint -q "$ETCD_DATA_DIR"
+}
 
 cluster=
 [ ! -f "$CLUSTER_PATH" ] || read -r cluster < "$CLUSTER_PATH"
@@ -67,29 +97,59 @@ elif [ -n "$(foreign)" ]; then
   remove_foreign
 fi
 
-end_stand_ins
+if is_etcd_disk_away; then
+  refuse "the disk of $ETCD_DATA_DIR is not mounted; if it is lost, remove its line from /etc/fstab, or the link to it"
+fi
+end_stand_ins || refuse
+stopped=
 export SYSTEMCTL_SKIP_SYSV=1
 # The last ones are of other versions of quorate.
 for unit in $UNITS $(cd "$UNITS_DIR" && ls -d quorate-* 2>/dev/null); do
   [ -e "$UNITS_DIR/$unit" ] || [ -e "$UNITS_DIR/$unit.d/10-quorate.conf" ] || continue
   systemctl disable --now --no-reload "$unit" 2>/dev/null
+  stopped="$stopped $unit"
 done
-# Docker and others have containers in namespaces of their own, in the same containerd.
-others=
-if [ -S /run/containerd/containerd.sock ] && command -v ctr >/dev/null; then
+if [ -S "$CONTAINERD_SOCKET" ] && namespaces=$(ctr namespaces ls -q 2>/dev/null); then
   for task in $(ctr -n k8s.io tasks ls -q 2>/dev/null); do ctr -n k8s.io tasks kill -s KILL "$task" 2>/dev/null; done
-  for namespace in $(ctr namespaces ls -q 2>/dev/null); do
-    [ "$namespace" = k8s.io ] || others="$others$(ctr -n "$namespace" containers ls -q 2>/dev/null)"
+  for namespace in $namespaces; do
+    [ "$namespace" != k8s.io ] || continue
+    others=$others$({ ctr -n "$namespace" containers ls -q && ctr -n "$namespace" images ls -q || echo unknown; } 2>/dev/null)
   done
   if [ -n "$others" ]; then
     for task in $(ctr -n k8s.io tasks ls -q); do ctr -n k8s.io tasks delete --force "$task"; done
     for container in $(ctr -n k8s.io containers ls -q); do ctr -n k8s.io containers delete "$container"; done
     for image in $(ctr -n k8s.io images ls -q); do ctr -n k8s.io images delete --sync "$image"; done
   fi >/dev/null 2>&1
+else
+  # containerd does not respond, so its disk has to tell.
+  for path in /var/lib/containerd/io.containerd.runtime.v2.task/* /var/lib/docker; do
+    [ ! -d "$path" ] || [ "${path##*/}" = k8s.io ] || others=yes
+  done
 fi
 systemctl disable --now containerd 2>/dev/null
+[ -n "$others" ] || stopped="$stopped containerd.service"
 own pkill -KILL -f '[c]ontainerd-shim.* -namespace k8s.io ' 2>/dev/null
-unmount '^/var/lib/kubelet|^/run/containerd|^/run/netns/cni'
+# Containers outlive a containerd that has crashed.
+systemctl kill --signal=KILL kubepods.slice 2>/dev/null
+for _ in $(seq $((10 * TIME_FACTOR))); do
+  running=$(still_running)
+  [ -n "$running" ] || break
+  sleep 1
+done
+[ -z "$running" ] || refuse "$(echo "$running" | sed 's/$/ is still running/')"
+
+on_lines unmount_in "$(ours /var/lib/kubelet)"
+unmount_in /run/containerd/*/k8s.io /run/containerd/*.cri /run/containerd/*.shim /run/netns/cni-*
+directories=
+for path in $DATA_PATHS; do
+  [ "$path" = /var/lib/containerd ] && [ -n "$others" ] || directories="$directories $path"
+done
+# shellcheck disable=SC2086 # a list
+data=$(ours $directories)
+files=$(component_paths; state_paths)
+on_lines can_delete "$data
+$files" || refuse
+
 rm -f /run/netns/cni-*
 for table in 'inet quorate' 'ip quorate_masquerade' 'ip kube-proxy' 'ip6 kube-proxy' 'ip flannel-ipv4' \
   'ip6 flannel-ipv6' 'ip cni_hostport'; do
@@ -100,38 +160,13 @@ done
 drop_rules KUBE-
 for link in cni0 flannel.1; do ip link delete "$link" 2>/dev/null; done
 drop_flannel_address
-remove_cilium
-
-echo "$COMPONENT_PATHS" | while read -r paths; do
-  # A load balancer comes from a package. Only one that quorate has set up loses its configuration.
-  for path in $paths; do
-    case $path in */10-quorate.conf) [ -e "$path" ] || paths= ;; esac
-  done
-  # shellcheck disable=SC2086 # a list
-  rm -rf $paths
-done
-rm -rf "$UNITS_DIR"/quorate-* "$UNITS_DIR"/*.wants/quorate-* "$SCRIPTS_DIR"
-rm -rf /run/quorate/candidates /run/quorate/operator.*
-rmdir "$UNITS_DIR"/*.service.d 2>/dev/null
-for path in $DATA_PATHS; do
-  [ "$path" != /var/lib/containerd ] || [ -z "$others" ] || continue
-  # It may be a disk of its own.
-  if [ -d "$path" ]; then
-    find "$path/" -mindepth 1 -xdev ! -path "$path/lost+found" -delete 2>/dev/null
-    rmdir "$path" 2>/dev/null
-  else
-    rm -f "$path"
-  fi
-done
+remove_cilium || refuse
 restore_settings "$FORMER_SETTINGS_PATH"
-if [ -d /var/lib/quorate ]; then
-  kept=" $3 "
-  # Beside journals, drills are reports; on other machines they are faults.
-  [ ! -d /var/lib/quorate/runs ] || kept="$kept drills "
-  find /var/lib/quorate -mindepth 1 -maxdepth 1 | while IFS= read -r path; do
-    case $kept in *" ${path##*/} "*) ;; *) rm -rf "$path" ;; esac
-  done
-fi
+
+# The data goes first: the files include the mark that this machine's etcd member has had data.
+on_lines delete_trees "$data" || exit 1
+on_lines delete_trees "$files" || exit 1
+rmdir "$UNITS_DIR"/*.service.d 2>/dev/null
 installed_programs | while IFS= read -r path; do rm -f "$path"; done
 # The kubelet and containerd have made these.
 systemctl stop kubepods.slice 2>/dev/null
@@ -140,7 +175,7 @@ if [ -e /etc/systemd/logind.conf.d/99-kubelet.conf ]; then
   systemctl kill --signal=HUP systemd-logind.service
 fi
 for path in /etc/systemd/logind.conf.d /etc/cni /opt/cni /opt/containerd /usr/libexec/kubernetes /var/log/kubernetes; do
-  [ ! -d $path ] || find $path -xdev -type d -empty -delete
+  [ ! -d $path ] || [ -n "$(mounts_in $path)" ] || find $path -xdev -type d -empty -delete
 done
 # Backups put their metrics there, for a node exporter of Debian's that may not be installed.
 dpkg-query --search "$TEXTFILE_METRICS_DIR" >/dev/null 2>&1 ||
@@ -149,11 +184,11 @@ systemctl daemon-reload
 # The owner's containerd, where a package has one.
 [ -z "$others" ] || systemctl enable --now containerd 2>/dev/null
 
-for program in etcd kube-apiserver kubelet; do
-  if own pgrep -x "$program" >/dev/null; then echo "$program still runs" >&2; exit 1; fi
-done
-if [ -e /etc/kubernetes ] || [ -e /var/lib/etcd/member ]; then echo 'files of the cluster are left' >&2; exit 1; fi
+if [ -n "$(ours /etc/kubernetes "$ETCD_DATA_DIR")" ]; then echo 'files of the cluster are left' >&2; exit 1; fi
 # Last, so that a wipe that was killed can run again.
-rm -rf "$(dirname "$CLUSTER_PATH")" "$(dirname "$BINARIES_STAMP")"
+on_lines delete_trees "$(ours "${CLUSTER_PATH%/*}" "${BINARIES_STAMP%/*}")" || exit 1
+rm -f "$BINARIES_STAMP"
+# shellcheck disable=SC2086 # a list
+report_kept $directories /etc/kubernetes
 left=$(foreign)
 if [ -n "$left" ]; then echo "the other cluster is not gone: $left" >&2; exit 1; fi

@@ -252,6 +252,16 @@ describe.skipIf(missing.length > 0)('retention', () => {
     expect(names()).toEqual([`${good}.json`, `${good}.tar.age`]);
   });
 
+  it('keeps an older one when the newest has the right size and other content', () => {
+    setUp();
+    const sha256 = execFileSync('sha256sum', { input: 'sealed', encoding: 'utf8' }).slice(0, 64);
+    const good = older(directory, ago(90), 'cp1', { sha256 });
+    writeFileSync(join(directory, `${older(directory, ago(80), 'cp1', { sha256 })}.tar.age`), 'rotten');
+    put('bin/etcdctl', '#!/bin/sh\nexit 1\n', 0o755);
+    backup('run');
+    expect(names()).toEqual([`${good}.json`, `${good}.tar.age`]);
+  });
+
   it('is in the bucket as in the directory, and the archive is there before its label', () => {
     setUp({ bucket: true });
     const remote = join(dir, 's3/b/p');

@@ -4,6 +4,7 @@
 #   prepare   what takes time but does no harm yet
 #   inject    returns when the fault is in effect
 #   heal      works twice, and after a reboot
+. lib/delete.sh
 watchdog=quorate-drill-$FAULT_ID
 
 # The kernel has a new id after each boot, which undoes some faults.
@@ -54,4 +55,4 @@ if [ "${2:-}" != itself ]; then
   systemctl reset-failed "$watchdog.service" 2>/dev/null || true
   rm -f "/run/lock/$watchdog"
 fi
-rm -rf "$FAULT_DIR"
+delete_trees "$FAULT_DIR"

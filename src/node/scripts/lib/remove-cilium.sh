@@ -1,4 +1,6 @@
 # shellcheck shell=sh
+. lib/unmount.sh
+
 # remove_cilium: what its agent has put into the kernel works without it, and would go on answering for the cluster's
 # addresses. Does what `cilium-dbg post-uninstall-cleanup` does, and removes rules and routes. The agent must not run.
 remove_cilium() {
@@ -14,7 +16,7 @@ remove_cilium() {
     esac
   done
   # Programs stay attached to interfaces and control groups as long as these files exist.
-  rm -rf /sys/fs/bpf/cilium /sys/fs/bpf/tc/globals/cilium_*
+  delete_trees /sys/fs/bpf/cilium /sys/fs/bpf/tc/globals/cilium_* || return
   for tables in iptables ip6tables; do
     command -v $tables-save >/dev/null || continue
     $tables-save 2>/dev/null | grep -q CILIUM_ || continue
@@ -34,6 +36,6 @@ remove_cilium() {
   done
   # The kernel itself makes no routes through other machines.
   ip route show proto kernel | grep ' via ' | while read -r subnet _; do ip route delete "$subnet" proto kernel; done
-  umount -l /run/cilium/cgroupv2 2>/dev/null
-  rm -rf /run/cilium "$CILIUM_CONFLIST_PATH" /opt/cni/bin/cilium-cni
+  unmount_in /run/cilium
+  delete_trees /run/cilium "$CILIUM_CONFLIST_PATH" /opt/cni/bin/cilium-cni
 }

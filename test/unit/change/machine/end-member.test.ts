@@ -23,14 +23,14 @@ const data = (text: string) => {
 const copies = () => readdirSync(dir).filter((name) => name.startsWith('removed-'));
 
 describe('moving data aside', () => {
-  it('keeps one copy, the newest', () => {
-    mkdirSync(join(dir, 'removed-1'));
-    data('second');
-    setAside();
+  it('keeps earlier copies, also those of the same second', () => {
+    const texts = ['first', 'second', 'third'];
+    for (const text of texts) {
+      data(text);
+      setAside();
+    }
     expect(existsSync(join(dir, 'member'))).toBe(false);
-    const [copy = '', ...more] = copies();
-    expect(more).toEqual([]);
-    expect(readFileSync(join(dir, copy, 'snap/db'), 'utf8')).toBe('second');
+    expect(copies().map((copy) => readFileSync(join(dir, copy, 'snap/db'), 'utf8'))).toEqual(texts);
   });
 
   it('never gives the copy up where there is nothing new: run again, it changes nothing', () => {

@@ -1,0 +1,14 @@
+// Commands that delete directories, on machines and on this host. They refuse while anything is mounted in them.
+import { renderScript } from './script.ts';
+
+const DELETE_SCRIPT = renderScript('. lib/delete.sh\n"$@"\n');
+
+/** Deletes all of the absolute paths or none. Of a link it deletes only the link. */
+export function deleteCommand(...paths: readonly string[]): readonly string[] {
+  return ['sh', '-c', DELETE_SCRIPT, 'delete', 'delete_trees', ...paths];
+}
+
+/** Fails where deleteCommand would refuse, and changes nothing. */
+export function canDeleteCommand(...paths: readonly string[]): readonly string[] {
+  return ['sh', '-c', DELETE_SCRIPT, 'delete', 'can_delete', ...paths];
+}

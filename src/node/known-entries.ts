@@ -1,0 +1,27 @@
+// What the cluster makes in its directories. Where one is a link or a mount point, a wipe deletes only these entries.
+import { KUBERNETES_DIR } from '../certificates/pki/names.ts';
+import { ETCD_DATA_DIR } from './paths.ts';
+
+/** Patterns of the shell, by directory. The files of the catalogue need no entry. */
+export const KNOWN_ENTRIES: Readonly<Record<string, string>> = {
+  [ETCD_DATA_DIR]: 'member restoring restore-unproved removed-[0-9]* before-restore-[0-9]*',
+  [KUBERNETES_DIR]:
+    'manifests pki enc parked .renewal kube-apiserver kube-scheduler etcd-member admin.conf super-admin.conf ' +
+    'kubelet.conf bootstrap-kubelet.conf controller-manager.conf scheduler.conf kube-proxy.conf',
+  '/var/lib/kubelet':
+    'pods plugins plugins_registry device-plugins pod-resources checkpoints image_manager ' +
+    '*_manager_state actuated_pods_state allocated_pods_state instance-config.yaml',
+  '/var/lib/containerd': 'io.containerd.* tmpmounts',
+  '/var/lib/cni': 'networks results',
+  '/var/log/pods': '*_*_????????-????-????-????-???????????? *_*_????????????????????????????????',
+  '/var/log/containers': `*_*_*-${'[0-9a-f]'.repeat(12)}*.log`,
+  '/var/log/kubernetes': 'audit/audit*.log',
+  '/etc/cni/net.d': '00-hold.conflist 05-cilium.conflist 10-flannel.conflist',
+  '/etc/quorate':
+    'cluster cluster.yaml machines formed proxy.env stand-in ' +
+    'backup/config backup/recipients backup/identity.* backup/rclone.conf backup/s3-*',
+  '/var/lib/quorate':
+    'written last-good stand-in drills restored.json renewal/state.json restore/snapshot.db snapshots/before-v*.db* ' +
+    'backup/state.json backup/rehearsal.json backup/lock',
+  '/var/lib/quorate/metrics': '*.prom',
+};
