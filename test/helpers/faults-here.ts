@@ -7,7 +7,8 @@ import type { Toolbox } from '../../src/change/toolbox.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { recordingTools } from './recording-tools.ts';
 
-const HARMLESS = 'awk cat cmp cp cut flock grep head ln mkdir mv paste rm sed seq sleep sort tail tr touch'.split(' ');
+const HARMLESS =
+  'awk cat cmp cp cut flock grep head ln mkdir mv paste realpath rm sed seq sleep sort tail tr touch'.split(' ');
 /** Signals are noted, and so is what systemd is asked for. */
 const IMITATED = `kill() { echo "kill $*" >>"$did"; }
 systemctl() { echo "systemctl $*" >>"$did"; }

@@ -145,7 +145,7 @@ for path in $DATA_PATHS; do
   [ "$path" = /var/lib/containerd ] && [ -n "$others" ] || directories="$directories $path"
 done
 # shellcheck disable=SC2086 # a list
-data=$(ours $directories)
+data=$([ ! -L "$ETCD_DATA_DIR/member" ] || ours "$ETCD_DATA_DIR/member"; ours $directories)
 files=$(component_paths; state_paths)
 on_lines can_delete "$data
 $files" || refuse

@@ -75,6 +75,13 @@ describe.skipIf(!isPossible)('a wipe (needs user namespaces)', () => {
     expect(host.existing([...data, ...CLUSTER, '/disk/lost+found/1'])).toEqual(['/disk/lost+found/1']);
   });
 
+  it('deletes etcd’s data behind a link in its directory', async () => {
+    host.put('/data/snap/db');
+    host.boot = 'mkdir /var/lib/etcd; ln -s /data /var/lib/etcd/member';
+    await wipe();
+    expect(host.existing([ORDERS, '/data/snap'])).toEqual([ORDERS]);
+  });
+
   it('deletes the keys behind a link at /etc/kubernetes', async () => {
     host.boot = 'mv /etc/kubernetes/* /data; rmdir /etc/kubernetes; ln -s /data /etc/kubernetes';
     await wipe();
