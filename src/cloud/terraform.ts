@@ -1,6 +1,7 @@
 // What OpenTofu and Terraform say about machines: the output `quorate` of deploy/aws, or of any other module.
 import * as z from 'zod';
 import { messageOf, QuorateError } from '../core/errors.ts';
+import { type KnownMachine, type PlannedResource, resourceChanges } from './plan-resources.ts';
 
 export interface TerraformMachine {
   readonly name: string;
@@ -14,6 +15,8 @@ export interface TerraformMachine {
 /** Machines that exist. */
 export interface TerraformOutputs {
   readonly kind: 'outputs';
+  /** Of the cluster, for the first cluster.yaml. */
+  readonly name?: string;
   /** host or host:port */
   readonly endpoint: string;
   readonly machines: readonly TerraformMachine[];
@@ -27,6 +30,13 @@ export interface TerraformPlan {
   readonly destroys: readonly string[];
   /** Destroyed, and made again under the same name. */
   readonly replaces: readonly string[];
+  /** Those of the output before the plan. */
+  readonly machines: readonly KnownMachine[];
+  readonly resources: readonly PlannedResource[];
+  /** The machines of the output are only known after the apply, so `destroys` is empty. */
+  readonly isOutputUnknown: boolean;
+  /** With -target, or with deferred changes. */
+  readonly isPartial: boolean;
 }
 
 const machine = z.looseObject({
@@ -39,52 +49,83 @@ const machine = z.looseObject({
 });
 const outputs = z.looseObject({ endpoint: z.string(), machines: z.array(machine).min(1) });
 
-/** Values that are only known after the apply are missing. */
-const planned = z.looseObject({
-  machines: z.array(
-    z.looseObject({ name: z.string(), address: z.string().nullish(), provider_id: z.string().nullish() }),
-  ),
+/** Values that are only known after the apply are missing, and entries of lists null. */
+const entry = z.looseObject({ name: z.string(), address: z.string().nullish(), provider_id: z.string().nullish() });
+const change = z.looseObject({
+  before: z.looseObject({ machines: z.array(entry) }).nullish(),
+  after: z.looseObject({ machines: z.array(entry.partial().nullable()).optional() }).nullish(),
+  after_unknown: z.unknown().optional(),
 });
-const change = z.looseObject({ before: planned.nullish(), after: planned.nullish(), after_unknown: z.unknown() });
 
 /**
  * Reads `terraform output -json`, `terraform output -json quorate`, and `terraform show -json` of a state or a plan.
- * Throws TERRAFORM_UNREADABLE.
+ * Throws TERRAFORM_UNREADABLE, and PLAN_UNSAFE for a plan that failed.
  */
 export function parseTerraform(text: string): TerraformOutputs | TerraformPlan {
   const document = parseJson(text);
-  if ('resource_changes' in document || 'output_changes' in document) return planOf(document);
+  if (PLAN_FIELDS.some((field) => field in document && !isOutput(document[field]))) return planOf(document);
   const values = asObject(asObject(document.values)?.outputs) ?? document;
   const own = 'machines' in document ? document : asObject(values.quorate)?.value;
   if (own === undefined) throw withoutOutput(Object.keys(values));
-  const { endpoint, machines } = checked(outputs, own, 'quorate');
+  const { name, endpoint, machines } = checked(outputs, own, 'quorate');
   const clusterYaml = asObject(values.cluster_yaml)?.value;
   return {
     kind: 'outputs',
+    ...(typeof name === 'string' ? { name } : {}),
     endpoint,
     machines: machines.map(toMachine),
     ...(typeof clusterYaml === 'string' ? { clusterYaml } : {}),
   };
 }
 
+const PLAN_FIELDS = ['resource_changes', 'output_changes', 'planned_values', 'errored'];
+
+/** Outputs can have any name. */
+const isOutput = (value: unknown) => asObject(value)?.sensitive !== undefined;
+
 function planOf(document: Fields): TerraformPlan {
-  const own = asObject(document.output_changes)?.quorate;
-  if (own === undefined) throw withoutOutput(Object.keys(asObject(document.output_changes) ?? {}));
-  const { before, after, after_unknown } = checked(change, own, 'output_changes.quorate');
-  if (after_unknown === true) {
-    throw new QuorateError('TERRAFORM_UNREADABLE', 'this plan does not say which machines will be left', {
-      hint: 'plan fewer changes at a time, for example with: tofu plan -target=RESOURCE',
-    });
-  }
-  const next = new Map(after?.machines.map((entry) => [entry.name, entry]));
+  refuseUnusable(document);
+  const { before, after, after_unknown } = checked(change, outputChangeOf(document), 'output_changes.quorate');
+  const resources = checked(resourceChanges, document.resource_changes ?? [], 'resource_changes');
+  const next = new Map(after?.machines?.map((entry) => [entry?.name, entry]));
   const existing = before?.machines ?? [];
+  const gone = existing.filter(({ name }) => !next.has(name));
+  const hasUnnamed = after_unknown === true || (!!after && (after.machines === undefined || next.has(undefined)));
+  const isOutputUnknown = hasUnnamed && gone.length > 0;
   const isKept = ({ name, address, provider_id }: (typeof existing)[number]) =>
     next.get(name)?.address === address && next.get(name)?.provider_id === provider_id;
   return {
     kind: 'plan',
-    destroys: existing.filter(({ name }) => !next.has(name)).map(({ name }) => name),
+    destroys: isOutputUnknown ? [] : gone.map(({ name }) => name),
     replaces: existing.filter((entry) => next.has(entry.name) && !isKept(entry)).map(({ name }) => name),
+    machines: existing.map(({ name, address, provider_id }) => ({
+      ...{ name, address: address ?? undefined },
+      providerID: provider_id ?? undefined,
+    })),
+    resources,
+    isOutputUnknown,
+    isPartial: document.complete === false,
   };
+}
+
+function refuseUnusable({ errored, format_version: version = '1' }: Fields): void {
+  if (errored === true) {
+    throw new QuorateError('PLAN_UNSAFE', 'planning has failed, so the plan does not have all changes', {
+      hint: 'correct the error that it reported, and plan again: tofu plan -out=FILE',
+    });
+  }
+  if (Number.parseInt(String(version), 10) > 1) {
+    throw new QuorateError('TERRAFORM_UNREADABLE', `the plan has format ${version}, and quorate reads format 1`);
+  }
+}
+
+/** A plan with -target leaves out the outputs that it does not reach. */
+function outputChangeOf({ output_changes, prior_state }: Fields): unknown {
+  const changes = asObject(output_changes) ?? {};
+  if (changes.quorate !== undefined) return changes.quorate;
+  const prior = asObject(asObject(asObject(prior_state)?.values)?.outputs)?.quorate;
+  if (prior === undefined) throw withoutOutput(Object.keys(changes));
+  return { before: asObject(prior)?.value, after: asObject(prior)?.value };
 }
 
 function toMachine({ name, role, zone, address, ssh, provider_id }: z.infer<typeof machine>): TerraformMachine {

@@ -114,6 +114,11 @@ export const ERRORS = {
     meaning: 'the cluster still uses a machine that Terraform destroys, or has destroyed already',
     hint: 'take the machine out of the cluster first: quorate reset NAME',
   },
+  PLAN_UNSAFE: {
+    family: 'precondition',
+    meaning: 'a plan of Terraform removes or restarts resources that the cluster may need, or cannot be judged',
+    hint: 'see docs/guides/terraform.md, "Check every plan"',
+  },
   IMMUTABLE_CHANGE: {
     family: 'precondition',
     meaning: 'a field was changed that cannot change in a running cluster',

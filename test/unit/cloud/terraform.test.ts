@@ -78,10 +78,15 @@ describe('a plan', () => {
     ['replaces one', three, value(machine(1), unknown, machine(3)), { destroys: [], replaces: ['cp2'] }],
     ['destroys all', three, null, { destroys: ['cp1', 'cp2', 'cp3'], replaces: [] }],
   ])('that %s is understood', (_what, before, after, expected) => {
-    expect(parseTerraform(plan(before, after))).toEqual({ kind: 'plan', ...expected });
+    expect(parseTerraform(plan(before, after))).toMatchObject({ kind: 'plan', isOutputUnknown: false, ...expected });
   });
 
-  it('that does not say what will be left is refused, not taken for the end of all machines', () => {
-    expect(refusal(plan(three, null, true)).message).toBe('this plan does not say which machines will be left');
+  it.each([
+    ['the output', null, true],
+    ['the list of machines', { endpoint: 'a' }, { machines: true }],
+    ['a machine', { machines: [machine(1), null, machine(3)] }, { machines: [{}, true, {}] }],
+    ['a name', value(machine(1), { role: 'control-plane' }, machine(3)), { machines: [{}, { name: true }, {}] }],
+  ])('in which %s is unknown is not taken for the end of machines', (_what, after, unknown) => {
+    expect(parseTerraform(plan(three, after, unknown))).toMatchObject({ destroys: [], isOutputUnknown: true });
   });
 });

@@ -7,7 +7,7 @@ import { listNames } from '../../../spec/checks/view.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import type { Standing } from './standing.ts';
 
-interface Again {
+export interface Again {
   /** The command that was typed. */
   readonly same: string;
   /** -f FILE, if it is needed. */
@@ -95,6 +95,21 @@ export function refusePlan(
       data,
     },
   );
+}
+
+/** Whether the cluster uses a machine is asked by its name, so both sides must agree on it. Throws PLAN_UNSAFE. */
+export function refuseStrangers(spec: ClusterSpec, { machines }: TerraformPlan, { option }: Again): void {
+  const nameAt = new Map(spec.machines.map(({ name, address }) => [address, name]));
+  const shared = machines.filter(({ address = '' }) => nameAt.has(address));
+  const renamed = shared.find(({ name, address = '' }) => nameAt.get(address) !== name);
+  if (machines.length === 0 || (shared.length > 0 && renamed === undefined)) return;
+  const text =
+    renamed === undefined
+      ? `no machine of the plan has the address of a machine of cluster ${spec.name}`
+      : `${renamed.address} is ${renamed.name} in the plan, and ${nameAt.get(renamed.address ?? '')} in cluster ${spec.name}`;
+  throw new QuorateError('PLAN_UNSAFE', text, {
+    hint: `name the file of the plan's cluster with -f, or compare them: ${shellJoin(['quorate', 'import', 'terraform', 'DIRECTORY', '--dry-run', ...option])}`,
+  });
 }
 
 function reset(name: string, option: readonly string[]): string {

@@ -9,7 +9,7 @@ import type { ClusterSpec } from '../../../spec/types.ts';
 export interface Standing {
   /** false: no machine has a trace of a cluster. */
   readonly isBuilt: boolean;
-  /** It has a node, or a member of etcd. */
+  /** It has a node or an etcd member, or is one of the cluster's load balancers. */
   readonly has: (machine: string) => boolean;
   /** quorate has set up the machine that is there now. */
   readonly isSetUp: (machine: string) => boolean;
@@ -43,9 +43,11 @@ export function standingOf(spec: ClusterSpec, observed: Observed): Standing {
     throw new QuorateError('API_UNREACHABLE', `no API server of ${spec.name} answers, so its nodes are unknown`);
   }
   const names = new Set([...(etcd?.members ?? []), ...(kube?.nodes ?? [])].map(({ name }) => name));
+  const isSetUp = (machine: string) => machines[machine]?.facts?.cluster === spec.name;
+  for (const { name, role } of spec.machines) if (role === 'loadbalancer' && isSetUp(name)) names.add(name);
   return {
     isBuilt: life !== 'new',
     has: (machine) => names.has(machine),
-    isSetUp: (machine) => machines[machine]?.facts?.cluster === spec.name,
+    isSetUp,
   };
 }

@@ -1,29 +1,39 @@
 import { readFile, stat } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
+import { firstClusterYaml, withSecurityDefaults } from '../../../cloud/first-file.ts';
 import { asFound, type Change, compareMachines, withChanges } from '../../../cloud/machine-changes.ts';
+import { type RiskyResource, riskyResources } from '../../../cloud/plan-resources.ts';
 import { readTerraform } from '../../../cloud/read-terraform.ts';
 import type { TerraformOutputs, TerraformPlan } from '../../../cloud/terraform.ts';
 import { replaceUserFile } from '../../../core/atomic-file.ts';
-import { QuorateError } from '../../../core/errors.ts';
+import { FAMILIES } from '../../../core/error-codes.ts';
+import { messageOf, QuorateError } from '../../../core/errors.ts';
 import { shellJoin } from '../../../core/text.ts';
 import { decodeText } from '../../../core/user-text.ts';
+import { throwIfAborted } from '../../../core/wait.ts';
+import { listNames } from '../../../spec/checks/view.ts';
 import { rewriteSpecFile } from '../../../spec/edit.ts';
 import { loadSpec, parseSpec } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { DEFAULT_FILE } from '../../global-options.ts';
-import { leavingChanges, refuseDestroyed, refusePlan } from './safe-order.ts';
-import { lookAtCluster } from './standing.ts';
+import { type Again, leavingChanges, refuseDestroyed, refusePlan, refuseStrangers } from './safe-order.ts';
+import { lookAtCluster, type Standing } from './standing.ts';
 import { renderImport, type TerraformReport } from './terraform-screen.ts';
+import { describeResource, unexplainedError, unexplainedOf } from './unexplained.ts';
 
 export const command: CommandDefinition = {
   kind: 'TerraformImport',
   description:
-    'Writes the endpoint and the machines that Terraform or OpenTofu has made into cluster.yaml, and keeps comments and all other fields. Shows the difference and asks first. With a saved plan, it takes the machines that the plan destroys out of cluster.yaml, so that they leave the cluster before they are gone. Changes no machine.',
+    'Writes the endpoint and the machines that Terraform or OpenTofu has made into cluster.yaml, and keeps comments and all other fields. Shows the difference and asks first. With a saved plan, it takes the machines that the plan destroys out of cluster.yaml, so that they leave the cluster before they are gone. It exits with 3 if the plan deletes, replaces or forgets other resources, or may restart several etcd members. Changes no machine.',
   examples: [
     ['quorate import terraform infra', 'after tofu apply in infra; then: quorate up'],
     ['quorate import terraform infra --dry-run', 'only show the difference'],
     ['quorate import terraform infra/fewer.tfplan', 'before a plan that removes machines; repeat it after quorate up'],
+    [
+      'quorate import terraform infra/next.tfplan --dry-run',
+      'in a pipeline: exits with 0 only if the plan may be applied',
+    ],
     ['tofu output -json | quorate import terraform - --yes', 'from a pipe, without questions'],
   ],
   takes: ['act'],
@@ -33,6 +43,7 @@ export const command: CommandDefinition = {
   options: [
     new Option('--dry-run', 'show the difference and write nothing'),
     new Option('--keep <machines...>', 'machines of cluster.yaml that Terraform does not manage'),
+    new Option('--allow <resources...>', 'addresses of resources that the plan may remove or update'),
     new Option('-f, --file <file>', `the cluster file (default: ./${DEFAULT_FILE})`),
   ],
 };
@@ -40,6 +51,7 @@ export const command: CommandDefinition = {
 interface Flags {
   readonly dryRun?: boolean;
   readonly keep?: readonly string[];
+  readonly allow?: readonly string[];
 }
 
 /** Finds out which machines the cluster has. */
@@ -59,7 +71,7 @@ export async function run(session: Session, call: Call<Flags, [source: string]>)
   return importTerraform(session, call, lookAtCluster);
 }
 
-/** Throws as readTerraform, loadSpec and lookAtCluster, and MACHINE_IN_CLUSTER. */
+/** Throws as readTerraform, loadSpec and lookAtCluster, MACHINE_IN_CLUSTER and PLAN_UNSAFE. */
 export async function importTerraform(
   session: Session,
   { args: [source], options: flags }: Call<Flags, [source: string]>,
@@ -68,10 +80,7 @@ export async function importTerraform(
   const work: Import = { session, file: session.options.file ?? DEFAULT_FILE, source, flags, look };
   const { content, apply } = await readTerraform(session.ctx, source, session.io.stdin);
   if (content.kind === 'plan') return importPlan(work, content, apply);
-  const isNew = !(await exists(work.file));
-  return isNew && content.clusterYaml !== undefined
-    ? writeFirst(work, content.clusterYaml)
-    : importMachines(work, content);
+  return (await exists(work.file)) ? importMachines(work, content) : writeFirst(work, content);
 }
 
 async function importMachines(work: Import, found: TerraformOutputs): Promise<Result> {
@@ -95,16 +104,52 @@ function endpointNote({ fields: [field] }: Change): string {
 
 async function importPlan(work: Import, plan: TerraformPlan, apply?: readonly string[]): Promise<Result> {
   const { spec } = await loadSpec(work.file);
+  const risky = riskyResources(plan.resources, [...plan.machines, ...spec.machines]);
+  const standing = await judgePlan(work, spec, plan, risky);
   const named = plan.destroys.filter((name) => spec.machines.some((machine) => machine.name === name));
-  const isHarmless = plan.destroys.length + plan.replaces.length === 0;
-  const standing = isHarmless ? undefined : await work.look(work.session.ctx, spec);
-  if (standing !== undefined) refusePlan(standing, spec, plan, again(work));
-  if (named.length > 0) {
-    return write(work, spec, { changes: leavingChanges(spec, named), notes: [], next: ['quorate', 'up'] });
+  const others = risky.map(describeResource);
+  // A cluster.yaml without machines would be invalid.
+  if (named.length > 0 && named.length < spec.machines.length) {
+    const used = plan.destroys.filter((name) => standing?.has(name));
+    const notes = used.length === 0 ? [] : [`do not apply the plan yet: ${listNames(used)} still in the cluster`];
+    const outcome = { changes: leavingChanges(spec, named), notes, next: ['quorate', 'up'] };
+    const result = await write(work, spec, used.length === 0 ? outcome : { ...outcome, mayApply: false });
+    return work.flags.dryRun && used.length > 0 ? { ...result, exitCode: FAMILIES.precondition } : result;
   }
   const left = [...plan.destroys, ...plan.replaces];
-  const notes = [left.length === 0 ? 'the plan destroys no machine' : `not in the cluster: ${left.join(', ')}`];
+  const notes = [
+    ...(left.length > 0 ? [`not in the cluster: ${left.join(', ')}`] : []),
+    ...(standing?.isBuilt === false ? [`cluster ${spec.name} does not exist on these machines`] : []),
+    ...(left.length === 0 && risky.every(({ action }) => action === 'update') ? ['the plan destroys no machine'] : []),
+    ...others,
+    ...(plan.isPartial ? ['the plan is partial: check the next one too'] : []),
+  ];
   return write(work, spec, { changes: [], notes, mayApply: true, ...(apply ? { next: apply } : {}) });
+}
+
+/** Throws unless the plan is safe once its machines have left. Undefined: there was no need to ask the cluster. */
+async function judgePlan(
+  work: Import,
+  spec: ClusterSpec,
+  plan: TerraformPlan,
+  risky: readonly RiskyResource[],
+): Promise<Standing | undefined> {
+  const unexplained = (standing?: Standing) => unexplainedOf(spec, plan, risky, work.flags.allow ?? [], standing);
+  if (plan.isOutputUnknown && risky.every(({ action }) => action === 'update')) {
+    throw new QuorateError('TERRAFORM_UNREADABLE', 'this plan does not say which machines will be left', {
+      hint: 'plan fewer changes at a time, for example with: tofu plan -target=RESOURCE',
+    });
+  }
+  if (plan.destroys.length + plan.replaces.length + unexplained().length === 0) return undefined;
+  refuseStrangers(spec, plan, again(work));
+  const standing = await work.look(work.session.ctx, spec).catch((error: unknown) => {
+    throwIfAborted(work.session.ctx);
+    throw unexplained().length === 0 ? error : unexplainedError(spec, unexplained(), again(work), messageOf(error));
+  });
+  refusePlan(standing, spec, plan, again(work));
+  const open = unexplained(standing);
+  if (open.length > 0) throw unexplainedError(spec, open, again(work));
+  return standing;
 }
 
 interface Outcome extends Pick<TerraformReport, 'changes' | 'notes' | 'mayApply'> {
@@ -136,9 +181,21 @@ async function write(work: Import, spec: ClusterSpec, { next, ...outcome }: Outc
   return result(true);
 }
 
-/** From the module's own output. */
-async function writeFirst({ file, flags }: Import, text: string): Promise<Result> {
-  const { spec } = parseSpec(text, 'the output "cluster_yaml"');
+/** From the module's own cluster.yaml, if it has one. */
+async function writeFirst({ file, flags }: Import, found: TerraformOutputs): Promise<Result> {
+  const { clusterYaml } = found;
+  const source = `the output "${clusterYaml === undefined ? 'quorate' : 'cluster_yaml'}"`;
+  // Its own problems are reported with its own lines.
+  if (clusterYaml !== undefined) parseSpec(clusterYaml, source);
+  const text = clusterYaml === undefined ? firstClusterYaml(found) : withSecurityDefaults(clusterYaml);
+  const { spec } = parseSpec(text, source);
+  const notes = [
+    ...(clusterYaml === undefined
+      ? [`check these before the first quorate up: name ${spec.name}, load balancer ${spec.loadBalancer.type}`]
+      : []),
+    ...(clusterYaml === undefined || text === clusterYaml ? [] : ['added the security settings of quorate init']),
+    `Pod Security level: ${spec.security?.podSecurity?.enforce}; if the cluster runs already, quorate plan names the pods that it would refuse`,
+  ];
   const written = flags.dryRun !== true;
   if (written) await replaceUserFile(file, text);
   const changes = spec.machines.map(({ name, role, address }): Change => {
@@ -146,7 +203,7 @@ async function writeFirst({ file, flags }: Import, text: string): Promise<Result
     return { change: 'add', machine: name, fields };
   });
   const next = shellJoin(['quorate', 'up', ...fileOption(file)]);
-  const report: TerraformReport = { cluster: spec.name, file, written, changes, notes: [], next };
+  const report: TerraformReport = { cluster: spec.name, file, written, changes, notes, next };
   return { data: report, text: (theme) => renderImport(report, theme) };
 }
 
@@ -159,9 +216,10 @@ function refuseLocal({ machines }: ClusterSpec, { file, source }: Import): void 
 }
 
 /** For hints. */
-function again({ file, source }: Import): { readonly same: string; readonly option: readonly string[] } {
+function again({ file, source, flags: { allow = [] } }: Import): Again {
   const option = fileOption(file);
-  return { same: shellJoin(['quorate', 'import', 'terraform', source, ...option]), option };
+  const allowed = allow.length === 0 ? [] : ['--allow', ...allow];
+  return { same: shellJoin(['quorate', 'import', 'terraform', source, ...option, ...allowed]), option };
 }
 
 function fileOption(file: string): readonly string[] {
