@@ -1,4 +1,5 @@
 // `quorate security check`: looks at a running cluster, and judges each control.
+
 import { type DriverOptions, machineNamed, openFleet } from '../change/open-cluster.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { mapLimit } from '../core/concurrency.ts';
@@ -6,15 +7,17 @@ import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { BENCHMARK, type Control, type Finding, type SeenCluster } from './control.ts';
+import { BENCHMARK, type Control, type Finding, type SeenCluster, someOf, unseen } from './control.ts';
+import { PLACES, unreadable } from './controls/flags.ts';
+import { IN_FORCE_CONTROLS } from './controls/in-force.ts';
 import { CONTROLS, isIn, SECTIONS, sectionOf } from './controls/index.ts';
-import { lookAtSecurity, type SeenMachine } from './machine.ts';
+import { lookAtSecurity, type ProgramName, type SeenMachine } from './machine.ts';
 import { readObjects, type SeenObjects } from './objects.ts';
 
 /** Each machine costs this host a process. */
 const MACHINES_AT_ONCE = 16;
 
-/** yours: for the owner of the cluster to decide. unknown: a machine or the API did not answer. */
+/** yours: for the owner of the cluster to decide. unknown: what it is about could not be read. */
 export const STATES = ['failed', 'unknown', 'yours', 'passed', 'not-applicable'] as const;
 export type State = (typeof STATES)[number];
 
@@ -48,6 +51,8 @@ export interface SecurityReport {
   readonly benchmark: string;
   readonly counts: Readonly<Record<State, number>>;
   readonly controls: readonly CheckedControl[];
+  /** Checks that the benchmark lacks. `counts` leaves them out. */
+  readonly inForce: readonly CheckedControl[];
   readonly silent: readonly Silent[];
 }
 
@@ -76,7 +81,8 @@ export async function checkSecurity(
   for (const name of choice.machines ?? []) machineNamed(fleet, name);
   const names = choice.machines ?? spec.machines.map(({ name }) => name);
   const asksApi = controls.some((control) => !('on' in control));
-  return judge(controls, await look(ctx, fleet, names, asksApi), names);
+  const more = (choice.sections ?? []).length === 0 ? IN_FORCE_CONTROLS : [];
+  return judge(controls, await look(ctx, fleet, names, asksApi), names, more);
 }
 
 /** Throws USAGE for sections that do not exist. */
@@ -117,7 +123,12 @@ async function look(ctx: Context, fleet: Fleet, names: readonly string[], asksAp
 }
 
 /** `names`: the machines that were asked. */
-export function judge(controls: readonly Control[], seen: Seen, names: readonly string[]): SecurityReport {
+export function judge(
+  controls: readonly Control[],
+  seen: Seen,
+  names: readonly string[],
+  inForce: readonly Control[] = [],
+): SecurityReport {
   const checked = controls.map((control) => judgeControl(control, seen, names));
   const count = (state: State) => checked.filter((control) => control.state === state).length;
   return {
@@ -125,6 +136,7 @@ export function judge(controls: readonly Control[], seen: Seen, names: readonly 
     benchmark: BENCHMARK,
     counts: Object.fromEntries(STATES.map((state) => [state, count(state)])) as SecurityReport['counts'],
     controls: checked,
+    inForce: inForce.map((control) => judgeControl(control, seen, names)),
     silent: seen.silent,
   };
 }
@@ -137,7 +149,8 @@ function judgeControl(control: Control, seen: Seen, names: readonly string[]): C
   const state = stateOf(findings, owner);
   const bad = findings.filter(({ verdict }) => verdict === 'bad');
   // What is wrong says more than what is right elsewhere.
-  const shown = bad.length > 0 ? bad : findings;
+  const open = findings.filter(({ verdict }) => verdict !== 'good');
+  const shown = open.length > 0 ? open : findings;
   return {
     id,
     cis,
@@ -167,8 +180,27 @@ function findOnMachines(
 
 function findInCluster(control: Exclude<Control, { on: unknown }>, seen: Seen): Finding {
   const { objects } = seen;
-  if (objects === undefined) return { verdict: 'unseen', found: 'the API did not answer' };
-  return control.look({ ...seen, objects });
+  if (objects === undefined) return unseen('the API did not answer');
+  const empty = NEVER_EMPTY.filter((kind) => objects[kind].length === 0);
+  if (empty.length > 0) return unseen(`the API listed no ${empty.join(' and no ')}`);
+  const finding = control.look({ ...seen, objects });
+  const unread = control.reads === undefined || finding.verdict !== 'good' ? [] : unreadOn(seen, ...control.reads);
+  return unread.length === 0 ? finding : unseen(`the configuration in force is unknown on ${someOf(unread)}`);
+}
+
+/** Kubernetes has some of each, so an empty list is a wrong answer. */
+const NEVER_EMPTY = ['namespaces', 'pods', 'roles', 'bindings'] as const;
+
+/** Machines whose component may go by another configuration than the one that was read. */
+function unreadOn({ spec, machines }: Seen, name: ProgramName, flag: string): readonly string[] {
+  const programs = new Map(machines.map((machine) => [machine.name, machine.programs[name]]));
+  return spec.machines
+    .filter((machine) => PLACES[name](machine, spec))
+    .map((machine) => machine.name)
+    .filter((machine) => {
+      const program = programs.get(machine);
+      return program === undefined || unreadable(program, flag) !== undefined || program.files[flag]?.isStale;
+    });
 }
 
 function stateOf(findings: readonly Finding[], owner: Control['owner']): State {

@@ -1,7 +1,7 @@
 // What a control is. One list of them (controls/index.ts) feeds `quorate security check`, its JSON and the reference
 // page docs/reference/security.md.
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
-import type { SeenMachine } from './machine.ts';
+import type { ProgramName, SeenMachine } from './machine.ts';
 import type { SeenObjects } from './objects.ts';
 
 /** The benchmark whose numbers the controls have. */
@@ -19,7 +19,7 @@ export interface Finding {
 interface Described {
   /** kebab-case. Scripts depend on it. */
   readonly id: string;
-  /** Its number in the benchmark: 1.2.16. */
+  /** Its number in the benchmark: 1.2.16. Empty if the benchmark does not have it. */
   readonly cis: string;
   readonly title: string;
   /** you: quorate cannot decide it, because it depends on your workloads and people. */
@@ -46,6 +46,8 @@ export interface SeenCluster {
 }
 
 export interface ClusterControl extends Described {
+  /** It also goes by the configuration file of a component, which a flag names. */
+  readonly reads?: readonly [program: ProgramName, flag: string];
   look(cluster: SeenCluster): Finding;
 }
 
@@ -62,6 +64,10 @@ export const UP = 'quorate up';
 
 export function judged(isGood: boolean, found: string, fix?: string): Finding {
   return { verdict: isGood ? 'good' : 'bad', found, ...(isGood || fix === undefined ? {} : { fix }) };
+}
+
+export function unseen(found: string): Finding {
+  return { verdict: 'unseen', found };
 }
 
 /** The first names, and how many more there are. */

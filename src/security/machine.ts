@@ -1,5 +1,5 @@
 // What the controls see of one machine, read in one command.
-import { parse } from 'yaml';
+import { isMap, parseDocument } from 'yaml';
 import { KUBERNETES_DIR } from '../certificates/pki/names.ts';
 import type { Context } from '../core/context.ts';
 import { fromBase64 } from '../core/text.ts';
@@ -35,7 +35,7 @@ export interface ConfigFile {
 export interface Program {
   /** Values by flag, in their order. */
   readonly flags: Readonly<Record<string, readonly string[]>>;
-  /** Configuration files by the flag that names them. */
+  /** Configuration files by the flag that names them, if they can be read. */
   readonly files: Readonly<Record<string, ConfigFile>>;
 }
 
@@ -48,6 +48,10 @@ export interface SeenMachine {
   readonly authorities: Readonly<Record<string, string>>;
   /** Kinds of encryption providers of the API server; the first one writes. */
   readonly providers: readonly string[];
+  /** Flags in the manifests of static pods that can be read. */
+  readonly manifests?: Readonly<Partial<Record<ProgramName, Program['flags']>>>;
+  /** The table inet quorate as nft lists it. Empty: there is none. Absent: nft failed. */
+  readonly firewall?: string;
 }
 
 /** A slash at the end means everything below. */
@@ -73,8 +77,13 @@ export async function lookAtSecurity(ctx: Context, machine: Machine): Promise<Se
 export function parseSecurity(name: string, text: string): SeenMachine {
   const records = text.split('\n').map((line) => line.split('\t'));
   const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
+  const [firewall] = of('firewall').map(([data = '']) => fromBase64(data));
   return {
     name,
+    firewall,
+    manifests: Object.fromEntries(
+      of('manifest').map(([program = '', data = '']) => [program, manifestFlags(program, data)]),
+    ),
     hostname: of('hostname')[0]?.[0] ?? '',
     files: of('file').map(([kind, mode = '0', owner = '', path = '']) => ({
       path: path.replace(/(?<=.)\/$/, ''),
@@ -100,7 +109,10 @@ function programsOf(words: readonly string[][], configs: readonly string[][]): S
         {
           flags: flagsOf(rest),
           files: Object.fromEntries(
-            files.map(([, flag = '', state, data = '']) => [flag, configFile(fromBase64(data), state === 'stale')]),
+            files.flatMap(([, flag = '', state, data = '']) => {
+              const content = contentOf(data);
+              return content === undefined ? [] : [[flag, { content, isStale: state === 'stale' }]];
+            }),
           ),
         },
       ];
@@ -108,8 +120,16 @@ function programsOf(words: readonly string[][], configs: readonly string[][]): S
   );
 }
 
-function configFile(text: string, isStale: boolean): ConfigFile {
-  return { content: parse(text) ?? {}, isStale };
+/** Undefined unless it is a YAML map: an empty one would read as upstream's defaults. */
+function contentOf(base64: string): ConfigFile['content'] | undefined {
+  const document = parseDocument(fromBase64(base64));
+  return document.errors.length === 0 && isMap(document.contents) ? document.toJS() : undefined;
+}
+
+function manifestFlags(program: string, base64: string): Program['flags'] | undefined {
+  const containers = (contentOf(base64)?.spec as { readonly containers?: unknown } | undefined)?.containers;
+  const own = Array.isArray(containers) ? containers.find((container) => container?.name === program) : undefined;
+  return own && flagsOf([own.command ?? [], own.args ?? []].flat().map(String));
 }
 
 /** `--flag=value`, `--flag value`, and `--flag` for true. Underscores are hyphens, as in Kubernetes. */

@@ -26,7 +26,6 @@ describe('security check', () => {
       { state: 'failed', evidence: [{ found: `${CONF} has 0644`, machines: ['cp2'] }] },
     ]);
     const [, ...fix] = report.controls[0]?.fixes[0]?.split(' ') ?? [];
-    // Options of quorate go before the name of the machine.
     expect(fix.slice(0, 3)).toEqual(['machine', 'exec', 'cp2']);
     const repaired = await quorate(['machine', 'exec', '-f', CLUSTER_FILE, ...fix.slice(2)]);
     expect(repaired.exitCode).toBe(0);

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Prints what the controls of `quorate security check` look at, in records separated by tabs: owners and modes of files,
-# words of running programs, and their configuration. Arguments: paths; a slash at the end means everything below.
+# words of running programs, their configuration, and the firewall. Arguments: paths; a slash at the end means
+# everything below.
 set -u
 export LC_ALL=C
 printf 'hostname\t%s\n' "$(cat /proc/sys/kernel/hostname)"
@@ -11,6 +12,18 @@ done
 for path in /etc/kubernetes/pki/ca.crt /etc/kubernetes/pki/etcd/ca.crt; do
   [ ! -f "$path" ] || printf 'authority\t%s\t%s\n' "$path" "$(sha256sum < "$path")"
 done
+for program in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+  path=/etc/kubernetes/manifests/$program.yaml
+  [ ! -f "$path" ] || printf 'manifest\t%s\t%s\n' "$program" "$(base64 -w0 < "$path")"
+done
+# Without a record, nft failed. An empty one means that the table is gone.
+if tables=$(nft list tables 2>/dev/null); then
+  if ! printf '%s\n' "$tables" | grep -qx 'table inet quorate'; then
+    printf 'firewall\t\n'
+  elif table=$(nft list table inet quorate 2>/dev/null); then
+    printf 'firewall\t%s\n' "$(printf '%s\n' "$table" | base64 -w0)"
+  fi
+fi
 
 # words PROCESS: its command line, a word in each line.
 words() { tr '\0\n' '\n ' < "$1/cmdline"; }

@@ -66,6 +66,7 @@ const anonymous = programControl(
   API,
   {
     expects: 'no anonymous requests, or only for health checks, the version and cluster-info',
+    reads: 'authentication-config',
     look: (program) => {
       if (flagValue(program, 'anonymous-auth') === 'false') return judged(true, '--anonymous-auth=false');
       const file = program.files['authentication-config']?.content;
@@ -184,6 +185,7 @@ const schedulerProfiling = programControl(
   SCHEDULER,
   {
     expects: '--profiling=false',
+    reads: 'config',
     look: (program: Program) => {
       const file = program.files.config?.content;
       if (file === undefined)

@@ -1,6 +1,8 @@
 // Controls of section 2: etcd.
+
 import { certificatePath } from '../../certificates/pki/names.ts';
-import { ETCD_MACHINES, judged, type MachineControl } from '../control.ts';
+import { controlPlanes } from '../../spec/types.ts';
+import { ETCD_MACHINES, judged, type MachineControl, unseen } from '../control.ts';
 import { areSet, isNotSetTo, isSetTo } from './flags.ts';
 
 const ownAuthority: MachineControl = {
@@ -11,10 +13,12 @@ const ownAuthority: MachineControl = {
   expects: "another authority than the API server's",
   fix: 'quorate certs rotate-ca',
   on: (machine, spec) => machine.role === 'control-plane' || ETCD_MACHINES(machine, spec),
-  look: ({ authorities }) => {
+  look: ({ name, authorities }, spec) => {
     const [cluster, etcd] = [authorities[certificatePath('ca')], authorities[certificatePath('etcd/ca')]];
-    // Machines of role etcd have only one of them.
-    if (cluster === undefined || etcd === undefined) return undefined;
+    // Machines of role etcd may have only one of them.
+    const isPlane = controlPlanes(spec).some((machine) => machine.name === name);
+    if (cluster === undefined || etcd === undefined)
+      return isPlane ? unseen('a CA certificate cannot be read') : undefined;
     return judged(cluster !== etcd, cluster === etcd ? 'both are the same' : 'two different authorities');
   },
 };

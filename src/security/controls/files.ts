@@ -12,6 +12,7 @@ import {
   PROXIED_NODES,
   someOf,
   UP,
+  unseen,
 } from '../control.ts';
 import type { SeenFile, SeenMachine } from '../machine.ts';
 
@@ -22,6 +23,8 @@ interface FileQuestion {
   readonly what: string;
   readonly on: Place;
   readonly paths: RegExp;
+  /** Machines that must have such a file. Default: all of `on`. */
+  readonly needed?: Place;
   /** The mode of a directory counts, not that of files. */
   readonly isDirectory?: true;
 }
@@ -29,9 +32,9 @@ interface FileQuestion {
 const ROOT = 'root:root';
 
 /** The least open mode that the benchmark accepts; stricter ones pass too. */
-function modeControl({ id, cis, what, on, paths, isDirectory }: FileQuestion, most = 0o600): MachineControl {
+function modeControl({ id, cis, what, on, paths, needed, isDirectory }: FileQuestion, most = 0o600): MachineControl {
   const wanted = most.toString(8).padStart(4, '0');
-  return fileControl({ id: `${id}-mode`, cis, on, paths }, `${what}: mode`, {
+  return fileControl({ id: `${id}-mode`, cis, on, paths, needed }, `${what}: mode`, {
     expects: `${wanted} or stricter`,
     concerns: (file) => file.isDirectory === isDirectory,
     isGood: ({ mode }) => (mode & ~most & 0o777) === 0,
@@ -40,8 +43,8 @@ function modeControl({ id, cis, what, on, paths, isDirectory }: FileQuestion, mo
   });
 }
 
-function ownerControl({ id, cis, what, on, paths }: FileQuestion, wanted = ROOT): MachineControl {
-  return fileControl({ id: `${id}-owner`, cis, on, paths }, `${what}: owner`, {
+function ownerControl({ id, cis, what, on, paths, needed }: FileQuestion, wanted = ROOT): MachineControl {
+  return fileControl({ id: `${id}-owner`, cis, on, paths, needed }, `${what}: owner`, {
     expects: wanted,
     concerns: () => true,
     isGood: ({ owner }) => owner === wanted,
@@ -59,7 +62,7 @@ interface FileRule {
 }
 
 function fileControl(
-  { id, cis, on, paths }: Omit<FileQuestion, 'what'>,
+  { id, cis, on, paths, needed = on }: Omit<FileQuestion, 'what'>,
   title: string,
   { expects, concerns, isGood, shown, repair }: FileRule,
 ): MachineControl {
@@ -71,9 +74,10 @@ function fileControl(
     owner: 'quorate',
     expects,
     fix: UP,
-    look: ({ name, files }: SeenMachine) => {
+    look: ({ name, files }: SeenMachine, spec) => {
       const found = files.filter((file) => paths.test(file.path) && concerns(file));
-      if (found.length === 0) return undefined;
+      const isNeeded = spec.machines.some((machine) => machine.name === name && needed(machine, spec));
+      if (found.length === 0) return isNeeded ? unseen('no such file was found') : undefined;
       const wrong = found.filter((file) => !isGood(file));
       if (wrong.length === 0) return judged(true, [...new Set(found.map(shown))].sort().join(', '));
       const command = shellJoin([
@@ -98,7 +102,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
   ['1.1.1', '1.1.2', manifest('kube-apiserver', 'the API server')],
   ['1.1.3', '1.1.4', manifest('kube-controller-manager', 'the controller manager')],
   ['1.1.5', '1.1.6', manifest('kube-scheduler', 'the scheduler')],
-  ['1.1.7', '1.1.8', manifest('etcd', 'etcd')],
+  ['1.1.7', '1.1.8', { ...manifest('etcd', 'etcd'), needed: ETCD_MACHINES }],
   [
     '1.1.9',
     '1.1.10',
@@ -106,6 +110,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
       id: 'pod-network-files',
       what: 'files of the pod network',
       on: NODES,
+      needed: (_machine, { networking }) => networking.cni !== 'none',
       paths: /^\/(etc\/cni\/net\.d|var\/lib\/cni\/networks)\/.*(?<!\.lock|\/lock)$/,
     },
   ],
@@ -156,6 +161,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
       id: 'kube-proxy-kubeconfig',
       what: 'kubeconfig of kube-proxy, if the machine has one',
       on: PROXIED_NODES,
+      needed: () => false,
       paths: exactly('/etc/kubernetes/kube-proxy.conf'),
     },
   ],
@@ -199,6 +205,7 @@ const DATA = {
   isDirectory: true,
 } as const;
 const HOLDERS: Place = (machine, spec) => NODES(machine, spec) || ETCD_MACHINES(machine, spec);
+const SERVERS: Place = (machine, spec) => CONTROL_PLANES(machine, spec) || ETCD_MACHINES(machine, spec);
 const below = (ending: string) => new RegExp(`^${PKI_DIR}/.*${ending}$`);
 
 export const FILE_CONTROLS: readonly MachineControl[] = [
@@ -216,5 +223,12 @@ export const FILE_CONTROLS: readonly MachineControl[] = [
     paths: new RegExp(`^${PKI_DIR}(/.*)?$`),
   }),
   modeControl({ id: 'certificates', cis: '1.1.20', what: 'certificates', on: HOLDERS, paths: below('\\.crt') }, 0o644),
-  modeControl({ id: 'keys', cis: '1.1.21', what: 'private keys', on: HOLDERS, paths: below('\\.key') }),
+  modeControl({
+    id: 'keys',
+    cis: '1.1.21',
+    what: 'private keys',
+    on: HOLDERS,
+    needed: SERVERS,
+    paths: below('\\.key'),
+  }),
 ];

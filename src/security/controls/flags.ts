@@ -10,11 +10,12 @@ import {
   type Place,
   PROXIED_NODES,
   UP,
+  unseen,
 } from '../control.ts';
 import type { Program, ProgramName, SeenMachine } from '../machine.ts';
 
 /** Machines that have to run a program. */
-const PLACES: Readonly<Record<ProgramName, Place>> = {
+export const PLACES: Readonly<Record<ProgramName, Place>> = {
   etcd: ETCD_MACHINES,
   'kube-apiserver': CONTROL_PLANES,
   'kube-controller-manager': CONTROL_PLANES,
@@ -30,6 +31,8 @@ interface ProgramQuestion {
   /** Default: quorate. */
   readonly owner?: 'you';
   readonly fix?: string;
+  /** The flag that names a configuration file which `look` reads. */
+  readonly reads?: string;
   readonly look: (program: Program, machine: SeenMachine, spec: ClusterSpec) => Finding;
 }
 
@@ -37,7 +40,7 @@ interface ProgramQuestion {
 export function programControl(
   [cis, id, title]: Head,
   name: ProgramName,
-  { expects, owner, fix = UP, look }: ProgramQuestion,
+  { expects, owner, fix = UP, reads, look }: ProgramQuestion,
 ): MachineControl {
   return {
     id,
@@ -49,11 +52,16 @@ export function programControl(
     on: PLACES[name],
     look: (machine, spec) => {
       const program = machine.programs[name];
-      return program === undefined
-        ? { verdict: 'unseen', found: `${name} does not run` }
-        : look(program, machine, spec);
+      if (program === undefined) return unseen(`${name} does not run`);
+      return (reads === undefined ? undefined : unreadable(program, reads)) ?? look(program, machine, spec);
     },
   };
+}
+
+/** The program goes by a file that was deleted, emptied or damaged since. */
+export function unreadable(program: Program, flag: string): Finding | undefined {
+  const path = flagValue(program, flag);
+  return path && program.files[flag] === undefined ? unseen(`${path} cannot be read`) : undefined;
 }
 
 /** Of a repeated flag, the last value counts. */

@@ -36,6 +36,7 @@ interface KubeletQuestion {
 function kubeletControl(head: Head, question: KubeletQuestion): MachineControl {
   return programControl(head, 'kubelet', {
     ...question,
+    reads: 'config',
     look: (program, machine, spec) => {
       const file = program.files.config;
       if (file === undefined) return { verdict: 'unseen', found: 'the kubelet has no configuration file' };
@@ -197,6 +198,7 @@ export const KUBELET_CONTROLS: readonly MachineControl[] = [
 export const KUBE_PROXY_CONTROLS: readonly MachineControl[] = [
   programControl(['4.3.1', 'kube-proxy-metrics', 'Metrics of kube-proxy are served on loopback only'], 'kube-proxy', {
     expects: 'metricsBindAddress: 127.0.0.1:10249',
+    reads: 'config',
     look: (program, _machine, spec) => {
       const field = fieldOf(program.files.config?.content, 'metricsBindAddress');
       const address = String(flagValue(program, 'metrics-bind-address') ?? field ?? '127.0.0.1:10249');

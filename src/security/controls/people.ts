@@ -23,6 +23,7 @@ function signIn(head: Head, instead: string): MachineControl {
     owner: 'you',
     expects: 'an identity provider',
     fix: OIDC,
+    reads: 'authentication-config',
     look: (program) => {
       const issuers = issuersOf(program);
       const found = issuers.length === 0 ? 'no identity provider' : `people can sign in with ${issuers.join(', ')}`;
@@ -51,6 +52,7 @@ const QUESTIONS: readonly AuditQuestion[] = [
 const auditPolicy = programControl(['3.2.2', 'audit-policy', 'The audit log has what matters, and no secrets'], API, {
   expects: 'metadata of Secrets, ConfigMaps and tokens; at least metadata of changed workloads, exec and proxies',
   fix: 'in cluster.yaml, correct apiServer.auditPolicy, or remove it for the policy of quorate',
+  reads: 'audit-policy-file',
   look: (program) => {
     const policy = program.files['audit-policy-file']?.content;
     if (policy === undefined) return judged(false, 'there is no audit policy');

@@ -9,6 +9,7 @@ const LEVELS = ['privileged', 'baseline', 'restricted'] as const;
 type Level = (typeof LEVELS)[number];
 
 const ENFORCE = 'pod-security.kubernetes.io/enforce';
+const ADMISSION = ['kube-apiserver', 'admission-control-config-file'] as const;
 
 interface Defaults {
   readonly level: string;
@@ -63,6 +64,7 @@ function podControl([cis, id, title]: Head, { level, breaks }: PodRule): Cluster
     owner: 'you',
     expects: `Pod Security level ${level} in your namespaces`,
     fix: labelling(['NAMESPACE'], level),
+    reads: ADMISSION,
     look: (cluster) => {
       const open = openNamespaces(cluster, level);
       if (open.length === 0) return judged(true, `all of your namespaces enforce ${level}`);
@@ -91,6 +93,7 @@ const policyInForce: ClusterControl = {
   owner: 'you',
   expects: 'Pod Security level baseline or restricted in your namespaces, or another policy engine',
   fix: labelling(['NAMESPACE'], 'baseline'),
+  reads: ADMISSION,
   look: (cluster) => {
     const open = openNamespaces(cluster, 'baseline');
     const found = open.length === 0 ? 'all of your namespaces' : `no policy in ${someOf(open)}`;

@@ -110,15 +110,18 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
       return judged(false, `your namespaces: ${someOf(names)}`);
     },
   },
-  nothingFound(['5.6.2', 'seccomp-profiles', 'Pods have a seccomp profile'], {
-    expects: 'no pod without one',
-    none: 'no pod',
-    fix: 'in cluster.yaml: kubelet: { seccompDefault: true }',
-    find: (cluster) => {
-      const hasDefault = hasSeccompDefault(cluster);
-      return podsOf(cluster, (pod) => lacksSeccomp(pod, hasDefault));
-    },
-  }),
+  {
+    reads: ['kubelet', 'config'],
+    ...nothingFound(['5.6.2', 'seccomp-profiles', 'Pods have a seccomp profile'], {
+      expects: 'no pod without one',
+      none: 'no pod',
+      fix: 'in cluster.yaml: kubelet: { seccompDefault: true }',
+      find: (cluster) => {
+        const hasDefault = hasSeccompDefault(cluster);
+        return podsOf(cluster, (pod) => lacksSeccomp(pod, hasDefault));
+      },
+    }),
+  },
   nothingFound(['5.6.3', 'security-contexts', 'Pods say which privileges they need'], {
     expects: 'no pod without a securityContext',
     none: 'no pod',

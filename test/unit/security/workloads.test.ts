@@ -137,7 +137,7 @@ describe('workloads', () => {
   ])('%s names the pods', (cis, bad) => {
     const control = check({ pods: [bad] })(cis);
     expect([control.state, found(control)]).toEqual(['yours', expect.stringContaining('default/app')]);
-    expect(check({ pods: [] })(cis).state).toBe('passed');
+    expect(check({ pods: EMPTY.pods })(cis).state).toBe('passed');
   });
 
   it('need no seccomp profile of their own where kubelets have a default', () => {

@@ -15,7 +15,7 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 
 export const command: CommandDefinition = {
   kind: 'SecurityCheck',
-  description: `Compares the running cluster with the ${BENCHMARK}: owners and modes of files, flags and configuration of running programs, and objects in the API. Shows what it found for each control, and how to fix what fails. Changes nothing. The exit code is 7 if a control fails, and 12 if a machine or the API does not answer. Controls that are yours to decide do not count.`,
+  description: `Compares the running cluster with the ${BENCHMARK}: owners and modes of files, flags and configuration of running programs, and objects in the API. Without --section it also checks that the firewall is loaded and that components run with the flags of their manifests. Shows what it found for each control, and how to fix what fails. Changes nothing. The exit code is 7 if a control fails, and 12 if something could not be read. Controls that are yours to decide do not count.`,
   examples: [
     ['quorate security check', 'the whole cluster'],
     ['quorate security check cp1 w1', 'only what these machines show'],
@@ -42,9 +42,10 @@ export async function run(
   return { data: report, text: (theme) => renderSecurity(report, theme), exitCode: exitCodeOf(report) };
 }
 
-export function exitCodeOf({ counts, silent }: SecurityReport): number {
-  if (counts.failed > 0) return FAMILIES.kube;
-  return counts.unknown > 0 || silent.length > 0 ? FAMILIES.incomplete : 0;
+export function exitCodeOf({ controls, inForce, silent }: SecurityReport): number {
+  const has = (wanted: State) => [...controls, ...inForce].some(({ state }) => state === wanted);
+  if (has('failed')) return FAMILIES.kube;
+  return has('unknown') || silent.length > 0 ? FAMILIES.incomplete : 0;
 }
 
 const HEADINGS: Readonly<Record<State, string>> = {
@@ -57,14 +58,18 @@ const HEADINGS: Readonly<Record<State, string>> = {
 
 /** The summary, then every control: those that need attention first. */
 export function renderSecurity(report: SecurityReport, theme: Theme): string {
-  const { cluster, counts, controls, silent } = report;
+  const { cluster, counts, controls, inForce, silent } = report;
   const { style, glyphs } = theme;
   const shown = STATES.filter((state) => counts[state] > 0);
   const summary = shown.map((state) => `${counts[state]} ${HEADINGS[state].toLowerCase()}`).join(', ');
-  const paint = counts.failed > 0 ? style.red : counts.unknown > 0 ? style.yellow : style.green;
+  const code = exitCodeOf(report);
+  const paint = code === 0 ? style.green : code === FAMILIES.incomplete ? style.yellow : style.red;
+  const more = inForce.filter(({ state }) => state !== 'not-applicable');
+  const beside = more.some(({ state }) => state === 'failed') ? '; a check beside the benchmark failed' : '';
   return [
-    `${paint(`cluster ${cluster}: ${summary}`)}  ${style.dim(report.benchmark)}`,
+    `${paint(`cluster ${cluster}: ${summary}${beside}`)}  ${style.dim(report.benchmark)}`,
     ...silent.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} did not answer: ${reason}`)),
+    ...(more.length === 0 ? [] : ['', style.bold('Beside the benchmark'), ...controlLines(more, theme)]),
     '',
     renderTable(columns(controls), sectionsOf(controls), theme),
     ...shown.flatMap((state) => [
@@ -118,7 +123,7 @@ function headOf({ cis, title, state, evidence }: CheckedControl, { style, glyphs
     'not-applicable': style.dim(glyphs.skipped),
   };
   const found = isOpen(state) ? '' : style.dim(evidence.map((each) => each.found).join('; '));
-  return `${signs[state]} ${cis.padEnd(6)} ${title}  ${found}`.trimEnd();
+  return `${signs[state]} ${cis === '' ? '' : `${cis.padEnd(6)} `}${title}  ${found}`.trimEnd();
 }
 
 /** Evidence and fix, where something is left to do. */
