@@ -6,13 +6,16 @@ import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, thisHost } from './host/index.ts';
-import { isLocal } from './host/types.ts';
+import { isLocal, warning } from './host/types.ts';
 import { judgeMachines, lookRequests, type MachineResult } from './machines/index.ts';
+import { seenMachines } from './machines/types.ts';
 
 export interface DoctorReport {
   readonly cluster: string;
-  /** failed: `quorate up` would fail. */
+  /** failed: `quorate up` would fail. ok: every check that applies was made. */
   readonly verdict: 'ok' | 'warning' | 'failed';
+  /** Machines that answer, and whose ports, firewalls and kernel modules are unknown. */
+  readonly uninspected?: readonly string[];
   readonly checks: readonly (HostResult & Partial<Pick<MachineResult, 'machines'>>)[];
 }
 
@@ -40,20 +43,29 @@ export async function doctor(ctx: Context, spec: ClusterSpec, options: DoctorOpt
     ctx.emit('condition.changed', { condition: check.title, state, detail: result.evidence, elapsedMs });
     checks.push(result);
   }
-  const all = [...checks, ...(await checkMachines(ctx, spec, options))];
-  return { cluster: spec.name, verdict: verdictOf(all), checks: all };
+  const { checks: ofMachines, uninspected } = await checkMachines(ctx, spec, options);
+  const all = [...checks, ...ofMachines];
+  return { cluster: spec.name, verdict: verdictOf(all), checks: all, uninspected };
 }
 
-async function checkMachines(ctx: Context, spec: ClusterSpec, options: DoctorOptions): Promise<readonly HostResult[]> {
+async function checkMachines(
+  ctx: Context,
+  spec: ClusterSpec,
+  options: DoctorOptions,
+): Promise<Pick<DoctorReport, 'checks' | 'uninspected'>> {
   // Only root can enter local machines; a check of this host reports that.
-  if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return [];
+  if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [] };
   const fleet = openFleet(ctx, spec, options);
   const looks = lookRequests(spec, { onlyNew: false, diskMs: DISK_MS });
   const observed = await observe(ctx, fleet, { parts: [], looks });
   const answers = answerResults(spec, observed);
-  const hasAnswers = spec.machines.some(({ name }) => observed.machines[name]?.facts !== undefined);
-  if (!hasAnswers) return answers;
-  return [...answers, ...judgeMachines({ spec, observed })];
+  const seen = seenMachines({ spec, observed });
+  if (seen.length === 0) return { checks: answers };
+  const uninspected = seen.flatMap(({ machine, look }) => (look === undefined ? [machine.name] : []));
+  return {
+    checks: [...answers, ...judgeMachines({ spec, observed })],
+    ...(uninspected.length === 0 ? {} : { uninspected }),
+  };
 }
 
 function answerResults(spec: ClusterSpec, { machines }: Observed): readonly MachineResult[] {
@@ -65,6 +77,9 @@ function answerResults(spec: ClusterSpec, { machines }: Observed): readonly Mach
       : [{ ...about, state: 'failed', evidence: error.message, fix: error.hint, machines: [name] }];
   });
   const seen = spec.machines.map(({ name }) => name).filter((name) => machines[name]?.facts !== undefined);
+  const off = spec.machines.map(({ name }) => name).filter((name) => machines[name]?.state === 'stopped');
+  if (off.length > 0)
+    return [...silent, { ...about, ...warning(`off: ${off.join(', ')}`, 'quorate up'), machines: off }];
   if (silent.length > 0 || seen.length === 0) return silent;
   return [{ ...about, state: 'ok', evidence: seen.join(', '), machines: seen }];
 }
@@ -72,5 +87,5 @@ function answerResults(spec: ClusterSpec, { machines }: Observed): readonly Mach
 function verdictOf(checks: readonly HostResult[]): DoctorReport['verdict'] {
   const has = (state: HostResult['state']) => checks.some((check) => check.state === state);
   if (has('failed')) return 'failed';
-  return has('warning') ? 'warning' : 'ok';
+  return has('warning') || checks.some(({ unchecked }) => unchecked) ? 'warning' : 'ok';
 }

@@ -9,7 +9,8 @@ import { QuorateError } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { HOST_CHECKS, type HostResult, installCommand, runHostCheck, thisHost } from './host/index.ts';
 import { type MachineResult, machineProblems } from './machines/index.ts';
-import { isNewMachine } from './machines/types.ts';
+import { isNewMachine, seenMachines } from './machines/types.ts';
+import { NOT_INSPECTED } from './machines/unchecked.ts';
 
 /** Too slow for a preflight, and only a warning. */
 const LEFT_TO_DOCTOR = ['disk-latency'];
@@ -42,6 +43,9 @@ export async function preflight(
   refuseForeign(spec, observed);
   const problems = machineProblems({ spec, observed });
   refuseUnfit(problems.filter(({ state }) => state === 'failed'));
+  for (const { machine, look, isNew } of seenMachines({ spec, observed }))
+    if (isNew && look === undefined && machine.driver !== 'local')
+      ctx.emit('warning', { text: `ports, firewall and kernel of ${machine.name} are not checked: ${NOT_INSPECTED}` });
   // The first `up` warned about machines that have joined.
   const newcomers = seen.flatMap(({ name, facts }) => (facts !== undefined && isNewMachine(facts) ? [name] : []));
   for (const { evidence, fix } of problems.filter(({ machines }) => machines.some((name) => newcomers.includes(name))))
@@ -63,7 +67,12 @@ async function checkThisHost(ctx: Context, spec: ClusterSpec, bundle?: BundleOpe
   const results = await Promise.all(checks.map((check) => runHostCheck(ctx, check, question)));
   const failures = results.filter(({ state }) => state === 'failed');
   const [first] = failures;
-  if (!first) return;
+  if (!first) {
+    // A clock without NTP is usual in containers.
+    for (const { title, evidence } of results.filter(({ id, unchecked }) => unchecked && id !== 'clock'))
+      ctx.emit('warning', { text: `not checked: ${title}: ${evidence}` });
+    return;
+  }
   // One command installs all missing packages, also those that cause only a warning.
   const packages = first.packages && results.flatMap((result) => result.packages ?? []);
   throw new QuorateError(CODES[first.id] ?? 'HOST_UNFIT', failures.map(describe).join('\n'), {

@@ -8,7 +8,7 @@ import type { CommandDefinition, Result, Session } from '../command.ts';
 export const command: CommandDefinition = {
   kind: 'Doctor',
   description:
-    'Checks this host first: permissions, programs, memory, disk space and speed, kernel, subnets, virtual IP, clock, and where artifacts can come from. Then all machines of the cluster: addresses, resources, disks, kernels, clocks, ports, firewalls, name servers, and whether they reach each other. Changes nothing, except for scratch files that measure disks. The exit code is 3 if `quorate up` would fail.',
+    'Checks this host first: permissions, programs, memory, disk space and speed, kernel, subnets, virtual IP, clock, and where artifacts can come from. Then all machines of the cluster: addresses, resources, disks, kernels, clocks, ports, firewalls, name servers, and whether they reach each other. Changes nothing, except for scratch files that measure disks. The exit code is 3 if `quorate up` would fail, and 12 if a machine answers but could not be inspected.',
   examples: [
     ['quorate doctor', 'for ./cluster.yaml, or the demo'],
     ['quorate doctor -f prod.yaml -o json', 'for a script'],
@@ -21,26 +21,31 @@ export async function run(session: Session): Promise<Result> {
   return {
     data: report,
     text: (theme) => renderDoctor(report, theme),
-    exitCode: report.verdict === 'failed' ? FAMILIES.precondition : 0,
+    exitCode: report.verdict === 'failed' ? FAMILIES.precondition : report.uninspected ? FAMILIES.incomplete : 0,
   };
 }
 
 /** One line for each check with its evidence, then the fix. A single command installs all missing packages. */
-export function renderDoctor({ checks, cluster, verdict }: DoctorReport, { style, glyphs }: Theme): string {
+export function renderDoctor(
+  { checks, cluster, verdict, uninspected }: DoctorReport,
+  { style, glyphs }: Theme,
+): string {
   const signs = {
     ok: style.green(glyphs.ok),
     warning: style.yellow(glyphs.warning),
     failed: style.red(glyphs.failed),
     skipped: style.dim(glyphs.skipped),
   } as const;
-  const lines = checks.flatMap(({ state, title, evidence, fix, packages }) => [
-    `${signs[state]} ${title}  ${style.dim(evidence)}`,
+  const lines = checks.flatMap(({ state, title, evidence, fix, packages, unchecked }) => [
+    `${unchecked ? style.yellow(glyphs.unknown) : signs[state]} ${title}  ${style.dim(evidence)}`,
     ...(fix === undefined || packages !== undefined ? [] : [`    fix: ${fix}`]),
   ]);
   const packages = checks.flatMap((check) => check.packages ?? []);
   const install = packages.length === 0 ? [] : ['', 'install missing packages:', `  ${installCommand(packages)}`];
   const number = (state: string) => checks.filter((check) => check.state === state).length;
-  const counts = `${number('ok')} ok, ${count(number('warning'), 'warning')}, ${number('failed')} failed, ${number('skipped')} skipped`;
-  const verb = verdict === 'failed' ? 'cannot be built yet' : 'can be built';
+  const open = checks.filter(({ unchecked }) => unchecked).length;
+  const counts = `${number('ok')} ok, ${count(number('warning'), 'warning')}, ${number('failed')} failed, ${number('skipped') - open} skipped${open === 0 ? '' : `, ${open} not checked`}`;
+  const built = open === 0 ? 'can be built' : 'can be built as far as checked';
+  const verb = verdict === 'failed' ? 'cannot be built yet' : uninspected ? 'could not be checked' : built;
   return [...lines, ...install, '', `cluster ${cluster} ${verb}: ${counts}`].join('\n');
 }

@@ -1,7 +1,8 @@
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import type { Host } from './host.ts';
 import { carriesMachines } from './networks.ts';
-import { type HostCheck, ok, skipped, warning } from './types.ts';
+import { type HostCheck, ok, skipped, unchecked, warning } from './types.ts';
 
 /** A service that interferes with the network of a cluster. */
 interface Conflict {
@@ -60,7 +61,10 @@ async function isActive(ctx: Context, host: Host, { process, unit }: Conflict): 
   const { stdout } = await host.run(ctx, ['systemctl', 'is-active', unit], 3000);
   if (stdout.trim() === 'active') return true;
   // Without systemd, look for the process. The kernel cuts its name at 15 characters.
-  return (await host.run(ctx, ['pgrep', '-x', process.slice(0, 15)], 3000)).exitCode === 0;
+  const { exitCode } = await host.run(ctx, ['pgrep', '-x', process.slice(0, 15)], 3000);
+  if (exitCode > 1 && stdout.trim() === '')
+    throw new QuorateError('HOST_TOOL_MISSING', 'neither systemctl nor pgrep answers');
+  return exitCode === 0;
 }
 
 /** Docker sets the policy of the FORWARD chain to DROP. */
@@ -70,6 +74,7 @@ export const forwardPolicyCheck: HostCheck = {
   onlyLocal: true,
   run: async (ctx, { host }) => {
     const rules = await host.run(ctx, ['nft', 'list', 'ruleset']);
+    if (rules.exitCode !== 0) return unchecked('`nft list ruleset` fails');
     const dropping = [...rules.stdout.matchAll(/^table (\S+ \S+) \{|hook forward priority [^;]*; policy (\w+);/gm)];
     let table = '';
     const found: string[] = [];

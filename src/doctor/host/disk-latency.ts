@@ -6,7 +6,7 @@ import { messageOf } from '../../core/errors.ts';
 import { stateDir } from '../../core/paths.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { nearestExisting } from './host.ts';
-import { type HostCheck, type HostFinding, ok, skipped, warning } from './types.ts';
+import { type HostCheck, type HostFinding, ok, unchecked, warning } from './types.ts';
 
 // etcd's own test (etcd.io FAQ, "How to test disk": fio --rw=write --ioengine=sync --fdatasync=1 --bs=2300
 // --size=22m).
@@ -82,7 +82,7 @@ export const diskLatencyCheck: HostCheck = {
       return judgeLatency(await measureSync(ctx, directory), stateDir());
     } catch (error) {
       throwIfAborted(ctx);
-      return skipped(`could not be measured: ${messageOf(error)}`);
+      return unchecked(`could not be measured: ${messageOf(error)}`);
     }
   },
 };

@@ -21,7 +21,7 @@ import {
   sshToolsCheck,
   systemCheck,
 } from './system.ts';
-import { type HostCheck, type HostFinding, type HostQuestion, isLocal, skipped } from './types.ts';
+import { type HostCheck, type HostFinding, type HostQuestion, isLocal, skipped, unchecked } from './types.ts';
 
 export { type Host, thisHost } from './host.ts';
 export { type HostCheck, type HostFinding, type HostQuestion, type HostState, installCommand } from './types.ts';
@@ -67,7 +67,7 @@ export interface HostResult extends HostFinding {
   readonly title: string;
 }
 
-/** A check that throws is skipped, with the reason. */
+/** A check that throws is unchecked, with the reason. */
 export async function runHostCheck(ctx: Context, check: HostCheck, question: HostQuestion): Promise<HostResult> {
   return { id: check.id, title: check.title, ...(await answer(ctx, check, question)) };
 }
@@ -78,6 +78,6 @@ async function answer(ctx: Context, check: HostCheck, question: HostQuestion): P
     return await check.run(ctx, question);
   } catch (error) {
     throwIfAborted(ctx);
-    return skipped(`could not be checked: ${messageOf(error)}`);
+    return unchecked(`could not be checked: ${messageOf(error)}`);
   }
 }

@@ -1,7 +1,7 @@
 import { MINIMUM_SYSCTLS } from '../../node/kernel-settings.ts';
 import tryBpf from '../../node/scripts/try-bpf.pl';
 import type { Host } from './host.ts';
-import { failed, type HostCheck, type HostFinding, ok, skipped, warning } from './types.ts';
+import { failed, type HostCheck, type HostFinding, ok, skipped, unchecked, warning } from './types.ts';
 
 /** A kernel feature, and a command that tries it in a temporary network namespace. */
 interface Feature {
@@ -36,8 +36,8 @@ export const kernelNetworkCheck: HostCheck = {
   title: 'the kernel has all network features',
   onlyLocal: true,
   run: async (ctx, { host }) => {
-    if (!host.isRoot) return skipped('only root can try them');
-    if ((await host.which('unshare')) === undefined) return skipped('unshare is not installed');
+    if (!host.isRoot) return unchecked('only root can try them');
+    if ((await host.which('unshare')) === undefined) return unchecked('unshare is not installed');
     const missing: Feature[] = [];
     for (const feature of FEATURES) {
       const { exitCode } = await host.run(ctx, ['unshare', '--net', ...feature.argv]);
@@ -59,13 +59,13 @@ export const ciliumCheck: HostCheck = {
   onlyLocal: true,
   run: async (ctx, { host, spec }) => {
     if (spec.networking.cni !== 'cilium') return skipped('the cluster has another pod network');
-    if (!host.isRoot) return skipped('only root can try it');
+    if (!host.isRoot) return unchecked('only root can try it');
     const { exitCode, stdout, stderr } = await host.run(ctx, [
       'perl',
       '-e',
       `${tryBpf}print join(', ', missing_bpf());`,
     ]);
-    if (exitCode !== 0) return skipped(`could not be tried: ${stderr.trim()}`);
+    if (exitCode !== 0) return unchecked(`could not be tried: ${stderr.trim()}`);
     const hasTree = await hasFilesystem(host, 'cgroup2');
     const missing = [stdout.trim(), hasTree ? '' : 'control groups v2'].filter((text) => text !== '').join(', ');
     if (missing !== '')
@@ -127,15 +127,20 @@ export const sysctlCheck: HostCheck = {
   onlyLocal: true,
   run: async (_ctx, { host }) => {
     const low: string[] = [];
+    const unread: string[] = [];
     for (const [name, need] of Object.entries(MINIMUM_SYSCTLS)) {
       const value = Number((await host.read(`/proc/sys/${name.replaceAll('.', '/')}`)) ?? Number.NaN);
+      if (Number.isNaN(value)) unread.push(name);
       if (value < need) low.push(`${name}=${need} (is ${value})`);
     }
-    if (low.length === 0) return ok('all are high enough');
-    const isReadOnly = /^\S+ \/proc\/sys \S+ ro[,\s]/m.test((await host.read('/proc/self/mounts')) ?? '');
+    const mounts = low.length === 0 ? '' : await host.read('/proc/self/mounts');
+    if (mounts === undefined) return unchecked('/proc/self/mounts cannot be read');
+    const isReadOnly = /^\S+ \/proc\/sys \S+ ro[,\s]/m.test(mounts);
     const settings = low.map((text) => text.split(' ')[0]).join(' ');
     if (isReadOnly)
       return failed(`too low and /proc/sys is read-only: ${low.join(', ')}`, `on the host: sysctl -w ${settings}`);
+    if (unread.length > 0) return unchecked(`${unread.join(', ')} cannot be read`);
+    if (low.length === 0) return ok('all are high enough');
     return ok(`quorate up raises ${low.join(', ')}, and quorate down restores them`);
   },
 };
@@ -152,7 +157,7 @@ export const nofileCheck: HostCheck = {
   run: async (_ctx, { host }) => {
     const limits = (await host.read('/proc/self/limits')) ?? '';
     const hard = /^Max open files\s+\S+\s+(\S+)/m.exec(limits)?.[1];
-    if (hard === undefined) return skipped('/proc/self/limits has no value');
+    if (hard === undefined) return unchecked('/proc/self/limits has no value');
     const value = hard === 'unlimited' ? Number.POSITIVE_INFINITY : Number(hard);
     const evidence = `hard limit ${hard}`;
     const fix = 'raise it where quorate is started: ulimit -Hn 524288   # or LimitNOFILE= in its unit';

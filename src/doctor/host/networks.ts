@@ -1,9 +1,10 @@
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
 import { cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Host } from './host.ts';
-import { failed, type HostCheck, type HostFinding, isLocal, ok, skipped, warning } from './types.ts';
+import { failed, type HostCheck, type HostFinding, isLocal, ok, skipped, unchecked, warning } from './types.ts';
 
 /** A network of the cluster. */
 interface Range {
@@ -23,7 +24,7 @@ export const subnetCheck: HostCheck = {
   title: "the cluster's subnets are free on this host",
   run: async (ctx, { host, spec }) => {
     const routes = await readRoutes(ctx, host);
-    if (!routes) return skipped('`ip` is not installed');
+    if (!routes) return unchecked('`ip` is not installed');
     const isMachine = await hasJoined(host, spec);
     const isOwn = (route: HostNetwork) => isOwnBridge(route, spec) || (isMachine && POD_DEVICES.test(route.device));
     const clashes = rangesOf(spec).flatMap((range) =>
@@ -70,7 +71,7 @@ export const defaultRouteCheck: HostCheck = {
   title: 'machines can reach other networks',
   run: async (ctx, { host, spec }) => {
     const routes = await readRoutes(ctx, host);
-    if (!routes) return skipped('`ip` is not installed');
+    if (!routes) return unchecked('`ip` is not installed');
     const defaults = routes.filter(({ destination }) => destination === 'default');
     const fixed = `all ${spec.machines.length} machines have a fixed address`;
     if (defaults.length === 0 && (await carriesMachines(ctx, host, spec))) {
@@ -91,7 +92,7 @@ export const vipCheck: HostCheck = {
     const { vip, port } = spec.endpoint;
     if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');
     if (vip === undefined) return skipped(`${spec.endpoint.host} is a name`);
-    const own = (await readAddresses(ctx, host)) ?? [];
+    const own = known(await readAddresses(ctx, host));
     const holder = own.find(({ address }) => address === vip);
     if (holder && (await hasJoined(host, spec)))
       return ok(`${vip}: this host is a machine of the cluster, and holds it`);
@@ -116,7 +117,7 @@ export const endpointNameCheck: HostCheck = {
     const { name, vip } = spec.endpoint;
     if (name === undefined || vip === undefined) return skipped('the endpoint has no name beside an address');
     const { exitCode, stdout } = await host.run(ctx, ['getent', 'ahostsv4', name]);
-    if (exitCode === NO_PROGRAM) return skipped('`getent` is not installed');
+    if (exitCode === NO_PROGRAM) return unchecked('`getent` is not installed');
     const found = [...new Set(stdout.split('\n').flatMap((line) => line.split(/\s+/)[0] || []))];
     const record = `add the DNS record: ${name}. A ${vip}`;
     if (found.length === 0)
@@ -128,10 +129,12 @@ export const endpointNameCheck: HostCheck = {
 
 /** The shell's exit code for a program that is not there. */
 const NO_PROGRAM = 127;
+/** That of `timeout`. */
+const TIMED_OUT = 124;
 
 /** Before the bridge of a local cluster exists, the address can only be in use if there is a route to it. */
 async function vipOfNoNetwork(ctx: Context, host: Host, vip: string, port: number): Promise<HostFinding> {
-  const routes = ((await readRoutes(ctx, host)) ?? []).filter(({ destination }) => destination !== 'default');
+  const routes = known(await readRoutes(ctx, host)).filter(({ destination }) => destination !== 'default');
   const range = { name: 'vip', cidr: `${vip}/32` };
   if (!routes.some((route) => overlaps(route, range))) return ok(`${vip} is in no network of this host yet`);
   const sign = await signOfLife(ctx, host, vip, port);
@@ -154,7 +157,7 @@ export const portCheck: HostCheck = {
     if (isLocal(spec)) return ok('local machines have their own ports');
     if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');
     const { exitCode, stdout } = await host.run(ctx, ['ss', '-Hltn', 'sport', '=', `:${spec.endpoint.port}`]);
-    if (exitCode !== 0) return skipped('`ss` is not installed');
+    if (exitCode !== 0) return unchecked('`ss` is not installed');
     if (await hasJoined(host, spec)) return ok('this host is a machine of the cluster, and uses it');
     const isMachine = await isOneOfTheMachines(ctx, host, spec);
     const listeners = stdout
@@ -176,7 +179,7 @@ export async function carriesMachines(ctx: Context, host: Host, spec: ClusterSpe
 }
 
 async function isOneOfTheMachines(ctx: Context, host: Host, spec: ClusterSpec): Promise<boolean> {
-  const own = (await readAddresses(ctx, host))?.map(({ address }) => address) ?? [];
+  const own = known(await readAddresses(ctx, host)).map(({ address }) => address);
   return spec.machines.some(({ address }) => own.includes(address));
 }
 
@@ -189,13 +192,14 @@ export const vrrpCheck: HostCheck = {
       return skipped('the cluster does not use VRRP');
     if (isLocal(spec)) return ok('local machines have their own network');
     if ((await host.which('tcpdump')) === undefined) {
-      return skipped('needs tcpdump; on a control plane run: timeout 5 tcpdump -c 3 -ni any ip proto 112');
+      return unchecked('needs tcpdump; on a control plane run: timeout 5 tcpdump -c 3 -ni any ip proto 112');
     }
-    const { stdout } = await host.run(
+    const { exitCode, stdout } = await host.run(
       ctx,
       ['timeout', '3', 'tcpdump', '-c', '3', '-ni', 'any', 'ip', 'proto', '112'],
       6000,
     );
+    if (exitCode !== 0 && exitCode !== TIMED_OUT) return unchecked('tcpdump cannot capture packets; it needs root');
     const groups = [...new Set([...stdout.matchAll(/vrid (\d+)/g)].map(([, id]) => id))];
     if (groups.length === 0) return ok('no VRRP packet in three seconds');
     return warning(
@@ -212,6 +216,12 @@ export interface HostNetwork {
   readonly device: string;
   /** This host's address there. */
   readonly source?: string;
+}
+
+/** A check that throws is reported as unchecked. */
+function known<T>(answer: T | undefined): T {
+  if (answer === undefined) throw new QuorateError('HOST_TOOL_MISSING', '`ip` is not installed');
+  return answer;
 }
 
 /** IPv4 routes; undefined if `ip` is not installed. */

@@ -2,7 +2,7 @@ import { cacheDir, stateDir } from '../../core/paths.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { carriesMachines } from './networks.ts';
-import { failed, type HostCheck, ok, skipped, warning } from './types.ts';
+import { failed, type HostCheck, ok, skipped, unchecked, warning } from './types.ts';
 
 const GIB = 1024 ** 3;
 /** Measured on an idle five-node cluster: 0.8 to 1.2 GB a control plane, 0.23 GB a worker. */
@@ -35,7 +35,7 @@ export const memoryCheck: HostCheck = {
     const field = (name: string) =>
       Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(info)?.[1] ?? Number.NaN) * 1024;
     const [total, available, need] = [field('MemTotal'), field('MemAvailable'), memoryNeed(spec)];
-    if (Number.isNaN(total)) return skipped('/proc/meminfo has no value');
+    if (Number.isNaN(total + available)) return unchecked('/proc/meminfo has no value');
     const evidence = `${bytes(available)} available of ${bytes(total)}; ${spec.machines.length} machines need ${bytes(need)}`;
     if (total < need) return failed(evidence, fewerMachines(spec) ?? 'use a host with more memory');
     if (available < need) {
@@ -98,7 +98,7 @@ export const cpuCheck: HostCheck = {
   onlyLocal: true,
   run: async (_ctx, { host, spec }) => {
     const cores = (await host.read('/proc/cpuinfo'))?.match(/^processor\s*:/gm)?.length ?? 0;
-    if (cores === 0) return skipped('/proc/cpuinfo has no value');
+    if (cores === 0) return unchecked('/proc/cpuinfo has no value');
     const evidence = `${count(cores, 'core')} for ${count(spec.machines.length, 'machine')}`;
     if (cores < 2 && hasNoWorkers(spec)) return failed(`${evidence}: ${NO_ROOM_FOR_DNS}`, 'use a host with two cores');
     return cores >= 2
@@ -113,7 +113,9 @@ export const swapCheck: HostCheck = {
   title: 'swap is off',
   run: async (ctx, { host, spec }) => {
     if (!(await carriesMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
-    const lines = ((await host.read('/proc/swaps')) ?? '').trim().split('\n').slice(1);
+    const table = await host.read('/proc/swaps');
+    if (table === undefined) return unchecked('/proc/swaps cannot be read');
+    const lines = table.trim().split('\n').slice(1);
     if (lines.length === 0) return ok('no swap device');
     const devices = lines.map((line) => line.split(/\s+/)[0]).join(', ');
     return warning(`swap is on: ${devices}`, 'swapoff -a   # and remove it from /etc/fstab');

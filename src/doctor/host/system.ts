@@ -11,7 +11,7 @@ import {
   isLocal,
   lacking,
   ok,
-  skipped,
+  unchecked,
   warning,
 } from './types.ts';
 
@@ -22,7 +22,7 @@ export const systemCheck: HostCheck = {
   onlyLocal: true,
   run: async (_ctx, { host }) => {
     const text = await host.read('/etc/os-release');
-    if (text === undefined) return skipped('there is no /etc/os-release');
+    if (text === undefined) return unchecked('there is no /etc/os-release');
     const { id, codename, name } = parseOsRelease(text);
     if (id !== 'debian') {
       return failed(`it runs ${name || id || 'something else'}`, 'use a Debian host, or machines over SSH');
@@ -50,7 +50,7 @@ export const capabilitiesCheck: HostCheck = {
   run: async (_ctx, { host }) => {
     const status = await host.read('/proc/self/status');
     const hex = /^CapEff:\s*([0-9a-f]+)$/m.exec(status ?? '')?.[1];
-    if (hex === undefined) return skipped('/proc/self/status has no value');
+    if (hex === undefined) return unchecked('/proc/self/status has no value');
     const has = (bit: number) => ((BigInt(`0x${hex}`) >> BigInt(bit)) & 1n) === 1n;
     const missing = Object.entries(NEEDED).flatMap(([name, bit]) => (has(bit) ? [] : [name]));
     if (missing.length > 0) {
@@ -72,7 +72,8 @@ export const containerCheck: HostCheck = {
   onlyLocal: true,
   run: async (ctx, { host }) => {
     const kind = (await host.run(ctx, ['systemd-detect-virt', '--container'])).stdout.trim();
-    if (kind === '' || kind === 'none') return ok('not in a container');
+    if (kind === '') return unchecked('systemd-detect-virt does not answer');
+    if (kind === 'none') return ok('not in a container');
     const sys = await host.read('/proc/self/mounts');
     const isSysReadOnly = /^\S+ \/sys sysfs ro[,\s]/m.test(sys ?? '');
     if (isSysReadOnly)
@@ -138,7 +139,7 @@ export const clockCheck: HostCheck = {
     if (leap !== undefined && leap !== 'Not synchronised') return ok(`according to chrony (${leap})`);
     const fix = 'apt-get install -y chrony';
     if (timedatectl.stdout.trim() === 'no' || leap !== undefined) return warning('the clock is not synchronised', fix);
-    return skipped(`neither timedatectl nor chrony can tell (${new Date(now).toISOString()})`);
+    return unchecked(`neither timedatectl nor chrony can tell (${new Date(now).toISOString()})`);
   },
 };
 
@@ -176,7 +177,7 @@ export const hostnameCheck: HostCheck = {
   title: "this host's own name resolves",
   run: async (_ctx, { host }) => {
     const name = ((await host.read('/proc/sys/kernel/hostname')) ?? '').trim();
-    if (name === '') return skipped('/proc/sys/kernel/hostname has no value');
+    if (name === '') return unchecked('/proc/sys/kernel/hostname has no value');
     try {
       const { address } = await lookup(name);
       return ok(`${name} is ${address}`);

@@ -3,12 +3,14 @@ import type { Context } from '../../core/context.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Host } from './host.ts';
 
-/** warning: `quorate up` works, with consequences. failed: it would fail. skipped: does not apply, or is unknown. */
+/** warning: `quorate up` works, with consequences. failed: it would fail. skipped: does not apply, or is `unchecked`. */
 export type HostState = 'ok' | 'warning' | 'failed' | 'skipped';
 
 export interface HostFinding {
   readonly state: HostState;
   readonly evidence: string;
+  /** It applies, and could not be checked. */
+  readonly unchecked?: true;
   /** A command or a change to cluster.yaml. */
   readonly fix?: string;
   /** Missing Debian packages, which `fix` installs. */
@@ -54,6 +56,10 @@ export function installCommand(packages: readonly string[]): string {
 
 export function skipped(evidence: string): HostFinding {
   return { state: 'skipped', evidence };
+}
+
+export function unchecked(evidence: string): HostFinding {
+  return { state: 'skipped', evidence, unchecked: true };
 }
 
 export function isLocal(spec: ClusterSpec): boolean {

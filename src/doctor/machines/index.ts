@@ -1,5 +1,7 @@
 // Checks of the cluster's machines.
+
 import type { HostResult } from '../host/index.ts';
+import { unchecked } from '../host/types.ts';
 import {
   machineClockCheck,
   machineCpuCheck,
@@ -13,6 +15,7 @@ import { forwardingCheck, nameServerCheck, portsCheck, reachabilityCheck } from 
 import { outsideCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
 import type { MachineCheck, MachineProblem, MachineQuestion } from './types.ts';
+import { uncheckedMachines } from './unchecked.ts';
 
 export { lookRequests } from './connections.ts';
 
@@ -47,13 +50,20 @@ export function machineProblems(question: MachineQuestion): readonly MachineResu
   );
 }
 
-/** Also has the checks without a problem. */
+/** Also has the checks without a problem, and those that could not be made. */
 export function judgeMachines(question: MachineQuestion): readonly MachineResult[] {
   const problems = machineProblems(question);
   const seen = question.spec.machines.map(({ name }) => name).filter((name) => question.observed.machines[name]?.facts);
   return MACHINE_CHECKS.flatMap(({ id, title }): readonly MachineResult[] => {
     const found = problems.filter((problem) => problem.id === id);
-    return found.length > 0 ? found : [{ id, title, state: 'ok', evidence: seen.join(', '), machines: seen }];
+    const missing = uncheckedMachines(id, question);
+    if (missing.size === 0)
+      return found.length > 0 ? found : [{ id, title, state: 'ok', evidence: seen.join(', '), machines: seen }];
+    const machines = [...missing.keys()];
+    const evidence = [...new Set(missing.values())]
+      .map((reason) => `${machines.filter((name) => missing.get(name) === reason).join(', ')}: ${reason}`)
+      .join('; ');
+    return [...found, { id, title, ...unchecked(`not checked on ${evidence}`), machines }];
   });
 }
 

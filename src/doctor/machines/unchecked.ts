@@ -1,0 +1,56 @@
+// What each check needs to know of a machine. Without it the check finds no problem, which is not the same as none.
+import { differsIn } from '../../spec/local-differences.ts';
+import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
+import { type MachineQuestion, type SeenMachine, seenMachines } from './types.ts';
+
+/** Says what is missing. */
+type Need = (seen: SeenMachine, spec: ClusterSpec) => string | false;
+
+export const NOT_INSPECTED = 'the inspection did not run to its end; it needs perl';
+
+const inspection: Need = ({ look }) => look === undefined && NOT_INSPECTED;
+const addresses: Need = ({ facts }) => facts.addresses.length === 0 && '`ip` lists no address';
+const rules: Need = ({ machine, facts }) => isNode(machine) && facts.tables === undefined && '`nft` cannot list rules';
+
+/** Local machines share this host, which has its own checks. */
+const ofHosts =
+  (need: Need): Need =>
+  (seen, spec) =>
+    !differsIn('checks', seen.machine) && need(seen, spec);
+
+const latency: Need = ({ machine, look }, spec) =>
+  look?.disk === undefined &&
+  etcdMachines(spec).some(({ name }) => name === machine.name) &&
+  'the disk was not measured';
+
+/** By the id of the check. */
+const NEEDS: Readonly<Record<string, readonly Need[]>> = {
+  'machine-identity': [
+    ({ facts }) => facts.bootId === '' && facts.machineId === '' && 'it has no machine-id or boot id',
+  ],
+  'machine-address': [addresses],
+  'machine-virtual-ip': [(seen, spec) => spec.endpoint.vip !== undefined && addresses(seen, spec)],
+  'machine-system': [ofHosts(inspection), ofHosts(({ facts }) => facts.kernel === '' && 'its kernel is unknown')],
+  'machine-disk': [ofHosts(({ facts }) => facts.disks.length === 0 && 'no file system was measured')],
+  'machine-disk-latency': [ofHosts(latency)],
+  'machine-ports': [inspection],
+  'machine-reachability': [inspection],
+  'machine-forwarding': [inspection, rules],
+  'machine-name-servers': [inspection],
+  'machine-outside': [inspection],
+};
+
+/** Why a check says nothing about a machine, by its name. A machine that does not exist yet has nothing to check. */
+export function uncheckedMachines(id: string, question: MachineQuestion): ReadonlyMap<string, string> {
+  const { spec, observed } = question;
+  const seen = new Map(seenMachines(question).map((each) => [each.machine.name, each]));
+  return new Map(
+    spec.machines.flatMap(({ name }): [string, string][] => {
+      const machine = seen.get(name);
+      const state = observed.machines[name]?.state ?? 'unreachable';
+      if (machine === undefined) return state === 'absent' ? [] : [[name, state]];
+      const reason = NEEDS[id]?.map((need) => need(machine, spec)).find((missing) => missing !== false);
+      return reason === undefined ? [] : [[name, reason]];
+    }),
+  );
+}
