@@ -24,7 +24,13 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
   if (!isFile && wanted.includes('/')) {
     throw new QuorateError('ARCHIVE_NOT_FOUND', `there is no archive at ${wanted}`);
   }
-  if (!isFile) return chooseArchive(await listArchives(ctx, fleet), wanted);
+  if (!isFile) {
+    const list = await listArchives(ctx, fleet);
+    const found = chooseArchive(list, wanted);
+    for (const { place, problem } of wanted === 'latest' ? list.problems : [])
+      ctx.emit('warning', { text: `${place} may have a newer backup than ${found.name}: ${problem}` });
+    return found;
+  }
   const path = resolve(wanted);
   // A damaged label is reported when the archive is opened.
   return {

@@ -5,7 +5,7 @@ import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import type { Background } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
-import { hasCode, messageOf } from '../core/errors.ts';
+import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { workDir } from '../core/paths.ts';
 import { openScratch } from '../core/scratch.ts';
 import { timeoutSignal } from '../core/time-factor.ts';
@@ -89,8 +89,9 @@ export async function rehearseBackup(
       };
     });
   } catch (error) {
-    if (!hasCode(error, 'ABORTED', 'USAGE')) {
-      await record(ctx, fleet, { at, outcome: 'failed', archive, error: ctx.redactor.redact(messageOf(error)) });
+    if (!hasCode(error, 'ABORTED', 'USAGE') && !ctx.signal.aborted) {
+      const text = `${hasCode(error, 'ARCHIVE_DAMAGED') ? '' : 'the backup was not tested: '}${messageOf(error)}`;
+      await record(ctx, fleet, { at, outcome: 'failed', archive, error: ctx.redactor.redact(text) });
     }
     throw error;
   }
@@ -171,11 +172,18 @@ async function checkContent(
     throw new Error(`${content.keys} keys with another hash; the archive says ${meta.keys}`);
   });
   await checks.run('object-counts', 'there are as many objects of every resource', async () => {
-    const different = differences(meta.objects, content?.objects ?? {});
-    if (different.length > 0) throw new Error(different.join('; '));
-    return `${Object.keys(meta.objects).length} resources`;
+    if (content === undefined) throw new Skip('not tried: the keys could not be read');
+    return compareCounts(meta.objects, content.objects);
   });
   return content?.objects ?? meta.objects;
+}
+
+/** Returns the evidence. Throws when they differ, and for an empty etcd, which would pass every comparison. */
+export function compareCounts(wanted: Content['objects'], found: Content['objects']): string {
+  const different = differences(wanted, found);
+  if (different.length > 0) throw new Error(different.join('; '));
+  if (!found.namespaces) throw new Error('there is no namespace: this is the etcd of no Kubernetes cluster');
+  return `${Object.keys(wanted).length} resources`;
 }
 
 /** Returns the evidence when both are the same. Throws when they differ, and Skip when they cannot be compared. */
@@ -226,11 +234,13 @@ async function checkApi(
   });
 }
 
+const HOST_FAULT = /no space left on device|cannot allocate memory|too many open files|address already in use/i;
+
 /** A check that cannot be made, which is no failure. */
 class Skip extends Error {}
 
 /** Runs checks one after the other. What a check returns is the evidence, what it throws the failure. */
-class Checks {
+export class Checks {
   readonly results: CheckedCondition[] = [];
   readonly #ctx: Context;
   #blocked: string | undefined;
@@ -244,7 +254,7 @@ class Checks {
     if ((await this.run(id, title, work)) === 'failed') this.#blocked ??= `${title}: failed`;
   }
 
-  /** Throws ABORTED only. */
+  /** Throws ABORTED, and HOST_UNFIT where this host is to blame and not the backup. */
   async run(id: string, title: string, work: () => Promise<string>): Promise<CheckedCondition['state']> {
     throwIfAborted(this.#ctx);
     const start = Date.now();
@@ -260,6 +270,10 @@ class Checks {
     } catch (error) {
       if (hasCode(error, 'ABORTED')) throw error;
       throwIfAborted(this.#ctx);
+      if (hasCode(error, 'DISK_FULL', 'COMMAND_NOT_FOUND') || HOST_FAULT.test(messageOf(error))) {
+        const hint = 'free disk space and memory on this host, or rehearse on another one';
+        throw new QuorateError('HOST_UNFIT', `this host cannot rehearse: ${messageOf(error)}`, { hint, cause: error });
+      }
       return error instanceof Skip ? add('skipped', error.message) : add('failed', messageOf(error));
     }
   }

@@ -120,7 +120,7 @@ export async function fakeEtcdutl(directory: string, answer: string, exitCode = 
   const path = join(directory, 'etcdutl');
   await writeFile(
     path,
-    `#!/bin/sh\n[ "$1 $2 $4 $5" = "snapshot status -w json" ] && [ -s "$3" ] || exit 9\nprintf '%s' '${answer}'\nexit ${exitCode}\n`,
+    `#!/bin/sh\n[ "$1" != version ] || exit 0\n[ "$1 $2 $4 $5" = "snapshot status -w json" ] && [ -s "$3" ] || exit 9\nprintf '%s' '${answer}'\nexit ${exitCode}\n`,
   );
   await chmod(path, 0o755);
   return path;

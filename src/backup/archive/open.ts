@@ -247,11 +247,16 @@ async function writeSnapshot(ctx: Context, { size, content }: TarMember, to: str
 /** etcdutl reads the structure of the snapshot. Throws ARCHIVE_DAMAGED, HOST_TOOL_MISSING. */
 async function requireRevision(ctx: Context, etcdutl: string, path: string, meta: ArchiveMeta): Promise<void> {
   const argv = [etcdutl, 'snapshot', 'status', path, '-w', 'json'];
-  const { stdout } = await runCommand(ctx, argv, { timeoutMs: STATUS_TIMEOUT_MS }).catch((cause: unknown) => {
+  const { stdout } = await runCommand(ctx, argv, { timeoutMs: STATUS_TIMEOUT_MS }).catch(async (cause: unknown) => {
     if (hasCode(cause, 'COMMAND_NOT_FOUND')) {
       throw new QuorateError('HOST_TOOL_MISSING', `there is no etcdutl at ${etcdutl}`, { cause });
     }
     if (!hasCode(cause, 'COMMAND_FAILED')) throw cause;
+    // A binary that does not run here says nothing about the snapshot.
+    if ((await runCommand(ctx, [etcdutl, 'version'], { allowFailure: true })).exitCode !== 0) {
+      const text = `${etcdutl} does not run on this host, so the backup was not checked: ${lastLine(messageOf(cause))}`;
+      throw new QuorateError('HOST_TOOL_MISSING', text, { hint: 'run: quorate artifacts verify', cause });
+    }
     throw damaged(`etcdutl cannot read the snapshot: ${lastLine(messageOf(cause))}`);
   });
   const revision = /"revision":(\d+)/.exec(stdout)?.[1];

@@ -1,10 +1,12 @@
 // Where archives are stored: on each control plane, and in the bucket.
+
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { fileSize } from '../../core/scratch.ts';
 import { lastLine } from '../../core/text.ts';
+import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
@@ -68,6 +70,7 @@ export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveL
       }
     }),
   );
+  throwIfAborted(ctx);
   return merge(answers, spec.name);
 }
 

@@ -299,6 +299,7 @@ describeSealed('the snapshot', () => {
     await refused(path, 'ARCHIVE_DAMAGED', /revision 41, meta.json says 42/);
     await fakeEtcdutl(directory, 'hello');
     await refused(path, 'ARCHIVE_DAMAGED', /nothing of use/);
+    await refused(path, 'HOST_TOOL_MISSING', /does not run on this host/, { etcdutl: 'false' });
     await refused(path, 'HOST_TOOL_MISSING', /no etcdutl/, { etcdutl: join(directory, 'none') });
   });
 });

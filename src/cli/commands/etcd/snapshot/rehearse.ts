@@ -10,7 +10,7 @@ import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotRehearsal',
   description:
-    "Restores a backup into an etcd and an API server on this host, reachable only from here. Compares keys, revisions and etcd's own hash with those of the cluster, reads objects and Secrets through the API, and removes everything again. Shows how long a restore takes and how old the data would be, and records the result for quorate status. It never asks, so a timer can run it. Exits with 8 if a check fails. The cluster is not touched. Needs about 1 GB of memory and three times the snapshot's size of disk.",
+    "Restores a backup into an etcd and an API server on this host, reachable only from here. Compares keys, revisions and etcd's own hash with those of the cluster, reads objects and Secrets through the API, and removes everything again. Shows how long a restore takes and how old the data would be, and records the result for quorate status. It never asks, so a timer can run it. Exits with 8 if a check fails, and with 3 if this host lacks disk space or memory for it. The cluster is not touched. Needs about 1 GB of memory and three times the snapshot's size of disk.",
   examples: [
     ['quorate etcd snapshot rehearse', 'the newest one'],
     ['quorate etcd snapshot rehearse ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],

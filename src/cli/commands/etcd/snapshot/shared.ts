@@ -1,7 +1,10 @@
 // What commands about backups share.
+
 import { Argument, Option } from 'commander';
 import type { StoreProblem } from '../../../../backup/archive/store.ts';
 import type { OpenOptions } from '../../../../backup/open-backup.ts';
+import { QuorateError } from '../../../../core/errors.ts';
+import type { ErrorData } from '../../../../core/events.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../../../bundle/options.ts';
 
@@ -36,4 +39,11 @@ export function problemLines(problems: readonly StoreProblem[], { style, glyphs 
     `${style.yellow(glyphs.warning)} ${place}: ${problem}`,
     ...(hint === undefined ? [] : [`  ${hint}`]),
   ]);
+}
+
+/** Exit code 10 says that a backup is damaged, so a binary that cannot be obtained must not have it. */
+export function refuseWithoutEtcdutl({ code, family, message, hint }: ErrorData): void {
+  if (family !== 'artifact' || code === 'ARCHIVE_DAMAGED') return;
+  const text = `the backup was not checked: etcdutl, which reads it, is unavailable\n${message}`;
+  throw new QuorateError('HOST_TOOL_MISSING', text, { hint });
 }

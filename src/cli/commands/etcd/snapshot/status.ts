@@ -1,8 +1,9 @@
 import { type BackupStatus, backupStatus } from '../../../../backup/backups.ts';
+import { errorData } from '../../../../core/errors.ts';
 import { age, bytes, count } from '../../../../core/terminal/format.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
-import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions } from './shared.ts';
+import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, refuseWithoutEtcdutl } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotStatus',
@@ -18,7 +19,12 @@ export const command: CommandDefinition = {
 };
 
 export async function run(session: Session, { args, options }: Call<OpenFlags, [string]>): Promise<Result> {
-  const status = await backupStatus(session.ctx, await session.spec(), args[0], openOptions(options));
+  const status = await backupStatus(session.ctx, await session.spec(), args[0], openOptions(options)).catch(
+    (error: unknown) => {
+      refuseWithoutEtcdutl(errorData(error));
+      throw error;
+    },
+  );
   return { data: status, text: (theme) => render(status, theme) };
 }
 

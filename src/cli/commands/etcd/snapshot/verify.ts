@@ -4,12 +4,12 @@ import { FAMILIES } from '../../../../core/error-codes.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../../core/wait.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
-import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, problemLines } from './shared.ts';
+import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, problemLines, refuseWithoutEtcdutl } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotVerify',
   description:
-    'Opens a backup and checks all of it: encryption, label, every file, cluster, etcd version and the snapshot itself. Exits with 0 if it is undamaged, 10 if it is damaged, and 3 without a key or for another cluster or version. To prove that it can restore the cluster, use rehearse.',
+    'Opens a backup and checks all of it: encryption, label, every file, cluster, etcd version and the snapshot itself. Exits with 0 if it is undamaged, 10 if it is damaged, and 3 without a key or etcdutl, or for another cluster or version. With --all it exits with 12 if a place or a copy cannot be read. To prove that it can restore the cluster, use rehearse.',
   examples: [
     ['quorate etcd snapshot verify', 'the newest one'],
     ['quorate etcd snapshot verify --all', 'every one that can be reached'],
@@ -25,16 +25,26 @@ type VerifyFlags = OpenFlags & { readonly all?: boolean };
 export async function run(session: Session, { args, options }: Call<VerifyFlags, [string]>): Promise<Result> {
   const wanted = options.all === true ? undefined : args[0];
   const report = await verifyBackups(session.ctx, await session.spec(), wanted, openOptions(options));
-  const failure = report.archives.find(({ ok }) => !ok)?.error;
-  const exitCode = failure === undefined ? 0 : FAMILIES[failure.family as keyof typeof FAMILIES];
-  return { data: report, text: (theme) => render(report, theme), exitCode };
+  const exitCode = exitCodeOf(report);
+  return { data: { ...report, ok: exitCode === 0 }, text: (theme) => render(report, theme), exitCode };
 }
+
+/** Damage counts before what could not be checked. Throws HOST_TOOL_MISSING. */
+export function exitCodeOf({ archives, problems }: VerifyReport): number {
+  const errors = archives.flatMap(({ error }) => error ?? []);
+  if (errors.some(isDamage)) return FAMILIES.artifact;
+  for (const error of errors) refuseWithoutEtcdutl(error);
+  if (errors[0] !== undefined) return FAMILIES[errors[0].family as keyof typeof FAMILIES];
+  return problems.length > 0 ? FAMILIES.incomplete : 0;
+}
+
+const isDamage = (error: Verification['error']) => error?.code === 'ARCHIVE_DAMAGED';
 
 function render({ archives, problems }: VerifyReport, theme: Theme): string {
   const { style, glyphs } = theme;
   const line = ({ name, ok, meta, error, durationMs }: Verification) =>
     ok
       ? `${style.green(glyphs.ok)} ${name} is undamaged  ${style.dim(`revision ${meta?.revision}, ${formatDuration(durationMs)}`)}`
-      : `${style.red(glyphs.failed)} ${name}: ${error?.message}  ${style.dim(error?.code ?? '')}`;
+      : `${style.red(glyphs.failed)} ${name}${isDamage(error) ? '' : ' was not checked'}: ${error?.message}  ${style.dim(error?.code ?? '')}`;
   return [...archives.map(line), ...problemLines(problems, theme)].join('\n');
 }
