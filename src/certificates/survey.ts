@@ -1,5 +1,6 @@
 // Looks at every certificate of a cluster, on disk and as it is served: `quorate certs list` and `check`. Works without
 // the API.
+
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { type CertificateSurvey, checkCertificates, type SurveyedMachine } from '../cluster/health/certificates.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
@@ -20,6 +21,7 @@ import {
   servedPort,
 } from './pki/inventory.ts';
 import { servingPorts } from './pki/serving.ts';
+import { uncheckedOf } from './unchecked.ts';
 
 /** Each machine costs this host a process. */
 const MACHINES_AT_ONCE = 16;
@@ -127,8 +129,10 @@ export async function listCertificates(
 
 export interface CertificateCheck {
   readonly cluster: string;
-  /** No condition has failed. */
+  /** Everything was read, and no condition has failed. */
   readonly good: boolean;
+  /** What could not be read on machines that answer. */
+  readonly unchecked: readonly string[];
   readonly conditions: readonly CheckedCondition[];
 }
 
@@ -138,6 +142,12 @@ export async function checkAllCertificates(
   spec: ClusterSpec,
   options: DriverOptions = {},
 ): Promise<CertificateCheck> {
-  const conditions = checkCertificates(spec, await surveyCertificates(ctx, spec, options));
-  return { cluster: spec.name, good: conditions.every(({ state }) => state !== 'failed'), conditions };
+  return judgeSurvey(spec, await surveyCertificates(ctx, spec, options));
+}
+
+export function judgeSurvey(spec: ClusterSpec, survey: CertificateSurvey): CertificateCheck {
+  const conditions = checkCertificates(spec, survey);
+  const unchecked = uncheckedOf(survey);
+  const good = unchecked.length === 0 && conditions.every(({ state }) => state === 'ok');
+  return { cluster: spec.name, good, conditions, unchecked };
 }

@@ -19,6 +19,8 @@ export async function checkGoals(goals: readonly Goal[], inspection: Inspection)
   for (const { id, title, isTrial, check } of goals) {
     const isOpen = isTrial !== true || checked.every(({ state }) => state === 'ok');
     const result = isOpen ? await check(inspection) : skipped('tested when everything above is reached');
+    // After --timeout, nothing answers.
+    throwIfAborted(inspection.ctx);
     checked.push({ id, title, ...result });
   }
   return checked;

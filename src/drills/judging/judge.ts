@@ -26,12 +26,14 @@ import {
   timesWithoutAnswer,
 } from './windows.ts';
 
+const NOT_HIT: CheckResult = { check: 'faults', verdict: 'unknown', detail: 'no fault was injected', counts: {} };
+
 /** Judges one repetition. Throws DRILL_HISTORY_INVALID. */
 export function judgeRun(history: History, scenario: Scenario): RunReport {
   const { run, repetition, seed, cluster, profile, originMs, series } = history.header;
-  const checks = [...checkHistory(history), ...checkRoles(history, scenario.faults)];
   // A repetition that ended before its fault was injected met no expectation, above all not by the lack of an outage.
   const wasHit = scenario.faults.length === 0 || lastInjected(history) !== undefined;
+  const checks = [...checkHistory(history), ...checkRoles(history, scenario.faults), ...(wasHit ? [] : [NOT_HIT])];
   const expectations = wasHit ? scenario.expects.map((expectation) => judgeExpectation(history, expectation)) : [];
   const operations = operationsBySeries(history);
   const durationMs = durationOf(history);

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { openFleet } from '../../../src/change/open-cluster.ts';
 import { failed, ok } from '../../../src/cluster/health/condition.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
 import type { Goal } from '../../../src/lab/exercise.ts';
 import { checkGoals, WHOLE_CLUSTER } from '../../../src/lab/goals.ts';
 import { recordingContext } from '../../helpers/context.ts';
@@ -32,6 +33,22 @@ describe('the goals of a whole cluster', () => {
     expect(await stateOf(WHOLE_CLUSTER, { ...absentCluster(spec), apiServers })).toEqual(
       ids.map((id) => `${id} failed`),
     );
+  });
+
+  it.each<Partial<Observed>>([
+    { etcd: undefined },
+    { kube: undefined },
+    { endpoint: undefined },
+    { apiServers: spec.machines.map(({ name }) => ({ machine: name, ready: false, detail: 'no answer' })) },
+  ])('are not all reached without %o', async (blind) => {
+    const states = await stateOf(WHOLE_CLUSTER, { ...(await healthyCluster(spec)), ...blind });
+    expect(states).not.toEqual(ids.map((id) => `${id} ok`));
+  });
+
+  it('are not judged after --timeout', async () => {
+    const inspection = inspectionOf(absentCluster(spec));
+    inspection.ctx.abort.abort(new QuorateError('WAIT_TIMED_OUT', 'too late'));
+    await expect(checkGoals(WHOLE_CLUSTER, inspection)).rejects.toMatchObject({ code: 'WAIT_TIMED_OUT' });
   });
 
   it('name the member that is missing', async () => {

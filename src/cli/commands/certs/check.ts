@@ -7,7 +7,7 @@ import { renderConditions } from '../health.ts';
 export const command: CommandDefinition = {
   kind: 'CertificateCheck',
   description:
-    'Checks that no certificate has expired or will soon, that each has the right authority, subject and names, that ports present the certificates on disk, that machines share the same authorities, and that the last automatic renewal succeeded. Exits with 7 if a check fails. Works without the API.',
+    'Checks that no certificate has expired or will soon, that each has the right authority, subject and names, that ports present the certificates on disk, that machines share the same authorities, and that the last automatic renewal succeeded. Exits with 7 if a check fails, and with 12 if something could not be read. Works without the API.',
   examples: [
     ['quorate certs check', ''],
     ['quorate certs check -o json', 'for monitoring'],
@@ -17,14 +17,22 @@ export const command: CommandDefinition = {
 
 export async function run(session: Session): Promise<Result> {
   const report = await checkAllCertificates(session.ctx, await session.spec());
-  return { data: report, text: (theme) => render(report, theme), exitCode: report.good ? 0 : FAMILIES.kube };
+  return { data: report, text: (theme) => render(report, theme), exitCode: exitCodeOf(report) };
 }
 
-function render({ cluster, conditions, good }: CertificateCheck, theme: Theme): string {
-  const { style } = theme;
+export function exitCodeOf({ good, conditions }: CertificateCheck): number {
+  if (conditions.some(({ state }) => state === 'failed')) return FAMILIES.kube;
+  return good ? 0 : FAMILIES.incomplete;
+}
+
+function render({ cluster, conditions, good, unchecked }: CertificateCheck, theme: Theme): string {
+  const { style, glyphs } = theme;
   const failures = conditions.filter(({ state }) => state === 'failed').length;
   const verdict = good
     ? style.green(`all certificates of ${cluster} are valid`)
-    : style.red(`${failures} of ${conditions.length} checks failed for the certificates of ${cluster}`);
-  return `${renderConditions(conditions, theme)}\n\n${verdict}`;
+    : failures === 0
+      ? style.yellow(`not all certificates of ${cluster} could be checked`)
+      : style.red(`${failures} of ${conditions.length} checks failed for the certificates of ${cluster}`);
+  const gaps = unchecked.map((gap) => `${style.yellow(glyphs.unknown)} ${gap}`);
+  return [renderConditions(conditions, theme), ...gaps, '', verdict].join('\n');
 }

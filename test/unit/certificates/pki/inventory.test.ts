@@ -1,10 +1,13 @@
 // What `certs list` and `certs check` make of a machine's certificates and of what its ports present.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { localServer } from '../../../../src/certificates/pki/expected.ts';
 import { inventory, type ServedPort, servedPort } from '../../../../src/certificates/pki/inventory.ts';
-import { certificatePath } from '../../../../src/certificates/pki/names.ts';
+import { certificatePath, SHARED_PATHS } from '../../../../src/certificates/pki/names.ts';
 import { servingPorts } from '../../../../src/certificates/pki/serving.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../../src/certificates/pki/shared.ts';
+import { judgeSurvey } from '../../../../src/certificates/survey.ts';
+import { exitCodeOf } from '../../../../src/cli/commands/certs/check.ts';
 import {
   type CertificateSurvey,
   checkCertificates,
@@ -107,6 +110,28 @@ describe('certs check', () => {
 
   it('finds nothing on a machine as it should be', () => {
     expect(failures(survey())).toEqual([]);
+  });
+
+  describe('that cannot read everything', () => {
+    function exitCodeIf(change: Partial<SurveyedMachine>, more: Partial<CertificateSurvey>): number {
+      const [seen] = survey().machines as [SurveyedMachine];
+      const kubelet = { path: '/etc/kubernetes/kubelet.conf', server: localServer(CP1), authority: '' };
+      const digests = Object.fromEntries(SHARED_PATHS.map((path) => [path, 'aa']));
+      const whole = { ...seen, kubeconfigs: [...seen.kubeconfigs, kubelet], digests };
+      // The other machine is readable, so that no condition is skipped.
+      return exitCodeOf(judgeSurvey(SPEC, { ...survey(), machines: [{ ...whole, ...change }, whole], ...more }));
+    }
+
+    it.each<[string, number, Partial<SurveyedMachine>, Partial<CertificateSurvey>]>([
+      ['nothing', 0, {}, {}],
+      ['kubeconfigs', 12, { kubeconfigs: [] }, {}],
+      ['processes', 12, { programs: {} }, {}],
+      ['shared keys', 12, { digests: {} }, {}],
+      ['a machine', 7, {}, { silent: [{ name: 'cp2', reason: 'off' }] }],
+      ['all machines', 12, {}, { machines: [] }],
+    ])('and lacks %s exits with %i', (_what, exitCode, change, more) => {
+      expect(exitCodeIf(change, more)).toBe(exitCode);
+    });
   });
 
   it('finds what ends soon, and what has ended', () => {

@@ -45,6 +45,20 @@ describe('one repetition', () => {
     expect(report.checks.every(({ verdict }) => verdict === 'pass')).toBe(true);
   });
 
+  it.each(['operations', 'watch', 'states', 'faults', 'marks', 'finals', 'replicas', 'costs'] as const)(
+    'does not pass without its %s',
+    (records) => {
+      const hitting: Scenario = {
+        ...scenario,
+        faults: [{ fault: 'process-signal', target: { pick: 'one', of: 'etcd' }, atMs: 0 }],
+      };
+      expect(judgeRun(clean(), hitting).verdict).toBe('pass');
+      const blind = judgeRun({ ...clean(), [records]: [] }, hitting);
+      expect([blind.verdict, summarize(hitting, [blind]).verdict]).not.toContain('pass');
+      expect(summarize({ ...hitting, expects: [] }, [blind]).verdict).not.toBe('pass');
+    },
+  );
+
   it('fails by an outage that never ended', () => {
     const whole = clean();
     const end = whole.marks.find(({ mark }) => mark === 'probing-ended')?.t ?? 0;
