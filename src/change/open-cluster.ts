@@ -9,7 +9,7 @@ import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { scaled } from '../core/time-factor.ts';
-import { sleep } from '../core/wait.ts';
+import { sleep, throwIfAborted } from '../core/wait.ts';
 import { createDrivers } from '../machines/drivers.ts';
 import { createFleet, type Fleet } from '../machines/fleet.ts';
 import { bakeNodeImage } from '../machines/local/index.ts';
@@ -52,6 +52,8 @@ export async function observePatiently(
   const start = Date.now();
   for (;;) {
     const observed = await observe(ctx, fleet, { looks });
+    // After --timeout, every machine looks unreachable.
+    throwIfAborted(ctx);
     const { kube, kubeError } = observed;
     if (kube !== undefined || kubeError === undefined || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
     ctx.emit('note', { text: `looking again: ${kubeError.message}` });

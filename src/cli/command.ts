@@ -1,8 +1,10 @@
 // What a command is made of, and how it runs. commands/index.ts says how to write one.
+
 import { type Argument, Command, type Option } from 'commander';
-import { toQuorateError } from '../core/errors.ts';
+import { hasCode, toQuorateError } from '../core/errors.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import { withTimeFactor } from '../core/time-factor.ts';
+import { abortError } from '../core/wait.ts';
 import { reportError } from './error-report.ts';
 import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './global-options.ts';
 import type { Io } from './io.ts';
@@ -32,7 +34,7 @@ export interface CommandDefinition {
   readonly isInteractive?: boolean | ((options: never) => boolean);
   /** Every word after the command belongs to the program that it calls. `options` are then for help and completion. */
   readonly isPassThrough?: boolean;
-  /** Every word after the first argument does. */
+  /** Every word from the second argument on does, or from `--` on. */
   readonly passesOptionsOn?: boolean;
 }
 
@@ -111,7 +113,7 @@ function fill(command: Command, frame: Frame, module: CommandModule): Command {
   const definition = module.command;
   if (definition.isPassThrough) command.allowUnknownOption().passThroughOptions();
   else addGlobalOptions(command, definition.takes ?? []);
-  if (definition.passesOptionsOn) command.passThroughOptions();
+  if (definition.passesOptionsOn) passOnAfterOptions(command);
   for (const argument of definition.arguments ?? []) command.addArgument(argument);
   for (const option of definition.options ?? []) command.addOption(option);
   // Their order can matter to the other program.
@@ -120,6 +122,18 @@ function fill(command: Command, frame: Frame, module: CommandModule): Command {
   return addHelp(command, definition).action((...parameters: unknown[]) =>
     withTimeFactor(globalOptionsOf(command, frame.io).timeFactor, () => runModule(frame, module, parameters)),
   );
+}
+
+/** Commander stops at the first argument. No program begins with a hyphen, so options right after it are ours too. */
+function passOnAfterOptions(command: Command): void {
+  const parse = command.passThroughOptions().parseOptions.bind(command);
+  command.parseOptions = (words) => {
+    const parsed = parse(words);
+    const [first = '', ...rest] = parsed.operands;
+    if (rest[0] === '--' || !rest[0]?.startsWith('-')) return parsed;
+    const { operands, unknown } = parse(rest);
+    return { operands: [first, ...operands], unknown };
+  };
 }
 
 function addHelp(command: Command, help: Pick<CommandDefinition, 'description' | 'examples'>): Command {
@@ -149,9 +163,15 @@ async function runModule(frame: Frame, { command, run }: CommandModule, paramete
   } catch (error) {
     await close();
     // After --timeout or Ctrl-C, machines that were cut off look slow.
-    const hinted = session.ctx.signal.aborted ? error : withTimeoutHint(toQuorateError(error), argv, frame.io.env);
+    const { signal } = session.ctx;
+    const hinted = signal.aborted ? causeOf(error, signal) : withTimeoutHint(toQuorateError(error), argv, frame.io.env);
     frame.exitCode = reportError(frame.io, hinted, { ...options, logFile: logFile() });
   }
+}
+
+/** What stopped the command, instead of the requests that it cut off. */
+function causeOf(error: unknown, signal: AbortSignal): unknown {
+  return hasCode(error, 'MACHINE_UNREACHABLE', 'API_UNREACHABLE', 'ETCD_UNAVAILABLE') ? abortError(signal) : error;
 }
 
 function writeResult({ io, theme }: Session, options: GlobalOptions, kind: string, { data, text }: Result): void {

@@ -87,7 +87,8 @@ export function globalOptionsOf(command: Command, io: Io): GlobalOptions {
 
 /** Works for command lines that cannot be parsed, too. */
 export function asksForJson(argv: readonly string[]): boolean {
-  return argv.some((argument, at) => {
+  const ours = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
+  return ours.some((argument, at) => {
     if (argument === '-o' || argument === '--output') return argv[at + 1] === 'json';
     return argument === '-ojson' || argument === '--output=json';
   });

@@ -47,6 +47,8 @@ export function completionsFor(program: Command, before: readonly string[], curr
       command = child;
       position = 0;
     } else {
+      // What follows belongs to that command.
+      if (command.registeredArguments[position]?.name() === 'command' && command.name() !== 'help') return NOTHING;
       position += 1;
     }
   }
