@@ -3,7 +3,7 @@ import type { Context } from '../../core/context.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Host } from './host.ts';
 
-/** warning: `quorate up` works, with consequences. failed: it would fail. skipped: does not apply, or is `unchecked`. */
+/** warning: `quorate up` works, with consequences. failed: it would fail. skipped: does not apply, or `unchecked`. */
 export type HostState = 'ok' | 'warning' | 'failed' | 'skipped';
 
 export interface HostFinding {

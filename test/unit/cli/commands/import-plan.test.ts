@@ -1,4 +1,4 @@
-// The guard of a pipeline: which plans of Terraform may be applied. test/aws/plans.test.ts has plans of the real program.
+// Which plans of Terraform may be applied. test/aws/plans.test.ts has plans of the real programs.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
