@@ -18,7 +18,9 @@ export function firstClusterYaml({ name = DEFAULT_NAME, endpoint, machines }: Te
     : '# Your own load balancer. With haproxy, the control planes hold the endpoint as a virtual IP.\n  loadBalancer: { type: external }';
   const more = [
     ...(has('etcd') ? ['  etcd: { topology: external }\n'] : []),
-    ...(has('worker') ? [] : ['  allowSchedulingOnControlPlanes: true\n']),
+    ...(has('worker')
+      ? []
+      : ['  # There is no worker, so pods run on the control planes.\n  allowSchedulingOnControlPlanes: true\n']),
   ];
   return `# A cluster for quorate. Preview changes: quorate plan. Apply them: quorate up
 apiVersion: quorate/v1alpha1

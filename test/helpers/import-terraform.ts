@@ -15,13 +15,14 @@ interface Verdict {
 export async function importOnce(
   source: string,
   file: string,
-  has: readonly string[] | 'unreachable' = 'unreachable',
+  has: readonly string[] | 'unreachable' | 'foreign' = 'unreachable',
   flags: object = {},
 ): Promise<Verdict> {
   const options = { file, output: 'plain', debug: false, color: false, yes: true } as const;
   const { session, close } = openSession(fakeIo().io, options, false);
   const look = async () => {
     if (has === 'unreachable') throw new QuorateError('MACHINE_UNREACHABLE', 'no answer');
+    if (has === 'foreign') return { isBuilt: false, foreign: ['cp1'], has: () => false, isSetUp: () => false };
     return { isBuilt: has.length > 0, has: (name: string) => has.includes(name), isSetUp: () => false };
   };
   try {

@@ -11,6 +11,8 @@ export interface Standing {
   readonly isBuilt: boolean;
   /** It has a node or an etcd member, or is one of the cluster's load balancers. */
   readonly has: (machine: string) => boolean;
+  /** Machines with data of a cluster that another tool has built. */
+  readonly foreign?: readonly string[];
   /** quorate has set up the machine that is there now. */
   readonly isSetUp: (machine: string) => boolean;
 }
@@ -48,6 +50,7 @@ export function standingOf(spec: ClusterSpec, observed: Observed): Standing {
   return {
     isBuilt: life !== 'new',
     has: (machine) => names.has(machine),
+    foreign: Object.values(machines).flatMap(({ name, facts }) => (facts?.foreign === undefined ? [] : [name])),
     isSetUp,
   };
 }

@@ -146,6 +146,9 @@ async function judgePlan(
     throwIfAborted(work.session.ctx);
     throw unexplained().length === 0 ? error : unexplainedError(spec, unexplained(), again(work), messageOf(error));
   });
+  const { foreign = [] } = standing;
+  if (!standing.isBuilt && foreign.length > 0 && unexplained().length > 0)
+    throw unexplainedError(spec, unexplained(), again(work), `another tool's cluster is on ${listNames(foreign)}`);
   refusePlan(standing, spec, plan, again(work));
   const open = unexplained(standing);
   if (open.length > 0) throw unexplainedError(spec, open, again(work));

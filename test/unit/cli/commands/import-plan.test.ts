@@ -51,7 +51,7 @@ async function clusterFile(names = NAMES): Promise<string> {
   return file;
 }
 
-const judge = async (plan: object, has: readonly string[] | 'unreachable' = NAMES, allow: readonly string[] = []) =>
+const judge = async (plan: object, has: Parameters<typeof importOnce>[2] = NAMES, allow: readonly string[] = []) =>
   importOnce(save(plan), await clusterFile(), has, { dryRun: true, allow });
 
 const DISK = resource('acme_disk.data[4]', 'delete', { id: 'disk-00004' });
@@ -80,11 +80,14 @@ describe.each([
   ['has a target that the output does not use', planOf([vm('cp1', 'delete')], NAMES, TARGETED), 'of cp1'],
   ['has failed', { errored: true, planned_values: {} }, 'planning has failed'],
 ])('a plan that %s', (_what, plan, text) => {
-  it.each([[NAMES], ['unreachable' as const]])('is refused when the cluster is %s', async (has) => {
-    const verdict = await judge(plan, has);
-    expect(verdict).toMatchObject({ exitCode: 3, code: 'PLAN_UNSAFE', text: expect.stringContaining(text) });
-    expect(verdict.text).not.toContain('hunter2');
-  });
+  it.each([[NAMES], ['unreachable' as const], ['foreign' as const]])(
+    'is refused when the cluster is %s',
+    async (has) => {
+      const verdict = await judge(plan, has);
+      expect(verdict).toMatchObject({ exitCode: 3, code: 'PLAN_UNSAFE', text: expect.stringContaining(text) });
+      expect(verdict.text).not.toContain('hunter2');
+    },
+  );
 });
 
 describe('a plan may be applied', () => {
