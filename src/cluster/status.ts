@@ -5,10 +5,11 @@ import type { RehearsalState } from '../node/facts.ts';
 import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type Role } from '../spec/types.ts';
 import { type CheckedCondition, evaluate } from './health/condition.ts';
 import { HEALTH_CONDITIONS } from './health/health.ts';
+import { healthNotes } from './health/notes.ts';
 import { clusterBackups, type FailedBackup, type MadeBackup } from './observe/backup-attempts.ts';
 import { joinedByHand } from './observe/joined-by-hand.ts';
 import type { Observed } from './observe/observed.ts';
-import { type Note, notesOf } from './policies/notes.ts';
+import type { Note } from './policies/notes.ts';
 import { clusterView, type MemberView, type Quorum } from './view.ts';
 
 /** What `quorate status` shows, as data. */
@@ -132,7 +133,7 @@ export function statusReport(spec: ClusterSpec, observed: Observed): StatusRepor
     backups: backupReport(spec, observed),
     failedRenewals: failedRenewals(observed),
     warnings: evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed'),
-    notes: notesOf(observed),
+    notes: healthNotes(spec, observed),
   };
 }
 

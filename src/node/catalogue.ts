@@ -70,7 +70,7 @@ export function allUnitsOf(component: Component): readonly string[] {
   return [...new Set([...(component.units ?? []), ...written])];
 }
 
-/** Units that do not run on a machine, or are not enabled. Timers that the next change brings are not missed before it. */
+/** Units that do not run, or are not enabled. Timers that the next change brings are not missed before it. */
 export function idleUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
   const wanted = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(({ units = [] }) => units);
   const isExpected = (unit: string) => unit.endsWith('.service') || facts.files[unitPath(unit)] !== undefined;

@@ -13,6 +13,7 @@ import kernel from './scripts/lib/kernel.sh';
 import lease from './scripts/lib/lease.sh';
 import lock from './scripts/lib/lock.sh';
 import metrics from './scripts/lib/metrics.sh';
+import podNetworks from './scripts/lib/pod-networks.sh';
 import programs from './scripts/lib/programs.sh';
 import removeCilium from './scripts/lib/remove-cilium.sh';
 import standIns from './scripts/lib/stand-ins.sh';
@@ -41,6 +42,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   lease,
   lock,
   metrics,
+  'pod-networks': podNetworks,
   programs,
   'remove-cilium': removeCilium,
   'stand-ins': standIns,

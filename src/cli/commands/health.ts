@@ -3,8 +3,9 @@ import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts';
 import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
+import { healthNotes } from '../../cluster/health/notes.ts';
 import { inspect } from '../../cluster/observe/closer-look.ts';
-import { type Note, notesOf } from '../../cluster/policies/notes.ts';
+import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -23,7 +24,7 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    'Checks an ordered list of conditions, from the machines over etcd and the API servers to DNS, and shows what it saw for each. The exit code is 0 when all of them hold, and 7 when one fails.',
+    "Checks an ordered list of conditions, from the machines over etcd and the API servers to Services and DNS, and shows what it saw for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all of them hold, and 7 when one fails.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
@@ -60,7 +61,7 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
       ? await checkOnce(ctx, fleet)
       : await awaitHealthy(ctx, fleet, { deadlineMs: exactly(waitMs), successes, look: inspect });
   const healthy = conditions.every(({ state }) => state !== 'failed');
-  return { cluster: spec.name, healthy, conditions, notes: notesOf(observed) };
+  return { cluster: spec.name, healthy, conditions, notes: healthNotes(spec, observed) };
 }
 
 async function checkOnce(ctx: Context, fleet: Fleet): Promise<Pick<Health, 'conditions' | 'observed'>> {

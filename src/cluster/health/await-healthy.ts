@@ -12,14 +12,14 @@ import type { KubeClient } from '../kube/client.ts';
 import { awaitKube } from '../kube/connect.ts';
 import { workloadTroubles } from '../kube/pod-trouble.ts';
 import { readKubeState } from '../kube/read.ts';
-import type { ObservedNode } from '../kube/types.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
-import { askWhy } from '../observe/closer-look.ts';
+import { lookCloser } from '../observe/closer-look.ts';
 import { observe } from '../observe/observe.ts';
 import { NOTHING_SEEN, type Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { type CheckedCondition, describeConditions, evaluate } from './condition.ts';
 import { HEALTH_CONDITIONS, PRESENT_CONDITIONS } from './health.ts';
+import { lacksOnlyDnsCache, servicesUsable } from './service-access.ts';
 
 /** Nodes become Ready and DNS serves within seconds of the last step; a busy host takes many times that. */
 const DEADLINE_MS = 300_000;
@@ -82,26 +82,25 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
       const state = await readKubeState(kube);
       const workloads = isLate() ? await workloadTroubles(kube, state.workloads) : {};
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);
-      const observed = { takenAtMs: Date.now(), kube: { ...state, addons: {} }, closer: { workloads } };
-      return evaluate(conditions, spec, { ...NOTHING_SEEN, ...observed }).filter((one) => fails(one, state.nodes));
+      const observed = {
+        ...NOTHING_SEEN,
+        takenAtMs: Date.now(),
+        kube: { ...state, addons: {} },
+        closer: { workloads },
+      };
+      return failing(evaluate(conditions, spec, observed), spec, observed, options);
     } catch {
       throwIfAborted(ctx);
       return [];
     }
   };
-  const fails = (one: CheckedCondition, nodes?: readonly ObservedNode[]) =>
-    isFailed(one) && !(options.mayMissMachines && isForOwner(spec, one, nodes));
   const isLate = () => Date.now() - startMs > PATIENCE_MS;
   const lookAtAll = async (): Promise<Health> => {
     const whole = seen ?? (await look(ctx, fleet));
-    const observed = isLate() && whole.closer === undefined ? await askWhy(ctx, fleet, whole) : whole;
     seen = undefined;
+    const judged = await judge(ctx, fleet, whole, options, isLate());
     lookedMs = Date.now();
-    const conditions = evaluate(HEALTH_CONDITIONS, spec, observed);
-    const isPartial = Object.values(observed.machines).some(({ facts }) => facts === undefined);
-    const wanted = isPartial && options.mayMissMachines ? SERVES : PRESENT;
-    const pending = conditions.filter((one) => fails(one, observed.kube?.nodes) && wanted.includes(one.id));
-    return { observed, conditions, failed: pending };
+    return judged;
   };
   const probe = async () => {
     health = undefined;
@@ -123,6 +122,36 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   return health ?? lookAtAll();
 }
 
+/** Nodes try Services only once nothing else fails. `isLate`: also say why pods do not run. */
+async function judge(
+  ctx: Context,
+  fleet: Fleet,
+  whole: Observed,
+  options: HealthWait,
+  isLate: boolean,
+): Promise<Health> {
+  const isPartial = Object.values(whole.machines).some(({ facts }) => facts === undefined);
+  const wanted = isPartial && options.mayMissMachines ? SERVES : PRESENT;
+  const healthOf = (observed: Observed): Health => {
+    const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);
+    const failed = failing(conditions, fleet.spec, observed, options).filter(({ id }) => wanted.includes(id));
+    return { observed, conditions, failed };
+  };
+  const health = healthOf(whole);
+  if (whole.closer !== undefined) return health;
+  if (health.failed.length > 0) return isLate ? healthOf(await lookCloser(ctx, fleet, whole, ['workloads'])) : health;
+  return wanted === PRESENT ? healthOf(await lookCloser(ctx, fleet, whole, ['services'])) : health;
+}
+
+function failing(
+  conditions: readonly CheckedCondition[],
+  spec: ClusterSpec,
+  observed: Observed,
+  { mayMissMachines }: HealthWait,
+): readonly CheckedCondition[] {
+  return conditions.filter((one) => isFailed(one) && !(mayMissMachines && isForOwner(spec, one, observed)));
+}
+
 /** The wait also ends when the rest cannot be waited for, such as a machine that is off. That is not `ok: healthy`. */
 function truthful(ctx: Context, last: () => Health | undefined): Context {
   const emit: Emit = (code, data) => {
@@ -133,9 +162,10 @@ function truthful(ctx: Context, last: () => Health | undefined): Context {
   return { ...ctx, emit };
 }
 
-/** Nodes are not Ready until their owner has installed the pod network. */
-function isForOwner(spec: ClusterSpec, { id }: CheckedCondition, nodes?: readonly ObservedNode[]): boolean {
-  return id === 'nodes' && nodesWithoutNetwork(spec, nodes).length > 0;
+/** What the cluster's owner installs after `quorate up`: a pod network, or a DNS cache on each node. */
+function isForOwner(spec: ClusterSpec, { id }: CheckedCondition, observed: Observed): boolean {
+  if (id === servicesUsable.id) return lacksOnlyDnsCache(observed);
+  return id === 'nodes' && nodesWithoutNetwork(spec, observed.kube?.nodes).length > 0;
 }
 
 const isFinal = (error: unknown): boolean => hasCode(error, 'ETCD_MEMBER_LOST');

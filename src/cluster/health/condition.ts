@@ -2,6 +2,7 @@
 
 import type { ErrorData } from '../../core/events.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import type { CloserPart } from '../observe/closer-look.ts';
 import type { Observed } from '../observe/observed.ts';
 
 /** skipped: it does not apply, or cannot be decided. */
@@ -35,6 +36,12 @@ export const skipped = (detail: string): ConditionResult => ({ state: 'skipped',
 /** The first line of why the API cannot be read. */
 export function silent(error: ErrorData | undefined): ConditionResult {
   return failed(error === undefined ? 'the API does not answer' : (error.message.split('\n')[0] ?? error.message));
+}
+
+/** For a part of the closer look that is absent: a failure if it was tried. */
+export function unchecked({ closer }: Observed, part: CloserPart): ConditionResult {
+  const why = closer?.errors?.[part];
+  return why === undefined ? skipped('not checked') : failed(`cannot check: ${why}`);
 }
 
 export function expectNone(problems: readonly string[], good: string): ConditionResult {

@@ -14,10 +14,20 @@ import { joinedByHand } from '../observe/joined-by-hand.ts';
 import type { Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { dnsSpread, monitoringRuns, workloadsReady } from './addons.ts';
-import { type Condition, expectNone, failed, ok, onAllMachines, silent, skipped } from './condition.ts';
+import {
+  type Condition,
+  type ConditionResult,
+  expectNone,
+  failed,
+  ok,
+  onAllMachines,
+  silent,
+  skipped,
+} from './condition.ts';
 import { disksHaveRoom } from './disks.ts';
 import { objectsThere, podsAdmitted } from './objects.ts';
 import { kubeletsReached, podsReached } from './paths.ts';
+import { servicesUsable } from './service-access.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -26,7 +36,8 @@ export const backupsMade: Condition = {
   id: 'backups',
   title: 'backups are made',
   isAboutPast: true,
-  check: (spec, { machines, takenAtMs }) => {
+  check: (spec, observed) => {
+    const { machines, takenAtMs } = observed;
     const { newest, failures, sinceMs } = clusterBackups(spec, machines, takenAtMs);
     if (failures.length > 0)
       return expectNone(
@@ -36,8 +47,9 @@ export const backupsMade: Condition = {
     // One backup may be missed. The hour covers the delay of each machine and the work itself.
     const limitMs = 2 * cronPeriodMs(spec.etcd.snapshots.schedule) + HOUR_MS;
     const ageMs = newest === undefined ? Number.POSITIVE_INFINITY : takenAtMs - Date.parse(newest.takenAt);
-    if (newest !== undefined && ageMs <= limitMs) return ok(`${newest.machine}, ${newest.takenAt}`);
-    if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return skipped('none was due yet');
+    const seen = (result: ConditionResult) => onAllMachines(controlPlanes(spec), observed, result);
+    if (newest !== undefined && ageMs <= limitMs) return seen(ok(`${newest.machine}, ${newest.takenAt}`));
+    if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return seen(skipped('none was due yet'));
     return failed(newest === undefined ? 'none has ever been made' : `the newest is of ${newest.takenAt}`);
   },
 };
@@ -165,6 +177,7 @@ const apiServersReady: Condition = {
     const problems = apiServers
       .filter(({ ready }) => !ready)
       .map(({ machine, detail }) => `${machine}: ${detail ?? 'not ready'}`);
+    if (apiServers.length === 0) return skipped('not checked');
     return expectNone(problems, `${apiServers.length} of ${apiServers.length}`);
   },
 };
@@ -172,9 +185,11 @@ const apiServersReady: Condition = {
 const oneVipHolder: Condition = {
   id: 'vip',
   title: 'exactly one machine holds the virtual IP',
-  check: ({ endpoint, loadBalancer }, { vipHolders }) => {
+  check: (spec, observed) => {
+    const [{ endpoint, loadBalancer }, { vipHolders }] = [spec, observed];
     if (endpoint.vip === undefined || loadBalancer.type === 'external') return skipped('no virtual IP of ours');
-    if (vipHolders.length === 1) return ok(`${vipHolders[0]} holds ${endpoint.vip}`);
+    if (vipHolders.length === 1)
+      return onAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
     return failed(vipHolders.length === 0 ? `no machine holds ${endpoint.vip}` : `${vipHolders.join(' and ')} hold it`);
   },
 };
@@ -183,7 +198,7 @@ const endpointAnswers: Condition = {
   id: 'endpoint',
   title: 'the endpoint answers',
   check: (spec, { endpoint }) => {
-    if (!endpoint) return failed('there is no API server yet');
+    if (!endpoint) return failed('no reachable control plane has an API server');
     return endpoint.ready ? ok(spec.endpoint.url) : failed(`${spec.endpoint.url}: ${endpoint.detail ?? 'no answer'}`);
   },
 };
@@ -191,16 +206,16 @@ const endpointAnswers: Condition = {
 const backendsUp: Condition = {
   id: 'backends',
   title: 'every load balancer sees every API server',
-  check: (spec, { machines }) => {
+  check: (spec, observed) => {
     if (spec.loadBalancer.type === 'external') return skipped('the load balancer is not ours');
     if (spec.loadBalancer.type === 'nginx') return skipped('NGINX checks nothing beforehand, so it cannot say');
     const problems = loadBalancers(spec).flatMap(({ name }) => {
-      const facts = machines[name]?.facts;
+      const facts = observed.machines[name]?.facts;
       if (!facts) return [];
       const down = controlPlanes(spec).filter((backend) => !facts.backends[backend.name]?.startsWith('UP'));
       return down.map((backend) => `${name} sees ${backend.name} as ${facts.backends[backend.name] ?? 'unknown'}`);
     });
-    return expectNone(problems, 'all up');
+    return onAllMachines(loadBalancers(spec), observed, expectNone(problems, 'all up'));
   },
 };
 
@@ -299,7 +314,8 @@ const SHOWN_CERTIFICATES = 3;
 const certificatesValid: Condition = {
   id: 'certificates',
   title: `no certificate expires within ${RENEW_BELOW_DAYS} days`,
-  check: (_spec, { machines, takenAtMs }) => {
+  check: (spec, observed) => {
+    const { machines, takenAtMs } = observed;
     const all = Object.values(machines).flatMap(({ name, facts }) =>
       daysLeftByPath(facts?.certificates ?? {}, takenAtMs).map(({ path, days }) => ({ name, path, days })),
     );
@@ -308,7 +324,7 @@ const certificatesValid: Condition = {
     const least = Math.min(...all.map(({ days }) => days));
     const expired = soon.filter(({ days }) => days < 0).length;
     const more = soon.length - SHOWN_CERTIFICATES;
-    return expectNone(
+    const result = expectNone(
       [
         ...(expired === 0 ? [] : [`${expired} of ${all.length} have expired`]),
         ...soon
@@ -318,6 +334,7 @@ const certificatesValid: Condition = {
       ],
       `${least} days at least`,
     );
+    return onAllMachines(spec.machines, observed, result);
   },
 };
 
@@ -344,6 +361,7 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   workloadsReady,
   monitoringRuns,
   dnsSpread,
+  servicesUsable,
   certificatesValid,
   backupsMade,
 ];

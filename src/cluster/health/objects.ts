@@ -4,8 +4,9 @@ import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
+import type { ObservedKube } from '../kube/types.ts';
 import type { Observed } from '../observe/observed.ts';
-import { type Condition, expectNone, failed, ok, skipped } from './condition.ts';
+import { type Condition, expectNone, failed, ok, skipped, unchecked } from './condition.ts';
 
 /** Keys of all objects that a cluster has. Their content does not matter here. */
 const wantedKeys = perObject((spec: ClusterSpec) =>
@@ -17,7 +18,10 @@ const wantedKeys = perObject((spec: ClusterSpec) =>
 /** `DaemonSet kube-system/kube-proxy` for each object that was deleted; none while the cluster is being built. */
 export function missingObjects(spec: ClusterSpec, { kube }: Observed): readonly string[] {
   // The record is written once everything has been applied.
-  if (kube?.record === undefined) return [];
+  return kube?.record === undefined ? [] : absentFrom(kube, spec);
+}
+
+function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
   return wantedKeys(spec)
     .filter((key) => !(key in kube.addons))
     .map((key) => {
@@ -30,9 +34,9 @@ export function missingObjects(spec: ClusterSpec, { kube }: Observed): readonly 
 export const objectsThere: Condition = {
   id: 'objects',
   title: 'what quorate applied is in the API',
-  check: (spec, observed) => {
-    if (observed.kube?.record === undefined) return skipped('the API does not tell');
-    const missing = missingObjects(spec, observed);
+  check: (spec, { kube }) => {
+    if (kube === undefined) return skipped('not checked');
+    const missing = absentFrom(kube, spec);
     return expectNone(
       missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`],
       `${wantedKeys(spec).length} objects`,
@@ -44,8 +48,9 @@ export const objectsThere: Condition = {
 export const podsAdmitted: Condition = {
   id: 'admission',
   title: 'the API lets new pods into kube-system',
-  check: (_spec, { closer }) => {
-    if (closer?.refusal === undefined) return skipped('it was not tried');
+  check: (_spec, observed) => {
+    const { closer } = observed;
+    if (closer?.refusal === undefined) return unchecked(observed, 'refusal');
     return closer.refusal === null ? ok('tried without creating one') : failed(closer.refusal.reason);
   },
 };

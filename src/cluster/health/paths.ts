@@ -1,9 +1,9 @@
 // Whether nodes reach each other. Skipped without a closer look.
 import { podNetworkOf } from '../../node/cni.ts';
 import { VXLAN_PORT } from '../../spec/ports.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
-import type { DialledPath } from '../observe/network.ts';
-import { type Condition, expectNone, skipped } from './condition.ts';
+import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { type DialledPath, readyNodes } from '../observe/network.ts';
+import { type Condition, exceptOn, expectNone, skipped, someOf, unchecked } from './condition.ts';
 
 /** A machine that is cut off, and the connections that failed because of it. */
 export interface CutOff {
@@ -13,7 +13,7 @@ export interface CutOff {
   readonly silent: readonly DialledPath[];
 }
 
-const isSilent = ({ answer }: DialledPath) => answer !== 'reached';
+const isSilent = ({ answer }: DialledPath) => answer === 'silent' || answer === 'pods-only';
 const concerns =
   (machine: string) =>
   ({ from, to }: DialledPath): boolean =>
@@ -102,6 +102,12 @@ export function explain(spec: ClusterSpec, { machine, other, silent }: CutOff): 
   }
 }
 
+function notTried(paths: readonly DialledPath[]): readonly string[] {
+  const left = paths.filter(({ answer }) => answer === 'unchecked');
+  const ends = (end: 'from' | 'to') => someOf([...new Set(left.map((path) => path[end]))]);
+  return left.length === 0 ? [] : [`cannot check from ${ends('from')} to ${ends('to')}`];
+}
+
 function reached(
   kinds: readonly DialledPath['what'][],
   about: Pick<Condition, 'id' | 'title'>,
@@ -110,15 +116,19 @@ function reached(
 ): Condition {
   return {
     ...about,
-    check: (spec, { closer }) => {
+    check: (spec, observed) => {
+      const { closer } = observed;
+      if (closer?.network === undefined) return unchecked(observed, 'network');
       const isMeant = ({ what }: DialledPath) => kinds.includes(what);
-      const dialled = (closer?.network ?? []).filter(isMeant);
-      if (dialled.length === 0) return skipped('not looked at');
-      const problems = cutOffMachines(closer?.network ?? []).flatMap((found) => {
+      const dialled = closer.network.filter(isMeant);
+      if (dialled.length === 0) return skipped('there is no connection to check');
+      const problems = cutOffMachines(closer.network).flatMap((found) => {
         const silent = found.silent.filter(isMeant);
         return silent.length === 0 ? [] : [say({ ...found, silent }, spec)];
       });
-      return expectNone(problems, count(dialled));
+      const ready = new Set(readyNodes(spec, observed));
+      const others = spec.machines.flatMap((machine) => (isNode(machine) && !ready.has(machine) ? machine.name : []));
+      return exceptOn(others, expectNone([...problems, ...notTried(dialled)], count(dialled)));
     },
   };
 }

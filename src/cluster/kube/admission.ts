@@ -40,12 +40,17 @@ export function wayPast({ by }: PodRefusal): { readonly command: string; readonl
   };
 }
 
+/** Why the API refuses new pods, if it is known to. Throws as tryPod. */
+export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefined> {
+  return (await tryPod(kube)) ?? undefined;
+}
+
 /**
  * Asks the API to create a static pod's twin as its kubelet would, without keeping it. Returns why it refuses;
- * undefined when it does not, and when that cannot be told (a webhook without dry runs). Throws API_UNREACHABLE when
- * the API cannot be read either, ABORTED.
+ * null when it does not, and undefined when that cannot be told (a webhook without dry runs). Throws
+ * API_UNREACHABLE when the API cannot be read either, ABORTED.
  */
-export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefined> {
+export async function tryPod(kube: KubeClient): Promise<PodRefusal | null | undefined> {
   const core = kube.api(kube.library.CoreV1Api);
   const planes = await kube.request('list control plane pods', () =>
     core.listNamespacedPod({ namespace: NAMESPACE, labelSelector: 'tier=control-plane' }),
@@ -56,10 +61,10 @@ export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefin
     await kube.request('create a pod on trial', () =>
       core.createNamespacedPod({ namespace: NAMESPACE, body, dryRun: 'All' }, asKubelet(kube, shown?.spec?.nodeName)),
     );
-    return undefined;
+    return null;
   } catch (error) {
     // Admission comes before the name is looked at: a pod that is there already was let in.
-    if (httpStatus(error) === CONFLICT) return undefined;
+    if (httpStatus(error) === CONFLICT) return null;
     if (hasCode(error, 'API_UNREACHABLE'))
       return { reason: 'the API does not answer when a pod is created: a webhook may be holding it up' };
     if (!hasCode(error, 'KUBE_FAILED')) throw error;
@@ -107,7 +112,7 @@ function plainPod(): V1Pod {
  * What the API says in each case (k8s.io/apiserver, plugin/webhook/errors and policy/validating; kubernetes,
  * resourcequota/controller.go).
  */
-async function explain(kube: KubeClient, said: string): Promise<PodRefusal | undefined> {
+async function explain(kube: KubeClient, said: string): Promise<PodRefusal | null | undefined> {
   if (said.includes('does not support dry run')) return undefined;
   const [, webhook, failure] = /failed calling webhook "([^"]+)": (.*)/s.exec(said) ?? [];
   if (webhook !== undefined) {
@@ -121,7 +126,7 @@ async function explain(kube: KubeClient, said: string): Promise<PodRefusal | und
   const [, quota] = /(?:exceeded|failed) quota: ([^,:]+)/.exec(said) ?? [];
   if (quota === undefined) return { reason: said };
   // The pod that is replaced makes room for the new one.
-  if (isOnlyFull(said)) return undefined;
+  if (isOnlyFull(said)) return null;
   return refusedBy(said, { resource: 'resourcequota', name: quota, namespace: NAMESPACE });
 }
 

@@ -1,17 +1,21 @@
 // Why pods do not run, whether the API admits new ones, and whether nodes reach each other. This costs requests and a
 // command on every node, so it is for people who ask how the cluster is, not for runs that build one.
 import type { Context } from '../../core/context.ts';
-import { hasCode } from '../../core/errors.ts';
+import { hasCode, messageOf } from '../../core/errors.ts';
+import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
-import { type PodRefusal, podRefusal } from '../kube/admission.ts';
+import { type PodRefusal, tryPod } from '../kube/admission.ts';
+import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.ts';
+import type { KubeClient } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type WorkloadTrouble, workloadTroubles } from '../kube/pod-trouble.ts';
 import { readUnenforced } from '../policies/unenforced.ts';
 import { type DialledPath, lookAtNetwork } from './network.ts';
 import { observe } from './observe.ts';
 import type { Observed } from './observed.ts';
+import { type ServiceAccess, useServicesOnNodes } from './service-access.ts';
 
 /** A part is absent when it could not be found out. */
 export interface CloserLook {
@@ -23,14 +27,20 @@ export interface CloserLook {
   readonly network?: readonly DialledPath[];
   /** NetworkPolicies that have no effect: how many, by namespace. */
   readonly unenforcedPolicies?: Readonly<Record<string, number>>;
+  readonly services?: ServiceAccess;
+  readonly unavailableApis?: readonly UnavailableApi[];
+  /** Why parts that were tried are absent. */
+  readonly errors?: Readonly<Partial<Record<CloserPart, string>>>;
 }
+
+export type CloserPart = Exclude<keyof CloserLook, 'errors'>;
 
 /**
  * Looks at everything there is to see, for people who ask how the cluster is. Without a quorum, `etcd` has the members
  * that still answer, and none of them leads. Throws only ABORTED.
  */
 export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
-  const observed = await lookCloser(ctx, fleet, await observe(ctx, fleet));
+  const observed = await lookCloser(ctx, fleet, await observe(ctx, fleet, { nextBoot: true }));
   if (observed.etcd !== undefined) return observed;
   const carriers = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
   const etcd = await readSurvivors(
@@ -40,40 +50,47 @@ export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
   return etcd === undefined ? observed : { ...observed, etcd };
 }
 
-/** Adds the closer look, if the API can be read. Throws only ABORTED. */
-export async function lookCloser(ctx: Context, fleet: Fleet, observed: Observed): Promise<Observed> {
+const PARTS: readonly CloserPart[] = [
+  'workloads',
+  'refusal',
+  'network',
+  'services',
+  'unavailableApis',
+  'unenforcedPolicies',
+];
+
+/** Adds these parts of the closer look, if the API can be read. Throws only ABORTED. */
+export async function lookCloser(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observed,
+  parts: readonly CloserPart[] = PARTS,
+): Promise<Observed> {
   const { kube: seen } = observed;
   if (seen === undefined) return observed;
-  const kube = await unlessSilent(connectKube(ctx, fleet));
-  if (kube === undefined) return observed;
-  const [workloads, refusal, network, unenforcedPolicies] = await Promise.all([
-    unlessSilent(workloadTroubles(kube, seen.workloads)),
-    unlessSilent(podRefusal(kube).then((found) => found ?? null)),
-    unlessSilent(lookAtNetwork(ctx, fleet, observed, kube)),
-    unlessSilent(readUnenforced(kube, fleet.spec)),
-  ]);
-  const closer: CloserLook = {
-    ...(workloads === undefined ? {} : { workloads }),
-    ...(refusal === undefined ? {} : { refusal }),
-    ...(network === undefined ? {} : { network }),
-    ...(unenforcedPolicies === undefined ? {} : { unenforcedPolicies }),
+  let connection: Promise<KubeClient> | undefined;
+  const connect = () => {
+    connection ??= connectKube(ctx, fleet);
+    return connection;
   };
+  const read: { readonly [Part in CloserPart]: () => Promise<CloserLook[Part]> } = {
+    workloads: async () => workloadTroubles(await connect(), seen.workloads),
+    refusal: async () => tryPod(await connect()),
+    network: async () => lookAtNetwork(ctx, fleet, observed, await connect()),
+    services: () => useServicesOnNodes(ctx, fleet, observed, connect),
+    unavailableApis: async () => readUnavailableApis(await connect()),
+    unenforcedPolicies: async () => readUnenforced(await connect(), fleet.spec),
+  };
+  let closer: CloserLook = observed.closer ?? {};
+  const add = async (part: CloserPart) => {
+    try {
+      const found = await read[part]();
+      if (found !== undefined) closer = { ...closer, [part]: found };
+    } catch (error) {
+      if (!hasCode(error, 'API_UNREACHABLE', 'KUBE_FAILED')) throw error;
+      closer = { ...closer, errors: { ...closer.errors, [part]: firstLine(messageOf(error)) } };
+    }
+  };
+  await Promise.all(parts.map(add));
   return { ...observed, closer };
-}
-
-/** Adds only why pods do not run. Throws only ABORTED. */
-export async function askWhy(ctx: Context, fleet: Fleet, observed: Observed): Promise<Observed> {
-  const { kube: seen } = observed;
-  if (seen === undefined) return observed;
-  const workloads = await unlessSilent(connectKube(ctx, fleet).then((kube) => workloadTroubles(kube, seen.workloads)));
-  return workloads === undefined ? observed : { ...observed, closer: { workloads } };
-}
-
-async function unlessSilent<T>(work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (hasCode(error, 'API_UNREACHABLE', 'KUBE_FAILED')) return undefined;
-    throw error;
-  }
 }

@@ -22,7 +22,9 @@ export interface Errand {
   readonly from: string;
   readonly kubelets: readonly MachineSpec[];
   readonly pods: readonly DnsPod[];
-  readonly tunnels?: TunnelCheck | undefined;
+  readonly tunnels?: TunnelCheck;
+  /** The nodes that `tunnels` checks. */
+  readonly peers?: readonly string[];
 }
 
 export interface Answers {
@@ -35,8 +37,29 @@ export interface Answers {
 export const DIAL_SCRIPT = renderScript(dialScript);
 const DNS_PORT = 53;
 
-/** Empty if the machine does not answer. Throws ABORTED. */
+/** Every connection of the errand is among the paths, if only as unchecked. Throws ABORTED. */
 export async function dial(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers> {
+  const { from, kubelets, pods, peers = [] } = errand;
+  const answers = await run(ctx, fleet, errand);
+  const tried = new Set(answers.paths.map(({ what, to }) => `${what} ${to}`));
+  const unchecked = (what: DialledPath['what'], names: readonly string[]) =>
+    names.flatMap((to): DialledPath[] => (tried.has(`${what} ${to}`) ? [] : [{ from, to, what, answer: 'unchecked' }]));
+  const paths = [
+    ...answers.paths,
+    ...unchecked(
+      'kubelet',
+      kubelets.map(({ name }) => name),
+    ),
+    ...unchecked(
+      'pod',
+      pods.map(({ node }) => node),
+    ),
+    ...unchecked('tunnel', peers),
+  ];
+  return { ...answers, paths };
+}
+
+async function run(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers> {
   const { from, kubelets, pods, tunnels } = errand;
   const nothing = { from, paths: [], suspects: [] };
   const { targets = [], command } = tunnels ?? {};
@@ -59,7 +82,6 @@ export async function dial(ctx: Context, fleet: Fleet, errand: Errand): Promise<
       suspects: tunnels?.suspects?.(records) ?? [],
     };
   } catch (error) {
-    // It answered a moment ago. The next look tells.
     if (hasCode(error, 'ABORTED')) throw error;
     return nothing;
   }

@@ -18,7 +18,9 @@ import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.t
 import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
 import { DATA_DIRECTORIES, parseKernelFacts } from './kernel-facts.ts';
-import { type Look, type LookRequest, lookEnvironment, parseLook } from './look.ts';
+import { type LookRequest, lookEnvironment, parseLook } from './look.ts';
+import { NEXT_BOOT_SCRIPT, parseNextBoot } from './next-boot.ts';
+import type { ObservedMachine } from './observed.ts';
 
 export const FACTS_SCRIPT: string = renderScript(factsScript, {
   UTC_TIMESTAMPS,
@@ -64,19 +66,21 @@ export async function readMachineFacts(ctx: Context, machine: Machine): Promise<
 export interface MoreFacts {
   readonly request?: LookRequest | undefined;
   readonly backupDirectory?: string | undefined;
+  readonly nextBoot?: boolean | undefined;
 }
 
 /** The facts, and the response to `request`. */
 export async function lookAtMachine(
   ctx: Context,
   machine: Machine,
-  { request, backupDirectory }: MoreFacts = {},
-): Promise<{ readonly facts: MachineFacts; readonly look?: Look }> {
+  { request, backupDirectory, nextBoot }: MoreFacts = {},
+): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'look' | 'boot'>> {
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
   const env = {
     ...(request === undefined ? {} : lookEnvironment(request)),
     ...(backupDirectory === undefined ? {} : { BACKUP_DIRECTORY: backupDirectory }),
+    ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
   };
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env });
   // What is not listed counts as absent, so half of the facts would be wrong facts.
@@ -85,7 +89,11 @@ export async function lookAtMachine(
   // Not the command's own duration: the login before it can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
   const look = request === undefined ? undefined : parseLook(stdout);
-  return { facts, ...(look === undefined ? {} : { look }) };
+  return {
+    facts,
+    ...(look === undefined ? {} : { look }),
+    ...(nextBoot ? { boot: parseNextBoot(stdout) ?? null } : {}),
+  };
 }
 
 /** When the machine read its clock, by this host's: somewhere between the two, milliseconds since the Unix epoch. */

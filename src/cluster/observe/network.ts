@@ -4,7 +4,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { podNetworkOf } from '../../node/cni.ts';
-import { controlPlanes, isNode } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isReady } from '../kube/pods.ts';
 import { type DnsPod, dial, type Errand } from './dial.ts';
@@ -25,15 +25,15 @@ export interface DialledPath {
   readonly to: string;
   /** kubelet: at its port. pod: a pod of DNS. tunnel: the other node's own address in the pod network. */
   readonly what: 'kubelet' | 'pod' | 'tunnel';
-  /** pods-only: the machine itself gets through, and its pods do not. */
-  readonly answer: 'reached' | 'silent' | 'pods-only';
+  /** pods-only: the machine itself gets through, and its pods do not. unchecked: `from` could not try. */
+  readonly answer: 'reached' | 'silent' | 'pods-only' | 'unchecked';
   /** Of a silent tunnel. */
   readonly cause?: TunnelCause;
   /** The machine where the cause is, if known. */
   readonly at?: string;
 }
 
-const MACHINES_AT_ONCE = 64;
+export const MACHINES_AT_ONCE = 64;
 /** Pods that a node dials: with one, it would be unclear which end is cut off. */
 const PODS_EACH = 2;
 
@@ -49,10 +49,7 @@ export async function lookAtNetwork(
   kube: KubeClient,
 ): Promise<readonly DialledPath[]> {
   const { spec } = fleet;
-  const ready = new Set(observed.kube?.nodes.flatMap(({ name, ready: is }) => (is ? [name] : [])));
-  const nodes = spec.machines.filter(
-    (machine) => isNode(machine) && ready.has(machine.name) && observed.machines[machine.name]?.facts !== undefined,
-  );
+  const nodes = readyNodes(spec, observed);
   const names = new Set(nodes.map(({ name }) => name));
   // Policies of Cilium may keep machines out of the pods of DNS.
   const [dns, checksFrom] = await Promise.all([
@@ -61,6 +58,8 @@ export async function lookAtNetwork(
   ]);
   const planes = new Set(controlPlanes(spec).map(({ name }) => name));
   const pairs = choosePairs([...names]);
+  const tunnelsTo = (from: string, peers: readonly string[]) =>
+    checksFrom && { peers, tunnels: checksFrom(from, peers) };
   const send = (errands: readonly Errand[]) =>
     mapLimit(errands, MACHINES_AT_ONCE, (errand) => dial(ctx, fleet, errand));
   const looks = await send(
@@ -68,13 +67,13 @@ export async function lookAtNetwork(
       from,
       kubelets: planes.has(from) ? nodes : [],
       pods: dns.filter(({ node }) => node !== from && names.has(node)).slice(0, PODS_EACH),
-      tunnels: checksFrom?.(from, pairs.get(from) ?? []),
+      ...tunnelsTo(from, pairs.get(from) ?? []),
     })),
   );
   const isTried = (a: string, b: string) => pairs.get(a)?.includes(b) || pairs.get(b)?.includes(a);
   const suspicions = looks.flatMap(({ from, suspects }) => {
     const others = suspects.filter((name) => name !== from && names.has(name) && !isTried(from, name));
-    return others.length === 0 ? [] : [{ from, kubelets: [], pods: [], tunnels: checksFrom?.(from, others) }];
+    return others.length === 0 ? [] : [{ from, kubelets: [], pods: [], ...tunnelsTo(from, others) }];
   });
   const paths = [...looks, ...(await send(suspicions))].flatMap((look) => look.paths);
   return blameAgents(
@@ -82,6 +81,12 @@ export async function lookAtNetwork(
     kube,
     paths.filter(({ to }) => names.has(to)),
   );
+}
+
+/** Those that are Ready and reachable. */
+export function readyNodes(spec: ClusterSpec, { kube, machines }: Observed): readonly MachineSpec[] {
+  const ready = new Set(kube?.nodes.flatMap(({ name, ready: is }) => (is ? [name] : [])));
+  return spec.machines.filter((one) => isNode(one) && ready.has(one.name) && machines[one.name]?.facts !== undefined);
 }
 
 /** The pods of CoreDNS, ready or not: one that crashes has a network all the same. */

@@ -12,7 +12,7 @@ import { sleep } from '../../core/wait.ts';
 import { type Fleet, withLeaving } from '../../machines/fleet.ts';
 import { bareHost } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { API_SERVER_MANIFEST, CLUSTER_PATH } from '../../node/paths.ts';
+import { API_SERVER_MANIFEST, CLUSTER_PATH, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
@@ -46,6 +46,8 @@ export interface ObserveOptions {
   readonly parts?: readonly ObservedPart[];
   /** What to find out on machines besides their facts, by name. */
   readonly looks?: Readonly<Record<string, LookRequest>>;
+  /** true: also read what machines will boot with. */
+  readonly nextBoot?: boolean;
 }
 
 /** Throws only ABORTED. */
@@ -53,7 +55,7 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
   const takenAtMs = Date.now();
   const { etcd: planned, monitoring, registries } = fleet.spec;
   const [machines, hostPrepared, artifacts, bucketFiles, registryAccess, alertmanagerConfig] = await Promise.all([
-    observeMachines(ctx, fleet, options.looks ?? {}),
+    observeMachines(ctx, fleet, options),
     fleet.provider?.isHostPrepared(ctx, fleet.spec) ?? true,
     observeArtifacts(fleet),
     observeBucketFiles(planned.snapshots.s3),
@@ -77,7 +79,7 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
   const isAsked = parts.includes('kube') && isInstalled(fleet, machines);
   const [etcd, kube] = await Promise.all([
     parts.includes('etcd') ? observeEtcd(ctx, fleet, machines) : undefined,
-    isAsked ? observeApi(ctx, fleet, machines) : { apiServers: notInstalled(fleet) },
+    isAsked ? observeApi(ctx, fleet, machines) : { apiServers: notAsked(fleet, machines) },
   ]);
   return { ...base, ...kube, ...(etcd ? { etcd } : {}) };
 }
@@ -98,8 +100,20 @@ function isInstalled(fleet: Fleet, machines: Record<string, ObservedMachine>): b
   return fleet.controlPlanes.some(({ name }) => machines[name]?.facts?.files[API_SERVER_MANIFEST] !== undefined);
 }
 
-function notInstalled(fleet: Fleet): ObservedApiServer[] {
-  return fleet.controlPlanes.map(({ name }) => ({ machine: name, ready: false, detail: 'not installed yet' }));
+function notAsked(fleet: Fleet, machines: Record<string, ObservedMachine>): ObservedApiServer[] {
+  return fleet.controlPlanes.map(({ name }) => ({ machine: name, ready: false, detail: whyNoServer(machines[name]) }));
+}
+
+/** Why a control plane's API server cannot be probed. */
+function whyNoServer(machine: ObservedMachine | undefined): string {
+  const { state = 'unknown', facts } = machine ?? {};
+  if (facts === undefined) return `the machine is ${state}`;
+  const missing = [API_SERVER_MANIFEST, CA_PATH].find((path) => facts.files[path] === undefined);
+  if (missing === undefined) return 'not checked';
+  const hasServed = [API_SERVER_MANIFEST, WRITTEN_DIR + API_SERVER_MANIFEST, FORMED_PATH].some(
+    (path) => facts.files[path],
+  );
+  return hasServed ? `${missing} is missing` : 'not installed yet';
 }
 
 async function observeArtifacts(fleet: Fleet): Promise<Pick<Observed, 'missingArtifacts' | 'cachedEnvoy'>> {
@@ -131,7 +145,7 @@ async function observeAlertmanagerFile(path: string | undefined): Promise<Observ
 async function observeMachines(
   ctx: Context,
   fleet: Fleet,
-  looks: Readonly<Record<string, LookRequest>>,
+  { looks = {}, nextBoot }: ObserveOptions,
 ): Promise<Record<string, ObservedMachine>> {
   const statuses = (await fleet.provider?.status(ctx, withLeaving(fleet.spec, fleet.leaving))) ?? [];
   const states = new Map(statuses.map(({ name, state }) => [name, state]));
@@ -143,7 +157,7 @@ async function observeMachines(
       if (state !== 'running') return { name, state };
       try {
         const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
-        const more = { request: looks[name], backupDirectory };
+        const more = { request: looks[name], backupDirectory, nextBoot };
         const { facts: seen, ...look } = await lookAtMachine(ctx, fleet.machine(name), more);
         const facts = ownFacts(fleet, name, seen);
         // A local machine sees all memory of this host, and may use less.
@@ -197,11 +211,8 @@ async function observeApiServers(
 ): Promise<ObservedApiServer[]> {
   return Promise.all(
     fleet.controlPlanes.map(async ({ name, address }) => {
-      const facts = machines[name]?.facts;
-      const ca = facts?.certificates[CA_PATH];
-      if (!facts)
-        return { machine: name, ready: false, detail: `the machine is ${machines[name]?.state ?? 'unknown'}` };
-      if (!ca) return { machine: name, ready: false, detail: 'not installed yet' };
+      const ca = machines[name]?.facts?.certificates[CA_PATH];
+      if (!ca) return { machine: name, ready: false, detail: whyNoServer(machines[name]) };
       return { machine: name, ...(await probeApiServer(ctx, fleet, { host: address, port: API_SERVER_PORT }, ca)) };
     }),
   );

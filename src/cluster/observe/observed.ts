@@ -9,6 +9,7 @@ import type { ApiProbe } from '../kube/probe.ts';
 import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
 import type { CloserLook } from './closer-look.ts';
 import type { Look } from './look.ts';
+import type { NextBoot } from './next-boot.ts';
 
 export interface ObservedMachine {
   readonly name: string;
@@ -16,6 +17,8 @@ export interface ObservedMachine {
   /** Present when it runs and answers. */
   readonly facts?: MachineFacts;
   readonly look?: Look;
+  /** What it will boot with. null: it was asked, and did not say. */
+  readonly boot?: NextBoot | null;
   /** Why there are no facts. */
   readonly error?: ErrorData;
 }

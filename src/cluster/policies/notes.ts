@@ -6,8 +6,10 @@ import type { Observed } from '../observe/observed.ts';
 
 export interface Note {
   /** For scripts. */
-  readonly id: 'policies-not-enforced' | 'pods-not-limited';
+  readonly id: 'policies-not-enforced' | 'pods-not-limited' | 'api-unavailable' | 'next-boot';
   readonly text: string;
+  /** The next command. */
+  readonly fix?: string;
   /** The page of the manual that goes on from here. */
   readonly more: string;
 }

@@ -22,12 +22,15 @@ export async function readUnenforced(
   const policies = await kube.request('list NetworkPolicies', () =>
     kube.api(library.NetworkingV1Api).listNetworkPolicyForAllNamespaces(FROM_MEMORY),
   );
-  if (policies.items.length === 0) return {};
+  return policies.items.length === 0 || (await hasEnforcer(kube)) ? {} : countByNamespace(policies.items);
+}
+
+/** Whether one of ENFORCERS is installed. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function hasEnforcer(kube: KubeClient): Promise<boolean> {
   const daemons = await kube.request('list DaemonSets', () =>
-    kube.api(library.AppsV1Api).listDaemonSetForAllNamespaces(FROM_MEMORY),
+    kube.api(kube.library.AppsV1Api).listDaemonSetForAllNamespaces(FROM_MEMORY),
   );
-  if (daemons.items.some(({ metadata }) => ENFORCERS.includes(metadata?.name ?? ''))) return {};
-  return countByNamespace(policies.items);
+  return daemons.items.some(({ metadata }) => ENFORCERS.includes(metadata?.name ?? ''));
 }
 
 function countByNamespace(objects: readonly { readonly metadata?: V1ObjectMeta }[]): Record<string, number> {

@@ -4,6 +4,7 @@
 # (0: no connection), `from pod|machine` for each place that it dials from, and
 # `reached|refused|silent pod|machine ADDRESS/PORT`.
 set -u
+. lib/pod-networks.sh
 export LC_ALL=C
 from=$1
 shift
@@ -24,10 +25,8 @@ curl -sZK - --noproxy '*' --connect-timeout $((5 * TIME_FACTOR)) --max-time $((1
   -w 'kubelet\t%{url_effective}\t%{time_connect}\n' 2>/dev/null <&3 &
 printf 'from\tmachine\n'
 timeout $((5 * TIME_FACTOR)) bash -c "$dial" machine "$@" &
-# Two of a node's pods, because one may just be ending.
 spaces=
-# Only mounted ones: a pod that was killed leaves an empty file.
-[ "$from" = pods ] && spaces=$(grep -o '/run/netns/cni-[^ ]*' /proc/mounts | sort -u | head -n 2)
+[ "$from" = pods ] && spaces=$(pod_networks)
 [ -z "$spaces" ] || printf 'from\tpod\n'
 for space in $spaces; do timeout $((5 * TIME_FACTOR)) nsenter "--net=$space" bash -c "$dial" pod "$@" & done
 wait

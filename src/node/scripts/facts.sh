@@ -108,8 +108,9 @@ backup_disk() {
   # shellcheck disable=SC2086 # a list
   LC_ALL=C $DF $DATA_DIRECTORIES 2>&1
   [ -z "${BACKUP_DIRECTORY-}" ] || backup_disk "$BACKUP_DIRECTORY" 2>/dev/null
+  echo @setting
   # shellcheck disable=SC2086 # a list
-  echo @setting; (cd "$PROC_SYS" && grep -s '' /dev/null $settings)
+  (cd "$PROC_SYS" && grep -s '' /dev/null $settings)
   # shellcheck disable=SC2086 # a list
   [ -n "$modules" ] && echo @module && modprobe --dry-run --verbose --use-blacklist --all $modules 2>/dev/null
   echo @table; timeout $((10 * TIME_FACTOR)) nft list tables 2>/dev/null && echo listed

@@ -326,10 +326,12 @@ describe('the look', () => {
     await new Promise((resolve) => server.once('listening', resolve));
     const { port } = server.address() as { port: number };
     const { facts, look } = await lookAtMachine(silentContext(), here, {
-      ...request,
-      ports: [`${port}/tcp`, '1/tcp'],
-      targets: [`127.0.0.1:${port}`, '127.0.0.1:1'],
-      diskMs: 20,
+      request: {
+        ...request,
+        ports: [`${port}/tcp`, '1/tcp'],
+        targets: [`127.0.0.1:${port}`, '127.0.0.1:1'],
+        diskMs: 20,
+      },
     });
     server.close();
     expect(facts.cpus).toBeGreaterThan(0);

@@ -8,7 +8,10 @@ import { ROOT } from './sources.ts';
 /** Messages that readers search for. After a change in src/, change the runbook too. */
 const QUOTED = [
   'control planes reach every kubelet',
+  'every node reaches a Service and resolves a name',
   'is being replaced',
+  'is mounted, but not in /etc/fstab',
+  'namespaces cannot be deleted',
   'is changing the cluster',
   'is not registered',
   'no node takes it',

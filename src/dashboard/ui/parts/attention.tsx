@@ -32,9 +32,14 @@ export function Attention({ picture }: { readonly picture: Picture }) {
             <p>{detail}</p>
           </li>
         ))}
-        {status.notes.map(({ id, text, more }) => (
-          <li key={id}>
-            <b>{sentence(text)}</b>
+        {status.notes.map(({ id, text, fix, more }) => (
+          <li key={text}>
+            <b>{id === 'next-boot' ? text : sentence(text)}</b>
+            {fix !== undefined && (
+              <p>
+                Fix: <code>{fix}</code>
+              </p>
+            )}
             <p>More: {more}</p>
           </li>
         ))}

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { awaitHealthy } from '../../../../src/cluster/health/await-healthy.ts';
-import { awaitKube } from '../../../../src/cluster/kube/connect.ts';
+import { awaitHealthy, type Health } from '../../../../src/cluster/health/await-healthy.ts';
+import { awaitKube, connectKube } from '../../../../src/cluster/kube/connect.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { sleep } from '../../../../src/core/wait.ts';
@@ -125,4 +125,28 @@ it('asks the machines when no API server answers', async () => {
   const look = vi.fn(async () => healthy);
   expect((await awaitHealthy(ctx, fleet, { look, successes: 2 })).failed).toEqual([]);
   expect(look).toHaveBeenCalledTimes(2);
+});
+
+it('waits until every node can use Services, and not for a DNS cache that the owner installs', async () => {
+  const { closer: _, ...seen } = healthy;
+  vi.mocked(connectKube).mockResolvedValue(api.kube);
+  const wait = (result: () => string) => {
+    const answer = () => ({ stdout: `used\tmachine\tok\t${result()}\n` });
+    const driver = createFakeDriver({ power: 'running', rules: [{ when: ['sh'], answer }] });
+    const look = async () => seen;
+    return awaitHealthy(
+      ctx,
+      createFleet(spec, () => driver),
+      { look, mayMissMachines: true },
+    );
+  };
+  const stateIn = ({ conditions, problem }: Health) => [
+    conditions.find(({ id }) => id === 'service-access')?.state,
+    problem,
+  ];
+  let attempts = 0;
+  expect(stateIn(await wait(() => `${++attempts > 7 ? 'ok' : 'timeout'}\t10.43.0.10`))).toEqual(['ok', undefined]);
+  // Five nodes, three times.
+  expect(attempts).toBe(15);
+  expect(stateIn(await wait(() => 'timeout\t169.254.20.10'))).toEqual(['failed', undefined]);
 });

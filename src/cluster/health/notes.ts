@@ -1,0 +1,52 @@
+// What `health` and `status` mention although no condition fails.
+import { shellJoin } from '../../core/text.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { UnavailableApi } from '../kube/api-services.ts';
+import type { Observed } from '../observe/observed.ts';
+import { type Note, notesOf } from '../policies/notes.ts';
+import { someOf } from './condition.ts';
+import { type BootRisk, bootRisks } from './next-boot.ts';
+
+export function healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
+  return [...apiNotes(observed), ...bootNotes(spec, observed), ...notesOf(observed)];
+}
+
+const API = { id: 'api-unavailable', more: 'docs/runbooks/api-unavailable.md' } as const;
+
+export function apiNotes({ closer }: Observed): readonly Note[] {
+  const why = closer?.errors?.unavailableApis;
+  if (why !== undefined) return [{ ...API, text: `cannot check APIServices: ${why}` }];
+  return (closer?.unavailableApis ?? []).map((api) => ({
+    ...API,
+    text: `APIService ${api.name} is not available (${api.reason}): namespaces cannot be deleted`,
+    fix: apiFix(api),
+  }));
+}
+
+/** Without its Service, an APIService is what a removed add-on has left. */
+function apiFix({ name, reason, service, isOwn }: UnavailableApi): string {
+  if (reason === 'ServiceNotFound') return isOwn ? 'quorate up' : `quorate kubectl delete apiservice ${name}`;
+  return `quorate kubectl ${service ? `-n ${service.namespace} get pods -o wide` : `describe apiservice ${name}`}`;
+}
+
+/** Machines with the same risk share a note, whose command is for the first of them. */
+export function bootNotes(spec: ClusterSpec, { machines }: Observed): readonly Note[] {
+  const found = new Map<string, { readonly risk: BootRisk; readonly names: string[] }>();
+  for (const machine of spec.machines) {
+    const { facts, boot } = machines[machine.name] ?? {};
+    if (facts?.cluster === undefined || boot === undefined) continue;
+    const risks =
+      boot === null ? [{ what: 'cannot check what it will boot with' }] : bootRisks({ spec, machine, facts, boot });
+    for (const risk of risks) {
+      const group = found.get(risk.what) ?? { risk, names: [] };
+      group.names.push(machine.name);
+      found.set(risk.what, group);
+    }
+  }
+  return [...found.values()].map(({ risk: { what, fix }, names }) => ({
+    id: 'next-boot',
+    text: `${someOf([...new Set(names)])}: ${what}`,
+    ...(fix && { fix: typeof fix === 'string' ? fix : `quorate machine exec ${names[0]} -- ${shellJoin(fix)}` }),
+    more: 'docs/runbooks/next-boot.md',
+  }));
+}

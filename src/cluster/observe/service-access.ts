@@ -1,0 +1,73 @@
+// Uses the cluster from every node as a workload does: one command on each, and no pod of its own.
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf } from '../../core/errors.ts';
+import { firstLine } from '../../core/text.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { renderScript } from '../../node/script.ts';
+import useServices from '../../node/scripts/use-services.pl';
+import useServicesScript from '../../node/scripts/use-services.sh';
+import type { KubeClient } from '../kube/client.ts';
+import { type PolicyReach, readPolicyReach } from '../policies/reach.ts';
+import { MACHINES_AT_ONCE, readyNodes } from './network.ts';
+import type { Observed } from './observed.ts';
+
+export const SERVICES_SCRIPT: string = renderScript(useServicesScript, { USE_SERVICES: useServices });
+
+/** From one network namespace. `service` and `dns` are `ok`, or what happened instead (use-services.pl). */
+export interface ServiceAttempt {
+  readonly origin: 'machine' | 'pod';
+  readonly service: string;
+  readonly dns: string;
+  /** The DNS servers that the node's kubelet gives to pods. */
+  readonly servers: readonly string[];
+}
+
+export interface NodeAccess {
+  readonly node: string;
+  readonly attempts: readonly ServiceAttempt[];
+  /** Why there is no attempt. */
+  readonly error?: string;
+}
+
+export interface ServiceAccess {
+  readonly nodes: readonly NodeAccess[];
+  /** Read only when an attempt has failed. */
+  readonly policies?: PolicyReach;
+}
+
+export const hasWorked = ({ service, dns }: ServiceAttempt): boolean => service === 'ok' && dns === 'ok';
+
+/** On nodes that are Ready and reachable. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED. */
+export async function useServicesOnNodes(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observed,
+  connect: () => Promise<KubeClient>,
+): Promise<ServiceAccess> {
+  const { spec } = fleet;
+  const nodes = await mapLimit(readyNodes(spec, observed), MACHINES_AT_ONCE, ({ name }) => useOn(ctx, fleet, name));
+  if (nodes.every(({ attempts }) => attempts.every(hasWorked))) return { nodes };
+  return { nodes, policies: await readPolicyReach(await connect(), spec) };
+}
+
+async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAccess> {
+  const { cni, apiServiceIP, dnsDomain } = fleet.spec.networking;
+  // Where policies are enforced, they would drop these packets and report them in the name of the user's pod.
+  const when = cni === 'flannel' ? 'always' : 'fallback';
+  const argv = ['sh', '-c', SERVICES_SCRIPT, 'use', when, `${apiServiceIP}:443`, `kubernetes.default.svc.${dnsDomain}`];
+  try {
+    const { stdout, stderr } = await fleet.machine(node).exec(ctx, argv, { timeoutMs: 20_000 });
+    const attempts = stdout.split('\n').flatMap(parseAttempt);
+    return attempts.length > 0 ? { node, attempts } : { node, attempts, error: firstLine(stderr) || 'no output' };
+  } catch (error) {
+    if (hasCode(error, 'ABORTED')) throw error;
+    return { node, attempts: [], error: firstLine(messageOf(error)) };
+  }
+}
+
+export function parseAttempt(line: string): readonly ServiceAttempt[] {
+  const [kind, origin, service = '', dns = '', servers] = line.split('\t');
+  if (kind !== 'used' || servers === undefined) return [];
+  return [{ origin: origin === 'pod' ? 'pod' : 'machine', service, dns, servers: servers.split(',').filter(Boolean) }];
+}

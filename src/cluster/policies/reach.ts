@@ -1,0 +1,39 @@
+// Whether network policies may be the reason that a connection of quorate's checks fails.
+import type { V1ObjectMeta } from '@kubernetes/client-node';
+import { defaultDenyPolicy } from '../../node/addons/cilium/default-deny.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { KubeClient } from '../kube/client.ts';
+import { hasEnforcer } from './unenforced.ts';
+
+export interface PolicyReach {
+  /** Any pod may be limited by one. */
+  readonly areEnforced: boolean;
+  /** One may admit only pods to CoreDNS. */
+  readonly mayGuardDns: boolean;
+}
+
+const namespace = 'kube-system';
+
+/** Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readPolicyReach(kube: KubeClient, spec: ClusterSpec): Promise<PolicyReach> {
+  const { cni } = spec.networking;
+  if (cni === 'flannel' && !(await hasEnforcer(kube))) return { areEnforced: false, mayGuardDns: false };
+  const custom = kube.api(kube.library.CustomObjectsApi);
+  const cilium = { group: 'cilium.io', version: 'v2' };
+  const lists: readonly { readonly items: readonly { readonly metadata?: V1ObjectMeta }[] }[] = await kube.request(
+    'list network policies',
+    () =>
+      Promise.all([
+        kube.api(kube.library.NetworkingV1Api).listNamespacedNetworkPolicy({ namespace }),
+        ...(cni === 'cilium'
+          ? [
+              custom.listNamespacedCustomObject({ ...cilium, namespace, plural: 'ciliumnetworkpolicies' }),
+              custom.listClusterCustomObject({ ...cilium, plural: 'ciliumclusterwidenetworkpolicies' }),
+            ]
+          : []),
+      ]),
+  );
+  // quorate's own policy leaves kube-system open.
+  const own = defaultDenyPolicy(spec).metadata.name;
+  return { areEnforced: true, mayGuardDns: lists.some(({ items }) => items.some((one) => one.metadata?.name !== own)) };
+}

@@ -1,0 +1,157 @@
+import { createSocket } from 'node:dgram';
+import { readFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { execa } from 'execa';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { lacksOnlyDnsCache, servicesUsable } from '../../../../src/cluster/health/service-access.ts';
+import {
+  type NodeAccess,
+  parseAttempt,
+  SERVICES_SCRIPT,
+  type ServiceAttempt,
+} from '../../../../src/cluster/observe/service-access.ts';
+import type { PolicyReach } from '../../../../src/cluster/policies/reach.ts';
+import { silentContext } from '../../../../src/core/context.ts';
+import { absentCluster } from '../../../helpers/observed.ts';
+import { RootedMachine } from '../../../helpers/rooted-machine.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
+
+function rootedMachine(): RootedMachine {
+  const host = new RootedMachine();
+  onTestFinished(() => host.remove());
+  return host;
+}
+
+describe('the program that uses Services, against servers on the loopback interface', () => {
+  const PROGRAM = readFileSync(new URL('../../../../src/node/scripts/use-services.pl', import.meta.url), 'utf8');
+  const CONFIG = 'cgroupDriver: systemd\nclusterDNS:\n  - 127.0.0.1\nhealthzBindAddress: 127.0.0.9\n';
+
+  /** `respond`: for the nth query, the response code and the address; undefined loses it. */
+  async function use(respond: (n: number) => readonly number[] | undefined, config = CONFIG, flags = '', seconds = 60) {
+    const [api, dns, host] = [createServer((socket) => socket.destroy()), createSocket('udp4'), rootedMachine()];
+    onTestFinished(() => void [api.close(), dns.close()]);
+    await new Promise<void>((done) => api.listen(0, '127.0.0.1', done));
+    await new Promise<void>((done) => dns.bind(0, '127.0.0.1', done));
+    const queries: Buffer[] = [];
+    dns.on('message', (query, { port }) => {
+      const [code, ...address] = respond(queries.push(query)) ?? [];
+      if (code === undefined) return;
+      const record = address.length === 0 ? [] : [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 30, 0, 4, ...address];
+      const response = Buffer.concat([query, Buffer.from(record)]);
+      response.set([0x81, code, 0, 1, 0, address.length / 4], 2);
+      dns.send(response, port, '127.0.0.1');
+    });
+    host.put('/config.yaml', config);
+    const target = `127.0.0.1:${(api.address() as AddressInfo).port}`;
+    const argv = [
+      'pod',
+      seconds,
+      target,
+      'kubernetes.default.svc.a',
+      `${host.root}/config.yaml`,
+      flags,
+      dns.address().port,
+    ];
+    const { stdout, exitCode } = await execa('perl', ['-e', PROGRAM, ...argv.map(String)], { reject: false });
+    return { ...parseAttempt(stdout)[0], exitCode, question: queries[0]?.subarray(12).toString('latin1') };
+  }
+
+  it('asks again until a server responds', async () => {
+    expect(await use((n) => (n < 3 ? undefined : [0, 127, 0, 0, 1]))).toEqual({
+      ...{ origin: 'pod', service: 'ok', dns: 'ok', servers: ['127.0.0.1'], exitCode: 0 },
+      question: '\x0akubernetes\x07default\x03svc\x01a\0\0\x01\0\x01',
+    });
+  });
+
+  it.each([
+    ['timeout', undefined],
+    ['NXDOMAIN', [3]],
+    ['another address', [0, 127, 0, 0, 2]],
+  ])('fails with %s', async (dns, response) => {
+    expect(await use(() => response, CONFIG, '', response ? 3 : 0.5)).toMatchObject({
+      service: 'ok',
+      dns,
+      exitCode: 1,
+    });
+  });
+
+  it.each([
+    ['clusterDNS: ["127.0.0.2", 127.0.0.3]\n', '', ['127.0.0.2', '127.0.0.3'], 'refused'],
+    ['clusterDNS:\n- 127.0.0.2\n', '7 kubelet --cluster-dns=127.0.0.4 --node-ip=127.0.0.5', ['127.0.0.4'], 'refused'],
+    ['address: 127.0.0.2\n', '', [], 'none'],
+  ])('takes the DNS servers of the kubelet from %j %s', async (config, flags, servers, dns) => {
+    expect(await use(() => undefined, config, flags, 0.5)).toMatchObject({ servers, dns });
+  });
+});
+
+it.each([
+  ['always', 0, ['machine', 'pod']],
+  ['fallback', 0, ['machine']],
+  ['fallback', 1, ['machine', 'pod']],
+])('uses pods %s: after exit code %i it has tried from %j', async (when, code, origins) => {
+  const host = rootedMachine();
+  host.put('/proc/mounts', `nsfs ${host.root}/run/netns/cni-c nsfs rw 0 0\n`);
+  host.put('/bin/perl', `#!/bin/sh\necho "$3"; exit ${code}\n`, 0o755);
+  host.put('/bin/nsenter', '#!/bin/sh\nshift; exec "$@"\n', 0o755);
+  const { stdout } = await host.machine.exec(silentContext(), ['sh', '-c', SERVICES_SCRIPT, 'use', when, '', '']);
+  expect(stdout.trim().split('\n').sort()).toEqual(origins);
+});
+
+describe('the condition', () => {
+  const spec = makeSpec({ controlPlanes: 1, workers: 1 });
+  const { dnsServiceIP } = spec.networking;
+  const from = (origin: ServiceAttempt['origin'], other: Partial<ServiceAttempt> = {}): ServiceAttempt => ({
+    ...{ origin, service: 'ok', dns: 'ok', servers: [dnsServiceIP] },
+    ...other,
+  });
+  const observedWith = (w1: Omit<NodeAccess, 'node'>, policies?: PolicyReach) => {
+    const nodes = [
+      { node: 'cp1', attempts: [from('machine')] },
+      { node: 'w1', ...w1 },
+    ];
+    return { ...absentCluster(spec), closer: { services: { nodes, ...(policies && { policies }) } } };
+  };
+  const check = (attempts: readonly ServiceAttempt[], policies?: PolicyReach) => {
+    const { state, detail } = servicesUsable.check(spec, observedWith({ attempts }, policies));
+    return `${state}: ${detail}`;
+  };
+  const lost = { service: 'timeout', dns: 'timeout' };
+
+  it('holds when one pod of a node gets through', () => {
+    expect(check([from('machine', { service: 'no-route' }), from('pod', lost), from('pod')])).toBe(
+      "ok: 2 of 2, 1 from a pod's network",
+    );
+  });
+
+  it('fails when only the machine does, unless a policy may be the reason', () => {
+    const attempts = [from('machine'), from('pod', lost)];
+    expect(check(attempts)).toMatch(/^failed: w1: pods cannot connect to .* although the machine can; next: /);
+    expect(check(attempts, { areEnforced: true, mayGuardDns: false })).toMatch(/^ok/);
+  });
+
+  it('names a DNS server that is not that of the cluster', () => {
+    expect(check([from('pod', { dns: 'timeout', servers: ['10.96.0.10'] })])).toBe(
+      `failed: w1: cannot resolve kubernetes.default with 10.96.0.10 (timeout); CoreDNS is at ${dnsServiceIP}: start that DNS server, or remove clusterDNS from cluster.yaml`,
+    );
+  });
+
+  it('is not decided without a route, or where a policy may keep machines from CoreDNS', () => {
+    expect(check([from('machine', { service: 'no-route' })])).toBe('skipped: not checked on w1');
+    const attempts = [from('machine', { dns: 'timeout' })];
+    expect(check(attempts, { areEnforced: true, mayGuardDns: true })).toBe('skipped: not checked on w1');
+    expect(check(attempts, { areEnforced: true, mayGuardDns: false })).toMatch(/^failed/);
+  });
+
+  it('fails where the program does not run', () => {
+    expect(servicesUsable.check(spec, observedWith({ attempts: [], error: 'perl: not found' }))).toEqual({
+      state: 'failed',
+      detail: 'w1: cannot check: perl: not found',
+    });
+  });
+
+  it('tells a node-local cache that is not installed yet from a wrong address', () => {
+    const lacks = (server: string) =>
+      lacksOnlyDnsCache(observedWith({ attempts: [from('machine', { dns: 'timeout', servers: [server] })] }));
+    expect([lacks('169.254.20.10'), lacks('10.96.0.10')]).toEqual([true, false]);
+  });
+});
