@@ -34,7 +34,8 @@ let dir: string;
 let healthy: Observed;
 let sick: Observed;
 beforeAll(async () => {
-  healthy = await healthyCluster(spec);
+  // With a closer look, waits do not run commands on the fake machines.
+  healthy = { ...(await healthyCluster(spec)), closer: {} };
   sick = { ...healthy, endpoint: { ready: false, detail: 'no answer' } };
 });
 beforeEach(() => {
