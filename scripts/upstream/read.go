@@ -90,7 +90,8 @@ var roots = [][3]string{
 // Types with a JSON form of their own.
 var special = map[string]string{
 	"metav1.Duration": "duration", "meta/v1.Duration": "duration", "resource.Quantity": "quantity", "meta/v1.Time": "text",
-	"runtime.RawExtension": "any", "runtime.Unknown": "any", "meta/v1.ObjectMeta": "any", "intstr.IntOrString": "any", "v1.TimeOrMetaDuration": "duration",
+	"runtime.RawExtension": "any", "runtime.Unknown": "any", "meta/v1.ObjectMeta": "any", "intstr.IntOrString": "any", "v1.TimeOrMetaDuration": "interval",
+	"resource.QuantityValue": "quantity",
 }
 
 type gate struct {

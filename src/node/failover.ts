@@ -1,4 +1,5 @@
 // All timings that decide how long a failure lasts. `default` keeps upstream's values.
+import { NODE_HEARTBEATS } from '../spec/kubelet-values.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 interface FailoverTimings {
@@ -54,10 +55,10 @@ const TIMINGS: Readonly<Record<ClusterSpec['failover'], FailoverTimings>> = {
     retryPeriod: '1s',
     etcdHeartbeatMs: 50,
     etcdElectionMs: 500,
-    nodeMonitorGracePeriod: '20s',
+    nodeMonitorGracePeriod: `${NODE_HEARTBEATS.fast.graceSeconds}s`,
     nodeMonitorPeriod: '2s',
     nodeStatusUpdateFrequency: '4s',
-    nodeLeaseDurationSeconds: 16,
+    nodeLeaseDurationSeconds: NODE_HEARTBEATS.fast.leaseSeconds,
     evictionTolerationSeconds: 30,
     etcdReadyCheckTimeout: '1s',
     readyzIntervalMs: 500,

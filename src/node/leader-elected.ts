@@ -1,17 +1,19 @@
 // Controller-manager and scheduler: one of each leads, the others stand by.
+
 import { imageReference } from '../artifacts/catalog.ts';
 import { certificatesIn, trustDigest } from '../certificates/pki/inspect.ts';
 import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../certificates/pki/names.ts';
 import { SIGNING_CERTIFICATE_PATH } from '../certificates/pki/rotation.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { merged } from '../spec/values.ts';
 import { CIPHER_FLAG } from './cipher-suites.ts';
 import type { MachineFacts } from './facts.ts';
 import { failoverTimings, http2KeepaliveEnv } from './failover.ts';
 import { memoryLimit } from './memory-limits.ts';
 import { type KubeObject, toYaml } from './object.ts';
 import { SCHEDULER_CONFIG_DIR, SCHEDULER_CONFIG_PATH } from './paths.ts';
-import { joined, merged, withExtraArgs, wordsOf } from './settings.ts';
+import { joined, withExtraArgs, wordsOf } from './settings.ts';
 import { type Flags, type HostMount, hostMounts, SYSTEM_CA_MOUNTS, staticPod } from './static-pod.ts';
 
 /** 254 addresses for pods on each node, more than twice the kubelet's limit of 110 pods. */

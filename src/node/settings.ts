@@ -1,5 +1,5 @@
 // Puts the settings of cluster.yaml over those of quorate.
-import type { ConfigFields, ExtraArgs } from '../spec/component-settings.ts';
+import type { ExtraArgs } from '../spec/component-settings.ts';
 import type { Flags } from './static-pod.ts';
 
 type Gates = Readonly<Record<string, boolean>>;
@@ -21,20 +21,4 @@ export function wordsOf(value: string | readonly string[] | undefined): readonly
 /** Own words, and those of the user. */
 export function joined(own: readonly string[], ...more: readonly (readonly string[])[]): string {
   return [...new Set([...own, ...more.flat()])].join(',');
-}
-
-/** Maps are merged at every depth, other values replaced. */
-export function merged(own: ConfigFields, ...others: readonly (ConfigFields | undefined)[]): ConfigFields {
-  const result: Record<string, unknown> = { ...own };
-  for (const other of others) {
-    for (const [key, value] of Object.entries(other ?? {})) {
-      const before = result[key];
-      result[key] = isMap(before) && isMap(value) ? merged(before, value) : value;
-    }
-  }
-  return result;
-}
-
-function isMap(value: unknown): value is ConfigFields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

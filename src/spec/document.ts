@@ -1,8 +1,18 @@
 // cluster.yaml as text: its syntax errors, its value, and the place of each path.
-import { type Document, isScalar, LineCounter, type Pair, parseDocument, visit, type YAMLError } from 'yaml';
+import {
+  type Document,
+  isCollection,
+  isScalar,
+  LineCounter,
+  type Pair,
+  parseDocument,
+  visit,
+  type YAMLError,
+} from 'yaml';
 import { messageOf } from '../core/errors.ts';
 import { withoutLastMarker } from '../core/yaml.ts';
 import { brokenAlias, nodeAt, pathOfPair, plainTextAt, respeltKeys } from './nodes.ts';
+import { placeOfOtherDocuments } from './other-tools.ts';
 import { formatPath, type SpecPath } from './problem.ts';
 import { hasIPv6, NO_IPV6 } from './syntax.ts';
 
@@ -123,7 +133,6 @@ function placeOf(range: readonly number[] | null | undefined, text: string, line
 const FIXES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'indent with spaces',
   BAD_INDENT: 'indent the lines of one list or map alike, and close every bracket',
-  MULTIPLE_DOCS: 'keep one cluster in a file: remove everything from the second --- on',
   MISSING_CHAR: 'close the bracket or quote, or add the missing character',
 };
 
@@ -133,7 +142,10 @@ function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string
   if (error.code === 'DUPLICATE_KEY') {
     const place = placeOf(keyRangeAt(document, start) ?? [start, end], text, lines);
     const message = `${formatPath(path)} is written twice`;
-    return { ...place, path: formatPath(path), message, fix: 'remove one of the two', breaksStructure: false };
+    const fix = isCollection(nodeAt(document, path).node)
+      ? 'join the content of the two in one'
+      : 'remove one of the two';
+    return { ...place, path: formatPath(path), message, fix, breaksStructure: false };
   }
   // Without quotes, [2001:db8::10]:6443 is a list.
   const address = /\[[0-9a-f:.%]+\]:[0-9]+/i.exec(text.split('\n')[lines.linePos(start).line - 1] ?? '')?.[0];
@@ -142,13 +154,14 @@ function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string
     const place = { ...placeOf([start, end], text, lines), path: '', breaksStructure: true };
     return { ...place, isUnsupported: true, message: `${address} is IPv6, ${NO_IPV6}`, fix };
   }
+  const fix = error.code === 'MULTIPLE_DOCS' ? placeOfOtherDocuments(text) : FIXES[error.code];
   const message =
     error.code === 'MULTIPLE_DOCS' ? 'the file has more than one YAML document' : lowerFirst(error.message);
   return {
     ...placeOf([start, end], text, lines),
     path: '',
     message: `the YAML cannot be read: ${message}`,
-    fix: FIXES[error.code] ?? 'correct the YAML here; put values with special characters in quotes',
+    fix: fix ?? 'correct the YAML here; put values with special characters in quotes',
     breaksStructure: error.code !== 'MULTIPLE_DOCS',
   };
 }

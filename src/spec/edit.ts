@@ -1,11 +1,24 @@
 // Writes values into a user's cluster.yaml. Keeps everything else: comments, encoding, links, owner, permissions.
 import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { type Document, isCollection, isMap, type Node, parseDocument, type YAMLMap } from 'yaml';
+import {
+  type Alias,
+  CST,
+  type Document,
+  isCollection,
+  isMap,
+  Lexer,
+  type Node,
+  parseDocument,
+  visit,
+  type YAMLMap,
+} from 'yaml';
 import { replaceUserFile } from '../core/atomic-file.ts';
 import { decodeText, encodeText } from '../core/user-text.ts';
-import { quoteTexts, writeYaml } from '../core/yaml.ts';
+import { quoteTexts, withoutLastMarker, writeYaml } from '../core/yaml.ts';
+import { nodeAt } from './nodes.ts';
 import type { SpecPath } from './problem.ts';
+import { isMap as isFields, merged, nested, valueIn } from './values.ts';
 
 export interface Edit {
   readonly path: SpecPath;
@@ -26,13 +39,65 @@ export function rewriteKubernetesVersion(file: string, version: string): Promise
   return editSpecFile(file, [{ path: ['spec', 'kubernetesVersion'], value: version }]);
 }
 
+/** Only these values change, also where anchors share them, and all comments stay. */
 export function withValues(text: string, edits: readonly Edit[]): string {
-  return edits.reduce(withValue, text);
+  return edits.reduce((before, edit) => {
+    const own = withoutSharing(before, edit.path);
+    return withComments(before, withValue(own, withInherited(own, edit)), edit.path);
+  }, text);
 }
+
+/** Writes out the aliases that are on the way to a value, or that would change with it. */
+function withoutSharing(text: string, path: SpecPath): string {
+  const document = parseDocument(asParsed(text), { merge: true });
+  const way = path.map((_key, index) => document.getIn(path.slice(0, index + 1), true));
+  const changing = new Set<unknown>(way);
+  const last = way.at(-1);
+  if (isCollection(last)) visit(last, { Node: (_key, node) => void changing.add(node) });
+  let shared: Alias | undefined;
+  visit(document, {
+    Alias: (_key, alias) => {
+      if (!way.slice(0, -1).includes(alias) && !changing.has(alias.resolve(document))) return undefined;
+      shared = alias;
+      return visit.BREAK;
+    },
+  });
+  if (!shared?.range) return text;
+  return withoutSharing(replaced(text, shared.range, shared.resolve(document)?.toJS(document), true), path);
+}
+
+/** A new map would hide the one that `<<` brings in, so it gets that one's fields. */
+function withInherited(text: string, { path, value }: Edit): Edit {
+  const document = parseDocument(asParsed(text));
+  const depth = path.findIndex((_key, index) => !document.hasIn(path.slice(0, index + 1))) + 1;
+  const inherited = depth > 0 && depth < path.length ? valueAt(text, path.slice(0, depth)) : undefined;
+  if (!isFields(inherited)) return { path, value };
+  return { path: path.slice(0, depth), value: merged(inherited, nested(path.slice(depth), value)) };
+}
+
+/** Comments inside a value that was replaced go above it. */
+function withComments(before: string, after: string, path: SpecPath): string {
+  const kept = commentsOf(after);
+  const lost = commentsOf(before).filter(
+    (one) => !kept.includes(one) || kept.splice(kept.indexOf(one), 1).length === 0,
+  );
+  if (lost.length === 0) return after;
+  const { key, node } = nodeAt(parseDocument(asParsed(after)), path);
+  const at = lineStart(after.slice(0, (key ?? node)?.range?.[0] ?? 0));
+  return withLines(after, { at, indent: /^ */.exec(after.slice(at))?.[0] ?? '' }, lost.join('\n'));
+}
+
+export function commentsOf(text: string): string[] {
+  return [...new Lexer().lex(asParsed(text))].filter(isComment).map((one) => one.trim());
+}
+
+/** The lexer puts a mark before text, which may begin with # too. */
+const isComment = (token: string, index: number, all: readonly string[]) =>
+  token.startsWith('#') && all[index - 1] !== CST.SCALAR;
 
 function withValue(text: string, { path, value }: Edit): string {
   const source = asParsed(text);
-  const document = parseDocument(source);
+  const document = parseDocument(withoutLastMarker(source));
   // `kubelet:` without a value.
   const bare = path.findIndex((_key, index) => index > 0 && document.getIn(path.slice(0, index)) === null);
   if (bare > 0) return withValue(text, { path: path.slice(0, bare), value: nested(path.slice(bare), value) });
@@ -52,8 +117,7 @@ function withValue(text: string, { path, value }: Edit): string {
   };
   const result = changed();
   // The whole file in the parser's own layout is the last resort.
-  const isRight = result.includes('#') === source.includes('#') && isDeepStrictEqual(dataOf(result), dataOf(whole));
-  return isRight ? result : whole;
+  return isDeepStrictEqual(dataOf(result), dataOf(whole)) ? result : whole.replaceAll('\n', endOf(text));
 }
 
 /** The parser does not know the line ends of old Macs. Offsets stay the same. */
@@ -103,18 +167,12 @@ export function withLines(text: string, { at, indent }: Pick<Place, 'at' | 'inde
   return `${text.slice(0, at)}${isLineOpen ? end : ''}${added}${text.slice(at)}`;
 }
 
-function nested([key = '', ...rest]: SpecPath, value: unknown): unknown {
-  return { [key]: rest.length === 0 ? value : nested(rest, value) };
-}
-
 export function dataOf(text: string): unknown {
-  const document = parseDocument(asParsed(text));
+  const document = parseDocument(withoutLastMarker(asParsed(text)), { merge: true });
   return document.errors.length === 0 ? document.toJS() : undefined;
 }
 
 /** Undefined if the file does not have it. */
 export function valueAt(text: string, path: SpecPath): unknown {
-  let value = dataOf(text);
-  for (const key of path) value = (value as Readonly<Record<string, unknown>> | undefined | null)?.[key];
-  return value;
+  return valueIn(dataOf(text), path);
 }

@@ -19,6 +19,7 @@ import {
   toProxyUrl,
   toRegistryPrefix,
 } from './syntax.ts';
+import { isMap } from './values.ts';
 
 /** `written` is a value without quotes as in the file: YAML reads 1.30 as 1.3. */
 export function typeFix(path: SpecPath, value: unknown, written?: string): string {
@@ -29,28 +30,71 @@ export function typeFix(path: SpecPath, value: unknown, written?: string): strin
     if (typeof value === 'object') return exampleFix(path);
     return accepts(schema, text) ? `put it in quotes: ${assignment(path, text)}` : formatFix(path, text);
   }
-  if (schema?.type === 'object' && Array.isArray(value)) {
-    const map = asMap(value);
-    if (map !== undefined) return `write: ${assignment(path, map)}`;
-  }
+  const pairs = schema?.type === 'object' ? pairsOf(value) : undefined;
+  if (pairs !== undefined) return mapFix(path, pairs);
   const meant = typeof value === 'string' ? readAs(schema, value.trim()) : undefined;
   return meant === undefined ? exampleFix(path) : `write: ${assignment(path, meant)}`;
 }
 
-/** Other tools write maps as `- name: x, value: y` or `- x=y`. */
-function asMap(list: readonly unknown[]): Readonly<Record<string, unknown>> | undefined {
-  const entries = list.map((item) => {
-    if (typeof item === 'string') return /^-*([^=\s]+)=(.*)$/.exec(item)?.slice(1);
-    const { name, value } = (item ?? {}) as { readonly name?: unknown; readonly value?: unknown };
-    return typeof name === 'string' && value !== undefined ? [name, value] : undefined;
+type Pairs = readonly (readonly [name: string, value: unknown])[];
+
+/** Other tools write maps as `- name: x, value: y`, `- x=y` or `--x=y --z`. Undefined if a part would be lost. */
+export function pairsOf(value: unknown): Pairs | undefined {
+  if (isMap(value)) return Object.entries(value);
+  const items: readonly unknown[] =
+    typeof value === 'string' ? value.trim().split(/\s+(?=-|[^\s=]+=)/) : [value].flat();
+  const pairs = items.map((item): Pairs | undefined => {
+    if (isMap(item)) {
+      const { name, value: own, ...more } = item;
+      if (name === undefined) return Object.entries(item);
+      return typeof name === 'string' && own !== undefined && Object.keys(more).length === 0
+        ? [[name, own]]
+        : undefined;
+    }
+    const [, dashes, name, text] = /^(-*)([^=\s]+)(?:[= ](.*))?$/.exec(typeof item === 'string' ? item : '') ?? [];
+    const isPair = name !== undefined && (dashes !== '' || String(item).startsWith(`${name}=`));
+    return isPair ? [[name, text ?? true]] : undefined;
   });
-  if (entries.length === 0 || entries.includes(undefined)) return undefined;
-  return Object.fromEntries(entries as [string, unknown][]);
+  return pairs.length === 0 || pairs.includes(undefined) ? undefined : pairs.flatMap((some) => some ?? []);
+}
+
+/** All values of each name. */
+export function valuesByName(pairs: Pairs): ReadonlyMap<string, readonly unknown[]> {
+  const values = new Map<string, readonly unknown[]>();
+  for (const [name, value] of pairs) values.set(name, [...(values.get(name) ?? []), value]);
+  return values;
+}
+
+/** A flag can be repeated. Other keys keep their last value. */
+function mapFix(path: SpecPath, pairs: Pairs): string {
+  const all = [...valuesByName(pairs)];
+  const repeats = path.at(-1) === 'extraArgs';
+  const map = all.map(([name, values]) => [name, repeats && values.length > 1 ? values.flat() : values.at(-1)]);
+  const lost = repeats
+    ? []
+    : all.flatMap(([name, values]) => values.slice(0, -1).map((one) => assignment([name], one)));
+  return withLosses(`write: ${assignment(path, Object.fromEntries(map))}`, lost);
+}
+
+/** Every fix that rewrites what a person wrote names the parts that it does not carry over. */
+export function withLosses(fix: string, lost: readonly string[]): string {
+  return lost.length === 0 ? fix : `${fix}; this leaves out ${lost.join(', ')}`;
+}
+
+/** `remove it`, with the fields that go with it. */
+export function removal(value: unknown): string {
+  const fields = isMap(value) ? Object.keys(value) : [];
+  return fields.length === 0 ? 'remove it' : `remove it with its fields (${fields.join(', ')})`;
 }
 
 export function formatFix(path: SpecPath, value: unknown): string {
-  const text = typeof value === 'string' ? corrected(schemaAt(path), value) : undefined;
-  return text ? `write: ${assignment(path, text)}` : exampleFix(path);
+  const schema = schemaAt(path);
+  const text = typeof value === 'string' ? corrected(schema, value) : undefined;
+  if (!text) return exampleFix(path);
+  const picksOne = [IPV4_PATTERN.source, CIDR_PATTERN.source].includes(schema?.pattern ?? '');
+  const parts = picksOne ? String(value).split(/[\s,]+/) : [];
+  const others = parts.filter((part) => part !== '' && !part.split(/[/:]/).includes(text) && part !== text);
+  return withLosses(`write: ${assignment(path, text)}`, others);
 }
 
 /** Undefined if the value does not show what was meant. */

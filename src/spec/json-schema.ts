@@ -45,6 +45,16 @@ export function schemaAt(path: SpecPath): JsonSchema | undefined {
   return schema;
 }
 
+/** Where below spec a field of this name is: `spec.networking.podSubnet`, `spec.machines[].zone`. */
+export function placesOf(name: string, schema = schemaAt(['spec']), place = 'spec'): readonly string[] {
+  if (schema?.items !== undefined) return placesOf(name, schema.items, `${place}[]`);
+  const fields = Object.entries(schema?.properties ?? {});
+  return [
+    ...fields.flatMap(([key]) => (key === name ? [`${place}.${key}`] : [])),
+    ...fields.flatMap(([key, child]) => placesOf(name, child, `${place}.${key}`)),
+  ];
+}
+
 function childOf(schema: JsonSchema | undefined, key: string | number): JsonSchema | undefined {
   if (schema === undefined) return undefined;
   if (typeof key === 'number') return schema.items;

@@ -9,6 +9,7 @@ import { checkMeaning } from './checks/index.ts';
 import { readDocument, type SpecDocument } from './document.ts';
 import { withValues } from './edit.ts';
 import { clusterFileText } from './export.ts';
+import { otherFile } from './other-tools.ts';
 import { type Finding, formatPath, formatReport, type Problem, warning } from './problem.ts';
 import { todayIs } from './releases.ts';
 import { resolveSpec } from './resolve.ts';
@@ -67,12 +68,23 @@ export function parseSpec(text: string, file = 'cluster.yaml', options: ParseOpt
   const errors = problems.filter(({ kind }) => kind !== 'warning');
   const warnings = problems.filter(({ kind }) => kind === 'warning');
   if (errors.length === 0 && found.file !== undefined) return { spec: resolveSpec(found.file), warnings };
+  refuseOtherFile(text, file);
   const onlyUnsupported = errors.every(({ kind }) => kind === 'unsupported');
   throw new QuorateError(
     onlyUnsupported ? 'SPEC_UNSUPPORTED' : 'SPEC_INVALID',
     formatReport(file, text, [...errors, ...warnings]),
     { data: { file, problems: [...errors, ...warnings] } },
   );
+}
+
+/** Without an excerpt: such files have tokens and keys. */
+function refuseOtherFile(text: string, file: string): void {
+  const other = otherFile(text);
+  if (other === undefined) return;
+  const message = `${file} is ${other.what}, not a cluster.yaml of quorate`;
+  const place = { path: '', line: 1, column: 1, length: 1 };
+  const problems: readonly Problem[] = [{ kind: 'invalid', code: 'SPEC_INVALID', ...place, message, fix: other.hint }];
+  throw new QuorateError('SPEC_INVALID', message, { hint: other.hint, data: { file, problems } });
 }
 
 function check(text: string, options: ParseOptions): { readonly problems: readonly Problem[]; file?: ClusterFile } {

@@ -5,6 +5,7 @@ export const ETCD_CLIENT_PORT = 2379;
 export const ETCD_PEER_PORT = 2380;
 /** Plain HTTP: metrics and /health without a client certificate. */
 export const ETCD_METRICS_PORT = 2381;
+export const KUBELET_HEALTH_PORT = 10248;
 export const KUBELET_PORT = 10250;
 export const CONTROLLER_MANAGER_PORT = 10257;
 export const SCHEDULER_PORT = 10259;
@@ -30,7 +31,7 @@ export const PORTS_IN_USE: ReadonlySet<number> = new Set([
   ETCD_CLIENT_PORT,
   ETCD_PEER_PORT,
   ETCD_METRICS_PORT,
-  10_248,
+  KUBELET_HEALTH_PORT,
   KUBELET_PORT,
   CONTROLLER_MANAGER_PORT,
   SCHEDULER_PORT,

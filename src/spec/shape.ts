@@ -1,12 +1,13 @@
 // First part of the checks: the type and form of every value. Translates zod's issues to messages with a fix.
 import type * as z from 'zod';
 import type { SpecDocument } from './document.ts';
-import { assignment, exampleFix, formatFix, typeFix } from './fixes.ts';
-import { schemaAt } from './json-schema.ts';
+import { assignment, exampleFix, formatFix, removal, typeFix } from './fixes.ts';
+import { placesOf, schemaAt } from './json-schema.ts';
 import { type Finding, formatPath, invalid, type SpecPath, unsupported } from './problem.ts';
 import { type ClusterFile, type ClusterInput, clusterSchema } from './schema.ts';
 import { didYouMean } from './suggest.ts';
 import { hasIPv6, NO_IPV6, TAKES_ADDRESSES } from './syntax.ts';
+import { isMap, valueIn } from './values.ts';
 
 /** undefined: not written. null: written, but invalid, which was already reported. */
 export type Draft<T> = T extends readonly (infer Item)[]
@@ -58,7 +59,7 @@ function prune(value: unknown, issues: readonly Issue[]): unknown {
   for (const issue of issues) {
     if (issue.code === 'unrecognized_keys') continue;
     const path = ['value', ...(issue.path as SpecPath)];
-    const parent = valueAt(root, path.slice(0, -1));
+    const parent = valueIn(root, path.slice(0, -1));
     const key = path.at(-1) ?? 'value';
     if (typeof parent === 'object' && parent !== null && Object.hasOwn(parent, key)) {
       (parent as Record<string | number, unknown>)[key] = null;
@@ -67,21 +68,11 @@ function prune(value: unknown, issues: readonly Issue[]): unknown {
   return root.value;
 }
 
-function valueAt(value: unknown, path: SpecPath): unknown {
-  return path.reduce<unknown>(
-    (parent, key) =>
-      typeof parent === 'object' && parent !== null && Object.hasOwn(parent, key)
-        ? (parent as Record<string | number, unknown>)[key]
-        : undefined,
-    value,
-  );
-}
-
 function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
   const path = issue.path as SpecPath;
   const root = source.value;
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey([...path, key], root));
-  const value = valueAt(root, path);
+  const value = valueIn(root, path);
   if (value === undefined) return [missing(path)];
   const name = path.length === 0 ? 'the document' : formatPath(path);
   if (TAKES_ADDRESSES.has(schemaAt(path)?.pattern ?? '') && hasIPv6(String(value))) {
@@ -92,9 +83,8 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
       return [typeProblem(path, name, issue.expected, value, source.written(path))];
     case 'invalid_value': {
       const values = issue.values.map(String);
-      const meant = didYouMean(String(value), values) ?? values[0] ?? '';
       const what = values.length === 1 ? `must be ${values[0]}` : `must be one of ${values.join(', ')}`;
-      return [invalid(path, `${name} ${what}, not ${describe(value)}`, `write: ${assignment(path, meant)}`)];
+      return [invalid(path, `${name} ${what}, not ${describe(value)}`, choiceFix(path, value, values))];
     }
     case 'too_small':
       return [invalid(path, `${name} ${show(value)} is ${tooSmall(issue)}`, exampleFix(path))];
@@ -105,6 +95,13 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
   }
 }
 
+/** The first value is no safe guess: it may be the level privileged. */
+function choiceFix(path: SpecPath, value: unknown, values: readonly string[]): string {
+  const isOnly = values.length === 1 || path.at(-1) === 'cni';
+  const meant = didYouMean(String(value), values) ?? (isOnly ? values[0] : undefined);
+  return meant === undefined ? exampleFix(path) : `write: ${assignment(path, meant)}`;
+}
+
 function tooSmall(issue: Extract<Issue, { code: 'too_small' }>): string {
   if (issue.origin === 'string') return 'empty';
   return issue.inclusive === false ? `not more than ${issue.minimum}` : `less than ${issue.minimum}`;
@@ -113,7 +110,7 @@ function tooSmall(issue: Extract<Issue, { code: 'too_small' }>): string {
 function unknownKey(path: SpecPath, root: unknown): ShapeFinding {
   const parent = path.slice(0, -1);
   const known = Object.keys(schemaAt(parent)?.properties ?? {});
-  const present = new Set(Object.keys((valueAt(root, parent) as object | undefined) ?? {}));
+  const present = new Set(Object.keys((valueIn(root, parent) as object | undefined) ?? {}));
   const key = String(path.at(-1));
   const message = `${formatPath(path)} is not a field of quorate/v1alpha1`;
   // Other tools have some fields of spec elsewhere.
@@ -122,10 +119,23 @@ function unknownKey(path: SpecPath, root: unknown): ShapeFinding {
   }
   const free = known.filter((name) => !present.has(name));
   const meant = didYouMean(key, free) ?? didYouMean(key, known);
+  const value = valueIn(root, path);
+  const moved = meant === undefined ? moveFix(path, value, known) : undefined;
+  if (moved !== undefined) return invalid(path, message, moved, { at: 'key' });
   const where = parent.length === 0 ? 'the top of the file' : formatPath(parent);
-  const fix = meant === undefined ? `remove it; ${where} knows: ${known.join(', ')}` : `did you mean ${meant}?`;
+  const fix = meant === undefined ? `${removal(value)}; ${where} knows: ${known.join(', ')}` : `did you mean ${meant}?`;
   const finding = invalid(path, message, fix, { at: 'key' });
   return meant === undefined ? finding : { ...finding, meant: formatPath([...parent, meant]) };
+}
+
+/** For a field at the wrong depth, as after a slip in the indentation, or kubeadm's etcd.local.extraArgs. */
+function moveFix(path: SpecPath, value: unknown, known: readonly string[]): string | undefined {
+  const fields = isMap(value) ? Object.keys(value) : [];
+  if (fields.some((field) => known.includes(field)) && schemaAt(['spec', ...path.slice(-1)]) === undefined) {
+    return `move its fields (${fields.join(', ')}) up into ${formatPath(path.slice(0, -1)) || 'the top of the file'}`;
+  }
+  const places = placesOf(String(path.at(-1)));
+  return places.length === 0 ? undefined : `move it to ${places.slice(0, 4).join(' or ')}`;
 }
 
 function missing(path: SpecPath): ShapeFinding {

@@ -2,10 +2,10 @@
 import { imageReference } from '../../artifacts/catalog.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { merged } from '../../spec/values.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import { sha256 } from '../monitoring/alertmanager.ts';
 import { type KubeObject, toYaml } from '../object.ts';
-import { merged } from '../settings.ts';
 import { NFT_AND_IPTABLES_DIRS, NFT_DIRS, programMounts, programVolumes } from './host-programs.ts';
 import { clusterRoleBinding, configMap, role, roleBinding, serviceAccount } from './rbac.ts';
 

@@ -8,8 +8,11 @@ import {
   KUBELET_SERVER_LINK,
 } from '../../certificates/pki/names.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
+import { KUBELET_SHUTDOWN, SHARED_DISK } from '../../spec/kubelet-values.ts';
 import { differsIn } from '../../spec/local-differences.ts';
+import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { merged } from '../../spec/values.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { CIPHER_SUITES } from '../cipher-suites.ts';
 import { type Component, PLACES, unitPath } from '../component.ts';
@@ -19,7 +22,6 @@ import { rootFile } from '../file.ts';
 import { kubeletLabels, registrationTaints } from '../node-labels.ts';
 import { toYaml } from '../object.ts';
 import { CONTAINERD_SOCKET, MANIFESTS_DIR } from '../paths.ts';
-import { merged } from '../settings.ts';
 
 const RUNTIME_ENDPOINT = `unix://${CONTAINERD_SOCKET}`;
 
@@ -29,17 +31,22 @@ const RUNTIME_ENDPOINT = `unix://${CONTAINERD_SOCKET}`;
  */
 const CONTROL_PLANE_RESTART_PERIOD = '5s';
 
+export const KUBELET_CONFIG_PATH = '/var/lib/kubelet/config.yaml';
+/** People's own flags, as with kubeadm. quorate never writes it. */
+export const KUBELET_DEFAULTS_PATH = '/etc/default/kubelet';
+
 const UNIT = 'kubelet.service';
 const EFFECT = { restarts: UNIT };
 
 export const kubelet: Component = {
   id: 'kubelet',
   what: 'kubelet configuration',
-  about: 'Runs the pods of its node, and the static pods of a control plane. A new version drains the node first.',
+  about:
+    'Runs the pods of its node, and the static pods of a control plane. A new version or CPU or memory policy drains the node first.',
   runsOn: PLACES.nodes,
   files: [
     rootFile(
-      '/var/lib/kubelet/config.yaml',
+      KUBELET_CONFIG_PATH,
       ({ spec, machine, facts }) => toYaml(kubeletConfiguration(spec, machine, facts)),
       EFFECT,
     ),
@@ -69,7 +76,7 @@ export function kubeletConfiguration(spec: ClusterSpec, machine: MachineSpec, fa
     ...(facts.hasCapSysResource ? {} : { featureGates: { KubeletInUserNamespace: true } }),
     // Swap that is off now may be on after the next boot. Containers still get none.
     failSwapOn: false,
-    ...(differsIn('disk', machine) ? sharedDiskSettings : {}),
+    ...(differsIn('disk', machine) ? SHARED_DISK : {}),
     ...(machine.role === 'control-plane' ? controlPlaneSettings(spec) : {}),
     ...(taints.length > 0 ? { registerWithTaints: taints } : {}),
     // Cloud controller managers delete a new node that they cannot find in the cloud.
@@ -111,16 +118,14 @@ function ownClusterConfiguration(spec: ClusterSpec): ConfigFields {
     containerLogMaxSize: '10Mi',
     containerLogMaxFiles: 5,
     healthzBindAddress: '127.0.0.1',
-    healthzPort: 10248,
+    healthzPort: KUBELET_HEALTH_PORT,
     readOnlyPort: 0,
     rotateCertificates: true,
     // Requests a serving certificate from the cluster. See components/approval.ts.
     serverTLSBootstrap: true,
     tlsCipherSuites: CIPHER_SUITES,
     tlsMinVersion: 'VersionTLS12',
-    // A machine gets 30 s to stop.
-    shutdownGracePeriod: '20s',
-    shutdownGracePeriodCriticalPods: '10s',
+    ...KUBELET_SHUTDOWN,
     ...(nodeStatusUpdateFrequency ? { nodeStatusUpdateFrequency } : {}),
     ...(nodeLeaseDurationSeconds ? { nodeLeaseDurationSeconds } : {}),
   };
@@ -150,16 +155,6 @@ function resolverSettings(facts: MachineFacts): Record<string, unknown> {
   const resolved = facts.units['systemd-resolved.service']?.active === true;
   return { resolvConf: resolved ? '/run/systemd/resolve/resolv.conf' : '/etc/resolv.conf' };
 }
-
-const sharedDiskSettings = {
-  evictionHard: {
-    'memory.available': '100Mi',
-    'nodefs.available': '1Gi',
-    'nodefs.inodesFree': '1%',
-    'imagefs.available': '1Gi',
-  },
-  imageGCHighThresholdPercent: 100,
-} as const;
 
 /** Flags that have no field in the configuration. */
 function kubeletFlagsEnv({ cloud }: ClusterSpec, machine: MachineSpec): string {
@@ -206,7 +201,7 @@ Environment="KUBELET_KUBECONFIG_ARGS=--bootstrap-kubeconfig=${BOOTSTRAP_KUBELET_
 Environment="KUBELET_CONFIG_ARGS=--config=/var/lib/kubelet/config.yaml"
 ${environment.join('\n')}
 EnvironmentFile=-/var/lib/kubelet/kubeadm-flags.env
-EnvironmentFile=-/etc/default/kubelet
+EnvironmentFile=-${KUBELET_DEFAULTS_PATH}
 ExecStart=
 ExecStart=/usr/local/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
 `;

@@ -12,6 +12,7 @@ const KINDS: Readonly<Record<string, Schema>> = {
   quantity: { type: ['string', 'number'] },
   text: { type: 'string' },
   duration: { type: 'string' },
+  interval: { type: ['string', 'integer'] },
 };
 
 const refTo = (name: string): Schema => ({ $ref: `#/definitions/${name}` });

@@ -14,9 +14,31 @@ interface Kind {
 
 const isText = (value: unknown): value is string => typeof value === 'string';
 /** Go's time.ParseDuration. */
-const DURATION = /^(?:0|-?(?:[0-9]+(?:\.[0-9]+)?(?:ns|us|µs|ms|s|m|h))+)$/;
-const QUANTITY = /^[0-9]+(?:\.[0-9]+)?(?:[numkMGTPE]|[KMGTPE]i|e[0-9]+)?$/;
-const HOURS = { d: 24, w: 168 } as const;
+const DURATION = /^[-+]?(?:0|(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+)$/;
+/** apimachinery's resource.ParseQuantity, without negative amounts. */
+const QUANTITY = /^\+?([0-9]+\.?[0-9]*|\.[0-9]+)([numkMGTPE]|[KMGTPE]i|[eE][-+]?[0-9]+)?$/;
+
+/** Units as people write them, in Go's. */
+const SPOKEN_UNITS: readonly (readonly [pattern: RegExp, unit: string, factor: number])[] = [
+  [/^(?:ms|msecs?|millis|milliseconds?)$/, 'ms', 1],
+  [/^(?:|s|secs?|seconds?)$/, 's', 1],
+  [/^(?:m|mins?|minutes?)$/, 'm', 1],
+  [/^(?:h|hrs?|hours?)$/, 'h', 1],
+  [/^(?:d|days?)$/, 'h', 24],
+  [/^(?:w|weeks?)$/, 'h', 168],
+];
+
+const duration: Kind = {
+  what: 'a duration such as 30s or 1h30m',
+  pattern: DURATION,
+  accepts: (value) => isText(value) && DURATION.test(value),
+  repair: (text) => {
+    const [, amount, spoken = ''] = /^([0-9]+(?:\.[0-9]+)?)\s*([a-z]*)$/.exec(text.trim().toLowerCase()) ?? [];
+    const [, unit, factor = 1] = SPOKEN_UNITS.find(([pattern]) => pattern.test(spoken)) ?? [];
+    return amount === undefined || unit === undefined ? undefined : `${Number(amount) * factor}${unit}`;
+  },
+  example: '30s',
+};
 
 const KINDS: Readonly<Record<string, Kind>> = {
   text: { what: 'text', pattern: /^/, accepts: isText, repair: (text) => text, example: 'name' },
@@ -44,19 +66,9 @@ const KINDS: Readonly<Record<string, Kind>> = {
     repair: (text) => (/^-?[0-9]+(?:\.[0-9]+)?$/.test(text) ? Number(text) : undefined),
     example: 0.5,
   },
-  duration: {
-    what: 'a duration such as 30s or 1h30m',
-    pattern: DURATION,
-    accepts: (value) => isText(value) && DURATION.test(value),
-    repair: (text) => {
-      const [, amount = '', unit = ''] = /^([0-9]+)\s*([a-z]*)$/i.exec(text.trim()) ?? [];
-      const letter = unit.charAt(0).toLowerCase();
-      if (amount === '') return undefined;
-      if (letter === 'd' || letter === 'w') return `${Number(amount) * HOURS[letter]}h`;
-      return letter === '' || 'smh'.includes(letter) ? `${amount}${letter || 's'}` : undefined;
-    },
-    example: '30s',
-  },
+  duration,
+  // Kubernetes writes this one as a number of nanoseconds.
+  interval: { ...duration, accepts: (value) => Number.isInteger(value) || duration.accepts(value) },
   quantity: {
     what: 'an amount such as 512Mi or 2',
     pattern: QUANTITY,
@@ -71,6 +83,15 @@ const KINDS: Readonly<Record<string, Kind>> = {
 
 export function kindCalled(name: string): Kind | undefined {
   return Object.hasOwn(KINDS, name) ? KINDS[name] : undefined;
+}
+
+/** A quantity as a number: 0.5 for 500m. Undefined for other values. */
+export function amountOf(value: unknown): number | undefined {
+  if (typeof value === 'number') return value;
+  const [, amount, unit = ''] = (isText(value) ? QUANTITY.exec(value) : null) ?? [];
+  if (amount === undefined) return undefined;
+  if (unit.endsWith('i')) return Number(amount) * 1024 ** ' KMGTPE'.indexOf(unit.charAt(0));
+  return unit.length === 1 ? Number(amount) * 1000 ** ('num kMGTPE'.indexOf(unit) - 3) : Number(amount + unit);
 }
 
 const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;

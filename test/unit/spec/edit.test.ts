@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { decodeText, type Encoding, encodeText } from '../../../src/core/user-text.ts';
-import { rewriteKubernetesVersion, withValues } from '../../../src/spec/edit.ts';
+import { dataOf, rewriteKubernetesVersion, withValues } from '../../../src/spec/edit.ts';
 
 const TEXT = `# Zoë's
 spec:
@@ -71,7 +71,7 @@ describe('settings in cluster.yaml', () => {
   });
 
   it.each([
-    ['a list', 'x:\n    - a: 1\n    # b\n    - b\n  # y\n  y: 1', 'x:\n    - c: 3\n      d: 4\n  # y\n  y: 1'],
+    ['a list', 'x:\n    - a: 1\n    # b\n    - b\n  # y\n  y: 1', '# b\n  x:\n    - c: 3\n      d: 4\n  # y\n  y: 1'],
     ['a list in brackets', 'x: [a] # a\n  y: 1', 'x: [ { c: 3, d: 4 } ] # a\n  y: 1'],
     ['a word', 'x: a # a', 'x: [ { c: 3, d: 4 } ] # a'],
   ])('replace %s', (_what, before, after) => {
@@ -84,4 +84,28 @@ describe('settings in cluster.yaml', () => {
     const text = 'spec:\n  machines:\n  - name: a\n  - name: b\n  # c\n  - name: c\n';
     expect(withValues(text, [edit])).toBe(text.replace('name: b\n', 'name: b\n    zone: "on"\n'));
   });
+});
+
+describe('an edit of a file with anchors', () => {
+  const edit = (index: number) => ({ path: ['machines', index, 'kubelet', 'maxPods'], value: 200 });
+  const machinesOf = (text: string) => (dataOf(text) as { machines: unknown }).machines;
+  const own = { kubelet: { eventBurst: 7 } };
+  const changed = { kubelet: { eventBurst: 7, maxPods: 200 } };
+
+  it.each([
+    ['an anchor', 'machines:\n  - kubelet: &k { eventBurst: 7 } # big\n  - kubelet: *k\n'],
+    ['a merge', 'machines:\n  - &m\n    kubelet:\n      eventBurst: 7 # big\n  - <<: *m\n'],
+    ['a merge of an x- field', 'x-m: &m { kubelet: { eventBurst: 7 } } # big\nmachines:\n  - { <<: *m }\n  - <<: *m\n'],
+  ])('changes one machine, and keeps what it has through %s', (_how, text) => {
+    expect(machinesOf(withValues(text, [edit(0)]))).toEqual([changed, own]);
+    expect(machinesOf(withValues(text, [edit(1)]))).toEqual([own, changed]);
+    expect(withValues(text, [edit(0), edit(1)])).toContain('# big');
+  });
+});
+
+it('an edit keeps the comments inside braces that it writes again', () => {
+  const text = '# top\nspec:\n  kubelet: {\n    a: "#1", # why\n  }\n';
+  expect(withValues(text, [{ path: ['spec', 'kubelet', 'b'], value: 2 }])).toBe(
+    '# top\nspec:\n  # why\n  kubelet: { a: "#1", b: 2 }\n',
+  );
 });

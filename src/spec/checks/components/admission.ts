@@ -4,8 +4,9 @@ import { type Finding, formatPath, invalid, type SpecPath, warning } from '../..
 import { didYouMean } from '../../suggest.ts';
 import { PLUGIN_CONFIGURATIONS } from '../../upstream/admission.ts';
 import { find, namesIn, UPSTREAM } from '../../upstream/table.ts';
+import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
-import { checkValue, isMap } from './fields.ts';
+import { checkValue } from './fields.ts';
 
 const API_SERVER: SpecPath = ['spec', 'apiServer'];
 
@@ -40,9 +41,10 @@ export function* checkAdmission({ spec }: SpecView, minor: number): Iterable<Fin
 function* checkPlugin(name: string, path: SpecPath, minor: number): Iterable<Finding> {
   const { kind, absence } = find(UPSTREAM.admissionPlugins, name, minor);
   if (kind !== undefined) return;
+  const removal = path.at(-1) === 'name' ? 'remove this plugin' : `remove ${name} from the list`;
   const meant = didYouMean(name, namesIn(UPSTREAM.admissionPlugins, minor));
   const message = `admission plugin ${name} ${absence ?? `does not exist in v1.${minor}`}`;
-  yield invalid(path, message, meant === undefined || absence !== undefined ? 'remove it' : `did you mean ${meant}?`);
+  yield invalid(path, message, meant === undefined || absence !== undefined ? removal : `did you mean ${meant}?`);
 }
 
 function* checkPluginConfiguration(

@@ -1,9 +1,9 @@
 // Rules of the API server's configuration that its types do not express (k8s.io/apiserver, pkg/apis/*/validation).
 import { DEFAULTS } from '../../defaults.ts';
-import { assignment } from '../../fixes.ts';
+import { assignment, withLosses } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
+import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
-import { isMap } from './fields.ts';
 
 const API_SERVER: SpecPath = ['spec', 'apiServer'];
 
@@ -32,9 +32,10 @@ function* checkIssuer(issuer: unknown, path: SpecPath): Iterable<Finding> {
   const { url, audiences, audienceMatchPolicy } = issuer;
   if (typeof url !== 'string' || !/^https:\/\/[^@?#]+$/.test(url)) {
     const message = `${formatPath([...path, 'url'])} must be an https:// URL without user, query and fragment`;
-    const better =
-      typeof url === 'string' ? url.replace(/^(?:http:\/\/)?(?!https:)/, 'https://').replace(/[?#].*$/, '') : '';
-    yield invalid([...path, 'url'], message, `write: url: ${better || 'https://login.example.com'}`);
+    const parts = /^(?:https?:\/\/)?([^?#]*@)?([^?#]*)(.*)$/s.exec(typeof url === 'string' ? url : '');
+    const [, user, rest, query] = parts ?? [];
+    const lost = [...(user ? ['the user'] : []), ...(query ? [query] : [])];
+    yield invalid([...path, 'url'], message, withLosses(`write: url: https://${rest || 'login.example.com'}`, lost));
   }
   if (!Array.isArray(audiences) || audiences.length === 0) {
     const message = `${formatPath(path)} has no audiences: tokens for other applications would be accepted`;

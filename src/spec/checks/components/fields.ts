@@ -1,11 +1,14 @@
 // Fields of Kubernetes' configuration types: unknown ones, those that quorate sets, and values of a wrong type.
-import { assignment } from '../../fixes.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { assignment, pairsOf, removal, valuesByName, withLosses } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
 import { describe } from '../../shape.ts';
 import { didYouMean } from '../../suggest.ts';
 import { kindCalled } from '../../upstream/kinds.ts';
+import { fieldOfFlag, flagAsField, readFlagValue } from '../../upstream/kubelet-flags.ts';
 import { find, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import type { OwnedNames } from './owned.ts';
+import { type Fields, isMap, isScalar, merged, nested } from '../../values.ts';
+import type { Owned, OwnedNames } from './owned.ts';
 
 interface Place {
   readonly path: SpecPath;
@@ -13,18 +16,23 @@ interface Place {
   /** By dotted path below the type at the top. */
   readonly owned?: OwnedNames;
   readonly inner?: string;
+  /** Kubernetes writes fields of this type that are not set as null. */
+  readonly hasNulls?: boolean;
 }
 
 /** `kind` as in the table: `int`, `list text`, `KubeletConfiguration`. */
 export function* checkValue(value: unknown, kind: string, place: Place): Iterable<Finding> {
   const [, collection, item = ''] = /^(list|map) (.+)$/.exec(kind) ?? [];
   const { path, minor } = place;
-  if (kind === 'any') return;
+  if (kind === 'any' || (value === null && place.hasNulls && place.inner !== undefined)) return;
+  // As the flag of the field would have it.
+  const asFlag = () => (isScalar(value) ? readFlagValue(kind, [String(value)]) : undefined);
   if (collection === 'list') {
-    if (!Array.isArray(value)) yield wrongType(value, 'a list', path, isScalar(value) ? [value] : undefined);
+    if (!Array.isArray(value))
+      yield wrongType(value, 'a list', path, asFlag() ?? (value === null ? undefined : [value]));
     else for (const [index, entry] of value.entries()) yield* checkValue(entry, item, below(place, index));
   } else if (collection === 'map') {
-    if (!isMap(value)) yield wrongType(value, 'a map', path);
+    if (!isMap(value)) yield wrongType(value, 'a map', path, asFlag() ?? listAsMap(value, kind));
     else for (const [key, entry] of Object.entries(value)) yield* checkValue(entry, item, below(place, key));
   } else if (Object.hasOwn(UPSTREAM.types, kind)) {
     if (isMap(value)) yield* checkFields(value, kind, place);
@@ -33,10 +41,21 @@ export function* checkValue(value: unknown, kind: string, place: Place): Iterabl
     const known = namesIn(UPSTREAM.enums[kind], minor);
     // Go reads an empty text as the default.
     if (value === '' || known.includes(String(value))) return;
-    const meant = didYouMean(String(value), known) ?? known[0];
+    const meant = didYouMean(String(value), known);
     const message = `${formatPath(path)} must be one of ${known.join(', ')}, not ${describe(value)}`;
-    yield invalid(path, message, `write: ${assignment(path, meant)}`);
+    yield invalid(
+      path,
+      message,
+      `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? known[0])}`,
+    );
   } else yield* checkScalar(value, kind, path);
+}
+
+/** `[cpu=1, memory=1Gi]`, unless a key is there twice. */
+function listAsMap(value: unknown, kind: string): unknown {
+  const isTexts = Array.isArray(value) && value.every(isScalar);
+  const map = isTexts ? readFlagValue(kind, value.map(String)) : undefined;
+  return isTexts && isMap(map) && Object.keys(map).length >= value.length ? map : undefined;
 }
 
 function* checkScalar(value: unknown, name: string, path: SpecPath): Iterable<Finding> {
@@ -60,49 +79,91 @@ export function wrongType(value: unknown, what: string, path: SpecPath, meant?: 
 
 function* checkFields(value: Readonly<Record<string, unknown>>, type: string, place: Place): Iterable<Finding> {
   const { minor, owned = {}, inner = '' } = place;
-  const known = namesIn(UPSTREAM.types[type], minor);
   for (const [name, field] of Object.entries(value)) {
     const at = { ...below(place, name), inner: inner === '' ? name : `${inner}.${name}` };
     const own = Object.hasOwn(owned, at.inner) ? owned[at.inner] : undefined;
     const { kind, absence } = find(UPSTREAM.types[type], name, minor);
     if (own !== undefined) {
       const message = `quorate sets ${formatPath(at.path)} itself: ${own.why}`;
-      yield invalid(at.path, message, own.instead ?? 'remove it', { at: 'key' });
+      yield invalid(at.path, message, insteadOf(own, field), { at: 'key' });
     } else if (kind !== undefined) yield* checkValue(field, kind, at);
     else if (absence !== undefined) {
-      yield invalid(at.path, `${name} of ${type} ${absence}, and the cluster has v1.${minor}`, 'remove it', {
+      yield invalid(at.path, `${name} of ${type} ${absence}, and the cluster has v1.${minor}`, removal(field), {
         at: 'key',
       });
     } else {
-      const free = known.filter((candidate) => !Object.hasOwn(value, candidate));
-      const fix = name === 'extraArgs' && isMap(field) ? asFields(field, place.path, free) : fixOf(name, free, type);
+      const fix = asFields(value, name, type, place) ?? fixOf(value, name, type, minor);
       yield invalid(at.path, `${type} v1.${minor} has no field ${name}`, fix, { at: 'key' });
     }
   }
 }
 
-const SHOWN = 12;
-
-function fixOf(name: string, known: readonly string[], type: string): string {
-  const meant = didYouMean(name, known);
-  if (meant !== undefined) return `did you mean ${meant}?`;
-  return `remove it; ${type} knows: ${known.slice(0, SHOWN).join(', ')}${known.length > SHOWN ? ' …' : ''}`;
+/** The fix for a flag or field that quorate sets itself. */
+export function insteadOf({ instead = 'remove it' }: Owned, value: unknown): string {
+  if (instead.includes('VALUE')) return instead.replace('VALUE', () => assignment([], value));
+  const fields = isMap(value) ? Object.keys(value) : [];
+  return fields.length === 0 ? instead : `${instead}; this concerns ${fields.join(', ')}`;
 }
 
-/** Other tools take flags of the kubelet. */
-function asFields(flags: Readonly<Record<string, unknown>>, path: SpecPath, known: readonly string[]): string {
-  const fields = Object.entries(flags).map(([flag, value]) => [didYouMean(flag, known) ?? flag, value]);
-  return `write its fields here: ${assignment(path, Object.fromEntries(fields))}`;
+const SHOWN = 12;
+
+function fixOf(fields: Fields, name: string, type: string, minor: number): string {
+  const value = fields[name];
+  const known = namesIn(UPSTREAM.types[type], minor);
+  const free = known.filter((candidate) => !Object.hasOwn(fields, candidate));
+  const flag = flagAsField(name, value, type, minor);
+  if ('path' in flag) {
+    const [top = '', ...inner] = flag.path;
+    if (!free.includes(top)) return `it is ${flag.path.join('.')}: join it with ${top}, which is there already`;
+    if (inner.length === 0 && flag.value === value) return `did you mean ${top}?`;
+    return `write instead: ${assignment([top], inner.length === 0 ? flag.value : nested(inner, flag.value))}`;
+  }
+  if (flag.isElsewhere) return `move it: ${flag.reason}`;
+  const meant = fieldOfFlag(name, type, minor)?.path.join('.') ?? didYouMean(name, free);
+  if (meant !== undefined) return `did you mean ${meant}?`;
+  // Such as extraConfig of Talos.
+  if (isMap(value) && Object.keys(value).some((key) => known.includes(key))) {
+    return `move its fields (${Object.keys(value).join(', ')}) up by one level`;
+  }
+  return `${removal(value)}; ${type} knows: ${free.slice(0, SHOWN).join(', ')}${free.length > SHOWN ? ' …' : ''}`;
+}
+
+/** Other tools take flags of the kubelet and kube-proxy: extraArgs, kubeletExtraArgs, extra_args, kubelet-arg. */
+function asFields(fields: Fields, name: string, type: string, { path, minor, inner }: Place): string | undefined {
+  const { [name]: written, ...others } = fields;
+  const pairs = inner === undefined && /(?:args?|flags)$/i.test(name) ? pairsOf(written) : undefined;
+  if (pairs === undefined) return undefined;
+  const lost: string[] = [];
+  let result: Fields = others;
+  for (const [flag, values] of valuesByName(pairs)) {
+    const field = flagAsField(flag, values.length === 1 ? values[0] : values.flat(), type, minor);
+    if ('reason' in field) {
+      lost.push(`${assignment([flag], values.length === 1 ? values[0] : values)} (${field.reason})`);
+      continue;
+    }
+    const next = merged(result, nested(field.path, field.value));
+    lost.push(...replacedIn(result, next).map((former) => `${former} (${flag} replaces it)`));
+    if (!isMap(field.value) && !Array.isArray(field.value)) {
+      lost.push(
+        ...values
+          .flat()
+          .slice(0, -1)
+          .map((value) => `${assignment([flag], value)} (a later value replaces it)`),
+      );
+    }
+    result = next;
+  }
+  return withLosses(`write its fields here: ${assignment(path, result)}`, lost);
+}
+
+function replacedIn(before: Fields, after: Fields): readonly string[] {
+  return Object.entries(before).flatMap(([key, value]) => {
+    const now = after[key];
+    if (isMap(value) && isMap(now)) return replacedIn(value, now);
+    return isDeepStrictEqual(value, now) ? [] : [assignment([key], value)];
+  });
 }
 
 function below(place: Place, key: string | number): Place {
   return { ...place, path: [...place.path, key] };
-}
-
-export function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-export function isScalar(value: unknown): value is string | number | boolean {
-  return ['string', 'number', 'boolean'].includes(typeof value);
 }

@@ -2,7 +2,7 @@
 import { type Finding, invalid, type SpecPath } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { type Entries, find, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import { isMap, isScalar } from './fields.ts';
+import { isMap, isScalar } from '../../values.ts';
 import type { FlagSet } from './flags.ts';
 
 export function* checkGates(
@@ -45,14 +45,16 @@ function* checkGate(
   known: Entries,
 ): Iterable<Finding> {
   const place = path.at(-1) === name ? ({ at: 'key' } as const) : {};
+  const removal = path.at(-1) === name ? 'remove it' : `remove ${name} from the list`;
   const { kind, absence } = find(known, name, minor);
   if (absence !== undefined) {
-    yield invalid(path, `feature gate ${name} ${absence}, and the cluster has v1.${minor}`, 'remove it', place);
+    yield invalid(path, `feature gate ${name} ${absence}, and the cluster has v1.${minor}`, removal, place);
   } else if (kind === undefined) {
     const meant = didYouMean(name, namesIn(known, minor));
-    const fix = meant === undefined ? 'remove it; kubernetes.io lists them: "Feature Gates"' : `did you mean ${meant}?`;
+    const fix =
+      meant === undefined ? `${removal}; kubernetes.io lists them: "Feature Gates"` : `did you mean ${meant}?`;
     yield invalid(path, `Kubernetes v1.${minor} has no feature gate ${name}`, fix, place);
   } else if (kind !== 'free' && (kind === 'on') !== (value === 'true')) {
-    yield invalid(path, `the feature of gate ${name} is always ${kind} in v1.${minor}`, 'remove it', place);
+    yield invalid(path, `the feature of gate ${name} is always ${kind} in v1.${minor}`, removal, place);
   }
 }

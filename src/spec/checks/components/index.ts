@@ -2,13 +2,17 @@
 import { assignment } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath, warning } from '../../problem.ts';
 import { minorOf, NEWEST_MINOR } from '../../upstream/table.ts';
+import { isMap } from '../../values.ts';
 import { parseVersion } from '../../versions.ts';
 import type { SpecView } from '../view.ts';
 import { checkAdmission } from './admission.ts';
 import { checkAuditRules, checkAuthentication, checkAuthorization, checkTokenIssuer } from './api-server.ts';
-import { checkValue, isMap } from './fields.ts';
+import { checkAgainstCluster } from './cluster.ts';
+import { checkValue } from './fields.ts';
 import { type ComponentName, checkFlags, EXTRA_ARGS, type FlagSet } from './flags.ts';
 import { checkGateFlag, checkGates } from './gates.ts';
+import { checkKubelet } from './kubelet.ts';
+import { nodeSettings } from './node-settings.ts';
 import { OWNED_FIELDS } from './owned.ts';
 import { checkPluginArguments } from './scheduler.ts';
 import { checkTimings } from './timings.ts';
@@ -29,11 +33,14 @@ export function* checkComponents(view: SpecView): Iterable<Finding> {
   const configurations = configurationsOf(view).filter(({ value }) => value !== undefined && value !== null);
   if (flagSets.length + configurations.length > 0) yield* checkKnownVersion(view);
   for (const flags of flagSets) {
-    yield* checkFlags(flags);
+    yield* checkFlags(flags, spec.apiServer?.authentication?.jwt !== undefined);
     yield* checkGateFlag(flags);
     yield* checkTimings(flags);
   }
   for (const configuration of configurations) yield* checkConfiguration(configuration, minor);
+  const nodes = nodeSettings(view);
+  for (const node of nodes) yield* checkKubelet(node);
+  yield* checkAgainstCluster(view, nodes);
   yield* checkVolumes(view, minor);
   yield* checkGates(spec.featureGates, ['spec', 'featureGates'], minor);
   yield* checkAdmission(view, minor);
@@ -96,7 +103,12 @@ function configurationsOf({ spec, machines }: SpecView): readonly Configuration[
 }
 
 function* checkConfiguration({ path, type, apiVersion, value }: Configuration, minor: number): Iterable<Finding> {
-  yield* checkValue(value, type, { path, minor, owned: OWNED_FIELDS[type] ?? {} });
+  yield* checkValue(value, type, {
+    path,
+    minor,
+    owned: OWNED_FIELDS[type] ?? {},
+    hasNulls: type === 'KubeProxyConfiguration',
+  });
   if (!isMap(value)) return;
   // People paste whole documents. Their version must be the one that the fields are checked against.
   for (const [key, expected] of Object.entries({ apiVersion, kind: type })) {

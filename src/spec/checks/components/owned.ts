@@ -1,9 +1,10 @@
 // Flags and fields that quorate sets itself, each with the reason. Everything else may be changed in cluster.yaml.
+import { durationMs } from '../../upstream/kinds.ts';
 
 export interface Owned {
   /** Continues `quorate sets it: `. */
   readonly why: string;
-  /** Default: remove it. */
+  /** Default: remove it. VALUE stands for what was written. */
   readonly instead?: string;
 }
 
@@ -19,7 +20,7 @@ const CREDENTIAL = 'it issues and renews the credential';
 const SERVICE_SUBNET = own(
   'service-cluster-ip-range',
   'networking.serviceSubnet has the value',
-  'write networking: { serviceSubnet: … }',
+  'write networking: { serviceSubnet: VALUE }',
 );
 const LEADER_ELECTION = {
   ...own('leader-elect', 'two instances that both act would undo each other'),
@@ -59,7 +60,7 @@ const API_SERVER: OwnedNames = {
     'to replace the key, run: quorate certs rotate-encryption-key',
   ),
   ...SERVICE_SUBNET,
-  ...own('advertise-address bind-address', "it is the machine's address", 'write address: … for the machine'),
+  ...own('advertise-address bind-address', "it is the machine's address", 'write address: VALUE for the machine'),
   ...own('secure-port', 'load balancers and health checks use port 6443'),
   ...own(
     'authorization-config',
@@ -88,7 +89,7 @@ const API_SERVER: OwnedNames = {
 
 const CONTROLLER_MANAGER: OwnedNames = {
   ...own('kubeconfig authentication-kubeconfig authorization-kubeconfig master', CREDENTIAL),
-  ...own('cluster-cidr', 'networking.podSubnet has the value', 'write networking: { podSubnet: … }'),
+  ...own('cluster-cidr', 'networking.podSubnet has the value', 'write networking: { podSubnet: VALUE }'),
   ...SERVICE_SUBNET,
   ...own('cluster-name', 'metadata.name has the value'),
   ...own(
@@ -150,7 +151,7 @@ export const OWNED_FIELDS: Readonly<Record<string, OwnedNames>> = {
     ...own('staticPodPath staticPodURL', 'the control plane runs from /etc/kubernetes/manifests'),
     ...own('cgroupDriver', 'kubelet and containerd must use the same'),
     ...own('containerRuntimeEndpoint imageServiceEndpoint', 'containerd listens there'),
-    ...own('clusterDomain', 'networking.dnsDomain has the value', 'write networking: { dnsDomain: … }'),
+    ...own('clusterDomain', 'networking.dnsDomain has the value', 'write networking: { dnsDomain: VALUE }'),
     ...own(
       'authentication.x509.clientCAFile tlsCertFile tlsPrivateKeyFile rotateCertificates serverTLSBootstrap',
       'it issues the certificates of kubelets, which renew them',
@@ -161,11 +162,11 @@ export const OWNED_FIELDS: Readonly<Record<string, OwnedNames>> = {
     ),
     ...own('port enableServer', 'API servers and metrics use port 10250'),
     ...own('registerNode podCIDR', 'nodes register themselves, and the controller manager gives them their networks'),
-    ...own('registerWithTaints', 'machines[].taints has them', 'write taints: […] for the machine'),
+    ...own('registerWithTaints', 'machines[].taints has them', 'write taints: VALUE for the machine'),
   },
   KubeProxyConfiguration: {
     ...own('clientConnection.kubeconfig', CREDENTIAL),
-    ...own('clusterCIDR', 'networking.podSubnet has the value', 'write networking: { podSubnet: … }'),
+    ...own('clusterCIDR', 'networking.podSubnet has the value', 'write networking: { podSubnet: VALUE }'),
     ...own('hostnameOverride', "it is the machine's name"),
   },
   KubeSchedulerConfiguration: {
@@ -180,13 +181,12 @@ export const OWNED_FIELDS: Readonly<Record<string, OwnedNames>> = {
 };
 
 /** Flags that were removed before the oldest release that is supported, and what to write instead. */
-export const FORMER_FLAGS: Readonly<Record<string, string>> = {
+const FORMER_FLAGS: Readonly<Record<string, string>> = {
   'admission-control': 'write enable-admission-plugins instead',
   'service-account-api-audiences': 'write api-audiences instead',
   'insecure-port': 'remove it: the API answers with TLS only',
   'insecure-bind-address': 'remove it: the API answers with TLS only',
   'basic-auth-file': 'use OIDC: write apiServer: { authentication: { jwt: … } }',
-  'pod-eviction-timeout': 'write apiServer: { extraArgs: { default-unreachable-toleration-seconds: 60 } }',
   'policy-config-file': 'write scheduler: { configuration: { profiles: … } }',
   address: 'write bind-address instead',
   port: 'remove it: the component answers with TLS only',
@@ -194,3 +194,11 @@ export const FORMER_FLAGS: Readonly<Record<string, string>> = {
   'log-dir': 'remove it: the log is always that of the container',
   'cloud-provider': 'remove it: run the cloud controller manager of your cloud as a workload',
 };
+
+/** Undefined for a flag that never existed. */
+export function insteadOfFormer(name: string, value: unknown): string | undefined {
+  if (name !== 'pod-eviction-timeout') return Object.hasOwn(FORMER_FLAGS, name) ? FORMER_FLAGS[name] : undefined;
+  const seconds = Math.ceil((durationMs(value) ?? 300_000) / 1000);
+  const flags = ['unreachable', 'not-ready'].map((state) => `default-${state}-toleration-seconds: ${seconds}`);
+  return `write apiServer: { extraArgs: { ${flags.join(', ')} } }`;
+}

@@ -1,7 +1,8 @@
 // Arguments of the scheduler's plugins. Their type follows from the plugin's name.
 import type { Finding, SpecPath } from '../../problem.ts';
 import { UPSTREAM } from '../../upstream/table.ts';
-import { checkValue, isMap } from './fields.ts';
+import { isMap } from '../../values.ts';
+import { checkValue } from './fields.ts';
 
 export function* checkPluginArguments(configuration: unknown, path: SpecPath, minor: number): Iterable<Finding> {
   for (const [index, profile] of listIn(configuration, 'profiles').entries()) {

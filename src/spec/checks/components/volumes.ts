@@ -1,10 +1,10 @@
 // extraVolumes, and files that flags and configurations name: a component sees only what is mounted.
 import { basename, dirname } from 'node:path/posix';
 import { assignment } from '../../fixes.ts';
-import { type Finding, invalid, type SpecPath } from '../../problem.ts';
+import { type Finding, invalid, type SpecPath, warning } from '../../problem.ts';
 import { find, UPSTREAM } from '../../upstream/table.ts';
+import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
-import { isMap } from './fields.ts';
 import { OWNED_FLAGS } from './owned.ts';
 
 const CERTIFICATES = {
@@ -62,21 +62,50 @@ export function* checkVolumes({ spec }: SpecView, minor: number): Iterable<Findi
       ...('admission' in settings ? filesIn(settings.admission, ['admission']) : []),
       ...('configuration' in settings ? filesIn(settings.configuration, ['configuration']) : []),
     ];
-    for (const { at, file } of named) {
-      if ([...mounts.values()].some((mount) => isBelow(file, mount))) continue;
-      const message = `${COMPONENTS[section]} cannot use ${file}: no volume has it`;
-      yield invalid([...path, ...at], message, fixOf(section, String(at.at(-1)), file));
+    yield* checkFiles(section, named, mounts);
+  }
+  yield* checkEtcdFiles(spec);
+}
+
+function* checkFiles(section: Section, named: readonly NamedFile[], mounts: Map<string, string>): Iterable<Finding> {
+  const present = [...mounts.values()];
+  for (const { at, file, isOptional } of named) {
+    if (present.some((mount) => isBelow(file, mount))) continue;
+    const message = `${COMPONENTS[section]} cannot use ${file}: no volume has it`;
+    const fix =
+      at.at(-1) === 'audit-log-path'
+        ? `write: audit-log-path: ${OWN_MOUNTS.apiServer['audit-log']}/${basename(file)}`
+        : `add to ${section}: ${assignment(['extraVolumes'], [volumeFor(file, mounts)])}`;
+    yield (isOptional ? warning : invalid)(['spec', section, ...at], message, fix);
+  }
+}
+
+/** Adds it to `mounts`, so that the volumes of all fixes fit together. */
+function volumeFor(file: string, mounts: Map<string, string>): object {
+  const isTaken = [...mounts.values()].some((mount) => isBelow(mount, dirname(file)));
+  const [known] = [...mounts].filter(([, mount]) => isBelow(file, mount));
+  const names = ['extra', ...[...mounts.keys()].map((_, index) => `extra-${index + 2}`)];
+  const [name, path] = known ?? [names.find((one) => !mounts.has(one)) ?? '', isTaken ? file : dirname(file)];
+  mounts.set(name, path);
+  return { name, hostPath: path, mountPath: path, readOnly: true };
+}
+
+/** The pod of etcd has only its data and its certificates. Members on machines of their own see all files. */
+function* checkEtcdFiles({ etcd }: SpecView['spec']): Iterable<Finding> {
+  if (etcd?.topology === 'external') return;
+  for (const [name, value] of Object.entries(etcd?.extraArgs ?? {})) {
+    if (Object.hasOwn(OWNED_FLAGS.etcd ?? {}, name)) continue;
+    for (const file of pathsIn(value).filter((path) => !isBelow(path, '/var/lib/etcd') && !isBelow(path, '/dev'))) {
+      const message = `etcd cannot use ${file}: its pod has no volume with it`;
+      yield warning(['spec', 'etcd', 'extraArgs', name], message, 'remove it, or use a path in /var/lib/etcd');
     }
   }
 }
 
-function fixOf(section: Section, name: string, file: string): string {
-  if (name === 'audit-log-path') {
-    return `write: audit-log-path: ${OWN_MOUNTS.apiServer['audit-log']}/${basename(file)}`;
-  }
-  const directory = dirname(file);
-  const volume = { name: 'extra', hostPath: directory, mountPath: directory, readOnly: true };
-  return `add to ${section}: ${assignment(['extraVolumes'], [volume])}`;
+/** In a flag such as `/a.crt,/a.key:example.com`. */
+function pathsIn(value: unknown): readonly string[] {
+  const words = [value].flat().flatMap((text) => (typeof text === 'string' ? text.split(/[,=]|:(?!\/)/) : []));
+  return words.filter((word) => word.startsWith('/'));
 }
 
 function isBelow(path: string, directory: string): boolean {
@@ -87,15 +116,21 @@ interface NamedFile {
   /** Below the component's section. */
   readonly at: SpecPath;
   readonly file: string;
+  /** The component may start without it. */
+  readonly isOptional?: boolean;
 }
 
 function filesOfFlags(args: Readonly<Record<string, unknown>>, section: Section, minor: number): readonly NamedFile[] {
   const component = COMPONENTS[section];
-  return Object.entries(args).flatMap(([name, value]) => {
+  return Object.entries(args).flatMap(([name, value]): NamedFile[] => {
     const isFile = typeof value === 'string' && value.startsWith('/') && /(?:file|path|kubeconfig)$/.test(name);
     const isOwned = Object.hasOwn(OWNED_FLAGS[component] ?? {}, name);
     const isKnown = find(UPSTREAM.flags[component], name, minor).kind === 'text';
-    return isFile && isKnown && !isOwned ? [{ at: ['extraArgs', name], file: value }] : [];
+    const at = ['extraArgs', name];
+    if (isOwned) return [];
+    if (isFile && isKnown) return [{ at, file: value }];
+    const hasPaths = /-(?:config|dir|manifest|cert-key)$|-filepath-/.test(name);
+    return hasPaths ? pathsIn(value).map((file) => ({ at, file, isOptional: true })) : [];
   });
 }
 
@@ -103,8 +138,9 @@ function filesOfFlags(args: Readonly<Record<string, unknown>>, section: Section,
 function filesIn(value: unknown, at: SpecPath): readonly NamedFile[] {
   if (Array.isArray(value)) return value.flatMap((item, index) => filesIn(item, [...at, index]));
   if (!isMap(value)) return [];
-  return Object.entries(value).flatMap(([key, entry]) => {
+  return Object.entries(value).flatMap(([key, entry]): readonly NamedFile[] => {
     const isFile = typeof entry === 'string' && entry.startsWith('/') && /(?:file|path)$/i.test(key);
+    if (key.endsWith('Dir')) return pathsIn(entry).map((file) => ({ at: [...at, key], file, isOptional: true }));
     return isFile ? [{ at: [...at, key], file: entry }] : filesIn(entry, [...at, key]);
   });
 }

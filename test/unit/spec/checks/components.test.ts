@@ -67,7 +67,7 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
   [
     'apiServer: { extraArgs: { service-cluster-ip-range: 10.96.0.0/12 } }',
     'networking.serviceSubnet has the value',
-    'write networking: { serviceSubnet: … }',
+    'write networking: { serviceSubnet: 10.96.0.0/12 }',
   ],
   [
     'apiServer: { extraArgs: { node-monitor-grace-period: 40s } }',
@@ -112,9 +112,9 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
     'write: level: Metadata',
   ],
   [
-    'controllerManager: { extraArgs: { pod-eviction-timeout: 60s } }',
+    'controllerManager: { extraArgs: { pod-eviction-timeout: 2m } }',
     'has no flag --pod-eviction-timeout',
-    'write apiServer: { extraArgs: { default-unreachable-toleration-seconds: 60 } }',
+    'write apiServer: { extraArgs: { default-unreachable-toleration-seconds: 120, default-not-ready-toleration-seconds: 120 } }',
   ],
   [
     'controllerManager: { extraArgs: { leader-elect-lease-duration: 5s } }',

@@ -1,0 +1,232 @@
+// Settings of the right type with which no kubelet starts (k8s.io/kubernetes, pkg/kubelet/apis/config/validation,
+// pkg/kubelet/cm and pkg/kubelet/eviction).
+import { assignment } from '../../fixes.ts';
+import { type Finding, formatPath, invalid } from '../../problem.ts';
+import { didYouMean } from '../../suggest.ts';
+import { amountOf, durationMs, kindCalled } from '../../upstream/kinds.ts';
+import { type Fields, isMap, isScalar, valueIn } from '../../values.ts';
+import type { NodeSettings } from './node-settings.ts';
+
+export function* checkKubelet(node: NodeSettings): Iterable<Finding> {
+  yield* checkChoices(node);
+  yield* checkAmounts(node);
+  yield* checkEviction(node);
+  yield* checkMemoryManager(node);
+  for (const rule of RULES) {
+    const broken = rule(node.config);
+    if (broken) yield invalid(node.placeOf(...broken.fields), `${broken.message}, ${REFUSED}`, broken.fix);
+  }
+}
+
+const REFUSED = 'or the kubelet does not start';
+const entriesOf = (value: unknown) => Object.entries(isMap(value) ? value : {});
+const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+
+/** Upstream declares these as plain text. */
+const CHOICES: Readonly<Record<string, readonly string[]>> = {
+  cpuManagerPolicy: ['none', 'static'],
+  memoryManagerPolicy: ['None', 'Static'],
+  topologyManagerPolicy: ['none', 'best-effort', 'restricted', 'single-numa-node'],
+  topologyManagerScope: ['container', 'pod'],
+  hairpinMode: ['promiscuous-bridge', 'hairpin-veth', 'none'],
+  'memorySwap.swapBehavior': ['NoSwap', 'LimitedSwap'],
+};
+
+function* checkChoices({ config, placeOf }: NodeSettings): Iterable<Finding> {
+  for (const [name, known] of Object.entries(CHOICES)) {
+    const [field = '', ...inner] = name.split('.');
+    const value = valueIn(config, [field, ...inner]);
+    if (typeof value !== 'string' || value === '' || known.includes(value)) continue;
+    const path = [...placeOf(field), ...inner];
+    const meant = didYouMean(value, known);
+    const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? known[0])}`;
+    yield invalid(path, `${formatPath(path)} must be one of ${known.join(', ')}, not "${value}"`, fix);
+  }
+}
+
+const THRESHOLDS = ['evictionHard', 'evictionSoft', 'evictionMinimumReclaim'];
+
+/** These are plain text too. */
+function* checkAmounts({ config, placeOf }: NodeSettings): Iterable<Finding> {
+  const amounts = [
+    { path: placeOf('containerLogMaxSize'), value: config.containerLogMaxSize || undefined, isThreshold: false },
+    ...['kubeReserved', 'systemReserved', ...THRESHOLDS].flatMap((field) =>
+      entriesOf(config[field]).map(([key, value]) => {
+        return { path: [...placeOf(field), key], value, isThreshold: THRESHOLDS.includes(field) };
+      }),
+    ),
+  ];
+  for (const { path, value, isThreshold } of amounts) {
+    if (typeof value !== 'string' || amountOf(value) !== undefined || (isThreshold && /^[\d.]+%$/.test(value)))
+      continue;
+    const meant = kindCalled('quantity')?.repair?.(value);
+    const example = path.at(-1) === 'cpu' ? '500m' : '512Mi';
+    const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? example)}`;
+    yield invalid(path, `${formatPath(path)} must be an amount such as ${example}, not "${value}"`, fix);
+  }
+}
+
+const SIGNALS = [
+  ...['memory', 'allocatableMemory', 'pid'].map((resource) => `${resource}.available`),
+  ...['nodefs', 'imagefs', 'containerfs'].flatMap((disk) => [`${disk}.available`, `${disk}.inodesFree`]),
+];
+
+function* checkEviction({ config, placeOf }: NodeSettings): Iterable<Finding> {
+  for (const field of [...THRESHOLDS, 'evictionSoftGracePeriod']) {
+    for (const [signal] of entriesOf(config[field]).filter(([name]) => !SIGNALS.includes(name))) {
+      const meant = didYouMean(signal, SIGNALS);
+      const fix =
+        meant === undefined ? `remove it; the kubelet knows: ${SIGNALS.join(', ')}` : `did you mean ${meant}?`;
+      yield invalid([...placeOf(field), signal], `the kubelet has no eviction signal ${signal}`, fix, { at: 'key' });
+    }
+  }
+}
+
+/** Where cluster.yaml and quorate set none. */
+const DEFAULT_MEMORY_THRESHOLD = '100Mi';
+const MIB = 2 ** 20;
+
+function* checkMemoryManager({ config, placeOf }: NodeSettings): Iterable<Finding> {
+  if (config.memoryManagerPolicy !== 'Static') return;
+  const hasDefault = config.evictionHard === undefined || config.mergeDefaultEvictionSettings !== false;
+  const parts = [
+    valueIn(config, ['kubeReserved', 'memory']) ?? 0,
+    valueIn(config, ['systemReserved', 'memory']) ?? 0,
+    valueIn(config, ['evictionHard', 'memory.available']) ?? (hasDefault ? DEFAULT_MEMORY_THRESHOLD : 0),
+  ];
+  // NaN for a percentage, which depends on the machine.
+  const sumOf = (values: readonly unknown[]) => values.reduce<number>((sum, one) => sum + (amountOf(one) ?? NaN), 0);
+  const needed = sumOf(parts);
+  const nodes = listOf(config.reservedMemory);
+  const reserved = sumOf(nodes.map((node) => valueIn(node, ['limits', 'memory']) ?? 0));
+  if (isScalar(config.reservedMemory) || (reserved !== 0 && !(Math.abs(needed - reserved) >= 1))) return;
+  const memory = needed % MIB === 0 ? `${needed / MIB}Mi` : String(Math.ceil(needed));
+  const sum = "the sum of the memory in kubeReserved, systemReserved and evictionHard's memory.available";
+  const message = `memoryManagerPolicy Static needs reservedMemory that equals ${sum}, ${REFUSED}`;
+  const path = placeOf('reservedMemory', 'memoryManagerPolicy');
+  if (!(needed > 0)) yield invalid(path, message, 'add: evictionHard: { memory.available: 100Mi }');
+  else if (nodes.length > 0) yield invalid(path, message, `change limits.memory of its entries to ${memory} in all`);
+  else yield invalid(path, message, `add: ${assignment(['reservedMemory'], [{ numaNode: 0, limits: { memory } }])}`);
+}
+
+/** `fields`: the first that is written gets the blame. */
+interface Broken {
+  readonly fields: readonly string[];
+  readonly message: string;
+  readonly fix: string;
+}
+
+type Rule = (config: Fields) => Broken | false;
+
+const add = (fields: Fields): string =>
+  `add: ${Object.entries(fields)
+    .map(([name, value]) => assignment([name], value))
+    .join(', ')}`;
+const msOf = (value: unknown): number => durationMs(value) ?? NaN;
+const isSet = (value: unknown): boolean => value !== undefined && value !== '';
+const hasShutdown = (config: Fields): boolean => Object.keys(NO_SHUTDOWN).some((field) => msOf(config[field]) > 0);
+const NO_SHUTDOWN = { shutdownGracePeriod: '0s', shutdownGracePeriodCriticalPods: '0s' };
+
+function reservesCpu(config: Fields): boolean {
+  const amounts = ['kubeReserved', 'systemReserved'].map((field) => valueIn(config, [field, 'cpu']) ?? 0);
+  const isUnread = isScalar(config.kubeReserved) || isScalar(config.systemReserved);
+  return isUnread || isSet(config.reservedSystemCPUs) || amounts.some((amount) => amountOf(amount) !== 0);
+}
+
+const needsCgroup =
+  (name: string): Rule =>
+  (config) =>
+    listOf(config.enforceNodeAllocatable).some((entry) => String(entry).startsWith(`${name}-reserved`)) &&
+    !isSet(config[`${name}ReservedCgroup`]) && {
+      fields: ['enforceNodeAllocatable'],
+      message: `enforceNodeAllocatable with ${name}-reserved needs ${name}ReservedCgroup`,
+      fix: `add a cgroup that exists, for example: ${name}ReservedCgroup: /system.slice`,
+    };
+
+const RULES: readonly Rule[] = [
+  (config) =>
+    config.cpuManagerPolicy === 'static' &&
+    !reservesCpu(config) && {
+      fields: ['cpuManagerPolicy'],
+      message: 'cpuManagerPolicy static needs CPU in reservedSystemCPUs, kubeReserved or systemReserved',
+      fix: add({ reservedSystemCPUs: '0' }),
+    },
+  (config) =>
+    entriesOf(config.cpuManagerPolicyOptions).length > 0 &&
+    (!isSet(config.cpuManagerPolicy) || config.cpuManagerPolicy === 'none') && {
+      fields: ['cpuManagerPolicyOptions'],
+      message: 'cpuManagerPolicyOptions needs the policy static',
+      fix: add({ cpuManagerPolicy: 'static' }),
+    },
+  ({ reservedSystemCPUs, systemReservedCgroup, kubeReservedCgroup }) =>
+    isSet(reservedSystemCPUs) &&
+    [systemReservedCgroup, kubeReservedCgroup].some(isSet) && {
+      fields: ['reservedSystemCPUs'],
+      message: 'reservedSystemCPUs must not be set with systemReservedCgroup or kubeReservedCgroup',
+      fix: 'remove it, and reserve an amount of CPU in systemReserved',
+    },
+  ({ evictionSoft, evictionSoftGracePeriod: periods }) => {
+    const lacking = entriesOf(evictionSoft).filter(
+      ([signal, limit]) =>
+        SIGNALS.includes(signal) && !/^(?:0|100)%$/.test(String(limit)) && valueIn(periods, [signal]) === undefined,
+    );
+    const fix = add({ evictionSoftGracePeriod: Object.fromEntries(lacking.map(([signal]) => [signal, '1m30s'])) });
+    const message = 'each signal of evictionSoft needs a grace period';
+    return lacking.length > 0 && !isScalar(periods) && { fields: ['evictionSoft'], message, fix };
+  },
+  needsCgroup('system'),
+  needsCgroup('kube'),
+  ({ cgroupsPerQOS, enforceNodeAllocatable }) =>
+    cgroupsPerQOS === false &&
+    listOf(enforceNodeAllocatable).some((entry) => entry !== 'none') && {
+      fields: ['cgroupsPerQOS'],
+      message: 'without cgroupsPerQOS, enforceNodeAllocatable must be empty',
+      fix: add({ enforceNodeAllocatable: [] }),
+    },
+  ({ systemCgroups, cgroupRoot }) =>
+    isSet(systemCgroups) &&
+    !isSet(cgroupRoot) && {
+      fields: ['systemCgroups'],
+      message: 'systemCgroups needs cgroupRoot',
+      fix: add({ cgroupRoot: '/' }),
+    },
+  ({ imageGCLowThresholdPercent: low, imageGCHighThresholdPercent: high }) =>
+    Number(low) >= Number(high) && {
+      fields: ['imageGCLowThresholdPercent', 'imageGCHighThresholdPercent'],
+      message: `imageGCLowThresholdPercent ${low} must be less than imageGCHighThresholdPercent ${high}`,
+      fix: add({ imageGCLowThresholdPercent: Math.max(0, Number(high) - 5) }),
+    },
+  ({ imageMaximumGCAge: most, imageMinimumGCAge: least }) =>
+    msOf(most) > 0 &&
+    msOf(most) <= (msOf(least) || 120_000) && {
+      fields: ['imageMaximumGCAge'],
+      message: 'imageMaximumGCAge must be more than imageMinimumGCAge',
+      fix: 'write, for example: imageMaximumGCAge: 168h',
+    },
+  ({ shutdownGracePeriod: whole, shutdownGracePeriodCriticalPods: part }) =>
+    msOf(part) > msOf(whole) && {
+      fields: ['shutdownGracePeriodCriticalPods', 'shutdownGracePeriod'],
+      message: `shutdownGracePeriodCriticalPods ${part} must not be more than shutdownGracePeriod ${whole}`,
+      fix: add({ shutdownGracePeriodCriticalPods: whole }),
+    },
+  (config) =>
+    listOf(config.shutdownGracePeriodByPodPriority).length > 0 &&
+    hasShutdown(config) && {
+      fields: ['shutdownGracePeriodByPodPriority'],
+      message: 'with shutdownGracePeriodByPodPriority, the two other periods, which quorate sets, must be 0s',
+      fix: add(NO_SHUTDOWN),
+    },
+  ({ serializeImagePulls, maxParallelImagePulls }) =>
+    serializeImagePulls === true &&
+    Number(maxParallelImagePulls) > 1 && {
+      fields: ['serializeImagePulls'],
+      message: 'with maxParallelImagePulls above 1, serializeImagePulls must be false',
+      fix: 'write: serializeImagePulls: false',
+    },
+  ({ containerLogMaxFiles }) =>
+    Number(containerLogMaxFiles) < 2 && {
+      fields: ['containerLogMaxFiles'],
+      message: 'containerLogMaxFiles must be at least 2',
+      fix: 'write: containerLogMaxFiles: 2',
+    },
+];

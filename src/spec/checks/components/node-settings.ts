@@ -1,0 +1,46 @@
+// The configuration that each kubelet ends up with: upstream's defaults, quorate's, spec.kubelet, and the machine's.
+import { KUBELET_SHUTDOWN, SHARED_DISK } from '../../kubelet-values.ts';
+import { differsIn } from '../../local-differences.ts';
+import type { SpecPath } from '../../problem.ts';
+import { type Fields, isMap, merged, valueIn } from '../../values.ts';
+import type { MachineView, SpecView } from '../view.ts';
+
+export interface NodeSettings {
+  readonly machine: MachineView;
+  readonly config: Fields;
+  /** Where the first of these fields that cluster.yaml has is written. */
+  readonly placeOf: (...fields: readonly string[]) => SpecPath;
+}
+
+/** Those that rules compare with (k8s.io/kubernetes, pkg/kubelet/apis/config/v1beta1/defaults.go). */
+const UPSTREAM_DEFAULTS: Fields = {
+  enforceNodeAllocatable: ['pods'],
+  imageGCHighThresholdPercent: 85,
+  imageGCLowThresholdPercent: 80,
+  imageMinimumGCAge: '2m',
+};
+
+const mapOf = (value: unknown): Fields => (isMap(value) ? value : {});
+
+export function nodeSettings({ spec, machines }: SpecView): readonly NodeSettings[] {
+  const shared = merged({ featureGates: mapOf(spec.featureGates) }, mapOf(spec.kubelet));
+  return machines
+    .filter(({ role }) => role === 'control-plane' || role === 'worker')
+    .map((machine) => {
+      const own = mapOf(machine.draft.kubelet);
+      const isSharing = machine.driver !== undefined && differsIn('disk', { driver: machine.driver });
+      const sources = [
+        { path: [...machine.path, 'kubelet'], value: own },
+        { path: ['spec', 'kubelet'], value: spec.kubelet },
+        { path: ['spec'], value: { featureGates: spec.featureGates } },
+      ];
+      const placeOf = (...fields: readonly string[]): SpecPath => {
+        const places = fields.flatMap((field) =>
+          sources.flatMap(({ path, value }) => (valueIn(value, [field]) === undefined ? [] : [[...path, field]])),
+        );
+        return places[0] ?? ['spec', 'kubelet'];
+      };
+      const config = merged(UPSTREAM_DEFAULTS, KUBELET_SHUTDOWN, isSharing ? SHARED_DISK : {}, shared, own);
+      return { machine, config, placeOf };
+    });
+}

@@ -1,0 +1,59 @@
+// A file of another tool is one mistake, not many.
+import { existsSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import type { QuorateError } from '../../../src/core/errors.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
+import { clusterWith, problemsOf } from '../../helpers/follow-fix.ts';
+
+const object = (apiVersion: string, kind: string) => `apiVersion: ${apiVersion}\nkind: ${kind}\n`;
+const KUBELET = object('kubelet.config.k8s.io/v1beta1', 'KubeletConfiguration');
+
+function errorOf(text: string): QuorateError {
+  try {
+    parseSpec(text, 'their.yaml');
+  } catch (error) {
+    return error as QuorateError;
+  }
+  return expect.fail('it is valid');
+}
+
+it.each([
+  ['a configuration of kubeadm', `${KUBELET}---\n${object('kubeadm.k8s.io/v1beta4', 'InitConfiguration')}`],
+  ['a configuration of k0sctl', `${object('k0sctl.k0sproject.io/v1beta1', 'Cluster')}spec: { hosts: [] }`],
+  ['a configuration of k0s', object('k0s.k0sproject.io/v1beta1', 'ClusterConfig').replaceAll('\n', '\r\n')],
+  ['a config.yaml of RKE2 or k3s', 'token: s3cret\ntls-san: [a]\n'],
+  ['a cluster.yml of RKE', 'nodes:\n  - address: 192.0.2.1\n'],
+  ['a machine configuration of Talos', 'version: v1alpha1\nmachine: { token: s3cret }\ncluster: {}\n'],
+  ['a configuration of kind', `# three nodes\n---\n${object('kind.x-k8s.io/v1alpha4', 'Cluster')}`],
+  ['a configuration of KubeOne', object('kubeone.k8c.io/v1beta2', 'KubeOneCluster')],
+  ['a configuration of kOps', object('kops.k8s.io/v1alpha2', 'Cluster')],
+  ['a configuration of eksctl', object('eksctl.io/v1alpha5', 'ClusterConfig')],
+  [
+    'a cluster of Cluster API',
+    `${object('v1', 'Namespace')}---\n${object('cluster.x-k8s.io/v1beta1', 'Cluster')}spec: { controlPlaneEndpoint: { host: a } }`,
+  ],
+  ['an inventory of kubespray', 'all:\n  children:\n    kube_control_plane: { hosts: { node1: } }\n'],
+  [
+    'an inventory of kubespray',
+    '[kube_control_plane]\nnode1 ansible_host=192.0.2.1\n\n[etcd:children]\nkube_control_plane\n',
+  ],
+  ['a file of variables for kubespray', 'kube_network_plugin: calico\n'],
+  ['a kubeconfig', '{"apiVersion":"v1","kind":"Config","clusters":[],"users":[{"user":{"token":"s3cret"}}]}'],
+  ["Kubernetes' KubeletConfiguration", KUBELET],
+  ['an audit policy', object('audit.k8s.io/v1', 'Policy')],
+  ['a Kubernetes manifest', `${object('apps/v1', 'Deployment')}---\n${object('v1', 'Service')}`],
+  ['a Kubernetes manifest', object('postgresql.cnpg.io/v1', 'Cluster')],
+])('%s is recognised', (what, text) => {
+  const { code, message, hint, data } = errorOf(text);
+  expect([code, message]).toEqual(['SPEC_INVALID', `their.yaml is ${what}, not a cluster.yaml of quorate`]);
+  expect(data.problems).toMatchObject([{ kind: 'invalid', message, fix: hint }]);
+  expect(hint).toMatch(/docs\/|quorate /);
+  for (const page of hint.match(/docs\/\S+\.md/g) ?? []) expect(existsSync(page), page).toBe(true);
+});
+
+it.each(['v1', 'kubeadm.k8s.io/v1beta4', undefined])(
+  'a cluster.yaml with the apiVersion %s has a slip',
+  (apiVersion) => {
+    expect(problemsOf({ ...clusterWith({}), apiVersion }).map(({ path }) => path)).toEqual(['apiVersion']);
+  },
+);
