@@ -9,6 +9,7 @@ import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
 import { etcdService } from '../../node/components/etcd-service.ts';
+import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
@@ -17,7 +18,8 @@ import type { GroupInput } from '../files/node-groups.ts';
 import { writeManaged } from '../files/written.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
-import type { MachineChange } from './machine-change.ts';
+import { removeKubeletState } from './kubelet-state.ts';
+import { type MachineChange, withRestart } from './machine-change.ts';
 import { isRunning, processesOf } from './running.ts';
 
 /** An API server that stops serves for 5 s more, and gives open requests up to 60 s. */
@@ -29,12 +31,17 @@ export async function applyChange(
   tools: Toolbox,
   input: GroupInput,
   { binaries, parts }: MachineChange,
+  staleState: readonly string[] = [],
 ): Promise<void> {
   const remote = tools.fleet.machine(input.machine.name);
   await installBinaries(ctx, tools, input.machine.name, input.facts, binaries);
   for (const { component, work } of parts) {
     if (component === etcdService) await handOverLeadership(ctx, remote);
-    await (component === staticPods ? changeStaticPods(ctx, remote, input, work) : carryOutWork(ctx, remote, work));
+    if (component === staticPods) await changeStaticPods(ctx, remote, input, work);
+    else if (component === kubelet && staleState.length > 0) {
+      await removeKubeletState(ctx, remote, staleState);
+      await carryOutWork(ctx, remote, withRestart(work, kubelet.units ?? []));
+    } else await carryOutWork(ctx, remote, work);
   }
 }
 

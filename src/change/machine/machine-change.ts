@@ -64,7 +64,7 @@ const ONLY_RESUMED = {
 
 const NO_WORK: GroupWork = { changed: [], idle: [], restarts: [], reloads: [], title: '', why: '' };
 
-function withRestart(work: GroupWork = NO_WORK, units: readonly string[]): GroupWork {
+export function withRestart(work: GroupWork = NO_WORK, units: readonly string[]): GroupWork {
   const others = work.restarts.filter((unit) => !units.includes(unit));
   return { ...work, restarts: [...others, ...units.filter((unit) => !work.idle.includes(unit))] };
 }

@@ -12,12 +12,13 @@ import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec
 import { compareVersions, parseVersion } from '../../spec/versions.ts';
 import { explainFiles } from '../files/changed-lines.ts';
 import type { GroupInput } from '../files/node-groups.ts';
-import type { Disruption, Step } from '../step.ts';
+import type { Detail, Disruption, Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { applyChange } from './apply-change.ts';
 import { awaitGood, type GoodState } from './await-node.ts';
 import { cordonOf, emptyNode } from './empty-node.ts';
 import { admitEtcdVersion, isOtherEtcd } from './etcd-version.ts';
+import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from './kubelet-state.ts';
 import { forgetLastGood, keepLastGood, restoreLastGood } from './last-good.ts';
 import { explainFailure } from './last-words.ts';
 import { changesNode, type MachineChange, stopsControlPlane } from './machine-change.ts';
@@ -41,7 +42,7 @@ export function rollStep(input: GroupInput, change: MachineChange, lane: string)
     ...(isNode(machine) ? { replacesPods: true as const } : {}),
     explain: async (ctx, tools) => [
       ...(await explainFiles(ctx, tools.fleet.machine(machine.name), input.facts, files)),
-      ...(movesPods(input, change) ? await explainDrain(ctx, tools, machine.name) : []),
+      ...(await explainPods(ctx, tools, input, change)),
       ...(files.some(({ path }) => path === ADMISSION_CONFIG_PATH) ? await explainRefusals(ctx, tools, spec) : []),
     ],
     run: (ctx, tools) => roll(ctx, tools, input, change),
@@ -49,8 +50,29 @@ export function rollStep(input: GroupInput, change: MachineChange, lane: string)
 }
 
 /** On the only node, pods stay: nothing else could take them, and they survive a restart of kubelet and containerd. */
-function movesPods({ spec, machine }: GroupInput, change: MachineChange): boolean {
-  return isNode(machine) && changesNode(change) && spec.machines.filter(isNode).length > 1;
+function movesPods({ spec, observed, machine }: GroupInput, change: MachineChange, reset: KubeletReset): boolean {
+  // A kubelet that is down ends no pods, and this change may be its repair.
+  const isReady = observed.kube?.nodes.some(({ name, ready }) => name === machine.name && ready) === true;
+  const needsDrain = changesNode(change) || (reset.fields.length > 0 && isReady);
+  return isNode(machine) && needsDrain && spec.machines.filter(isNode).length > 1;
+}
+
+async function explainPods(
+  ctx: Context,
+  tools: Pick<Toolbox, 'fleet' | 'kube'>,
+  input: GroupInput,
+  change: MachineChange,
+): Promise<readonly Detail[]> {
+  const { name } = input.machine;
+  const reset = await findKubeletReset(ctx, tools.fleet.machine(name), input, change);
+  const isDrained = movesPods(input, change, reset);
+  const fields = reset.fields.join(', ');
+  const kept = { warning: `${name} cannot be drained: the new ${fields} applies to its pods once you restart them` };
+  return [
+    ...(fields === '' ? [] : [isDrained ? `drains the node first, because of ${fields}` : kept]),
+    ...reset.files.map((file) => `removes ${file} while the kubelet is stopped`),
+    ...(isDrained ? await explainDrain(ctx, tools, name) : []),
+  ];
 }
 
 /** What stops during the change: a member of etcd, an API server, or both. */
@@ -76,7 +98,8 @@ async function roll(ctx: Context, tools: Toolbox, input: GroupInput, change: Mac
   const remote = tools.fleet.machine(machine.name);
   if (machine.role === 'worker') await requireNewPlanes(ctx, tools, spec);
   if (machine.role === 'control-plane') await tryApiServer(ctx, remote, input, change);
-  const isDrained = movesPods(input, change);
+  const reset = await findKubeletReset(ctx, remote, input, change);
+  const isDrained = movesPods(input, change, reset);
   // Its owner may have cordoned it since the plan was made.
   const nodes = isDrained ? await readNodes(await tools.kube(ctx)) : input.observed.kube?.nodes;
   const cordon = cordonOf(nodes, machine);
@@ -92,11 +115,13 @@ async function roll(ctx: Context, tools: Toolbox, input: GroupInput, change: Mac
     try {
       const wanted = goodState(spec, machine, input);
       await admitMember(ctx, tools, input, wanted);
-      await applyChange(ctx, tools, input, change);
+      await applyChange(ctx, tools, input, change, reset.files);
       await awaitGood(ctx, tools, wanted);
     } catch (error) {
       const details = ctx.signal.aborted ? [] : await explainFailure(ctx, remote, machine, change);
-      await rollBack(ctx, tools, input, former, error);
+      // A killed run may have let the kubelet write any of them.
+      const stale = change.isResumed && isNode(machine) ? STATE_FILES : reset.files;
+      await rollBack(ctx, tools, input, { former, stale }, error);
       if (isToUncordon) await uncordonNode(await tools.kube(ctx), machine.name).catch(() => {});
       throw new QuorateError(
         'ROLLED_BACK',
@@ -172,7 +197,7 @@ async function rollBack(
   ctx: Context,
   tools: Toolbox,
   input: GroupInput,
-  former: GoodState,
+  { former, stale }: { readonly former: GoodState; readonly stale: readonly string[] },
   cause: unknown,
 ): Promise<void> {
   const { machine } = input;
@@ -184,6 +209,8 @@ async function rollBack(
   const remote = tools.fleet.machine(name);
   try {
     await admitMember(ctx, tools, input, former);
+    // The old kubelet does not start with the state of the new one.
+    await removeKubeletState(ctx, remote, stale);
     await restoreLastGood(ctx, remote);
     await awaitGood(ctx, tools, former);
   } catch (error) {
