@@ -8,6 +8,7 @@ import { count } from '../core/terminal/format.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import { formatDuration } from '../core/wait.ts';
 import type { Result } from './command.ts';
+import type { Briefing } from './confirm.ts';
 import { lonelyKeyLines } from './screens/lonely-key.ts';
 import { originsLine } from './screens/origins.ts';
 import { planWarnings, renderPlan } from './screens/plan-screen.ts';
@@ -15,11 +16,11 @@ import type { Session } from './session.ts';
 
 /** Shows the plan and asks. With --yes it only shows the warnings. */
 export function confirmPlan(session: Session): (plan: PlanReport) => Promise<void> {
-  return async (plan) => {
-    if (!session.options.yes) session.show((theme) => renderPlan(plan, theme));
-    else for (const text of planWarnings(plan)) session.ctx.emit('warning', { text });
-    await session.confirm(`Do this to cluster ${plan.cluster}?`);
-  };
+  return (plan) => session.confirm(`Do this to cluster ${plan.cluster}?`, briefingOf(plan));
+}
+
+export function briefingOf(plan: PlanReport): Briefing {
+  return { details: (theme) => renderPlan(plan, theme), warnings: planWarnings(plan) };
 }
 
 /** The report as a result. Its exit code says when machines were skipped. */

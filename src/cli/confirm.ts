@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline/promises';
 import { QuorateError } from '../core/errors.ts';
+import type { Theme } from '../core/terminal/theme.ts';
 import type { Io } from './io.ts';
 
 export interface ConfirmOptions {
@@ -8,6 +9,28 @@ export interface ConfirmOptions {
   /** With -o json there is no one to answer. */
   readonly isUnattended: boolean;
   readonly signal: AbortSignal;
+}
+
+/** What a person should know before they agree. */
+export interface Briefing {
+  /** Stands above the question, and includes the warnings. Not shown where nobody is asked. */
+  readonly details?: (theme: Theme) => string;
+  /** What is lost or put at risk. Always shown: --yes skips only the question. */
+  readonly warnings?: readonly string[];
+}
+
+export interface Audience {
+  /** false with --yes, and with -o json. */
+  readonly isAsked: boolean;
+  show(text: (theme: Theme) => string): void;
+  warn(text: string): void;
+}
+
+/** Shows the briefing, and returns the question to ask after it. */
+export function brief(audience: Audience, question: string, { details, warnings = [] }: Briefing = {}): string {
+  if (!audience.isAsked) for (const text of warnings) audience.warn(text);
+  else if (details !== undefined) audience.show(details);
+  return details === undefined ? [...warnings, question].join('. ') : question;
 }
 
 /** Asks y/N on standard error. Throws ABORTED for no, and CONFIRMATION_NEEDED without a terminal. */

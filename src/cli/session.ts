@@ -8,7 +8,7 @@ import { Redactor } from '../core/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
 import { defaultTimeFactor } from '../core/time-factor.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { confirm, confirmName } from './confirm.ts';
+import { type Audience, type Briefing, brief, confirm, confirmName } from './confirm.ts';
 import type { GlobalOptions } from './global-options.ts';
 import type { Io } from './io.ts';
 import { makeRenderer } from './render/renderer.ts';
@@ -28,9 +28,9 @@ export interface Session {
    */
   spec(settings?: { readonly showWarnings?: boolean; readonly single?: boolean }): Promise<ClusterSpec>;
   /** Asks before a change, unless --yes was given. Throws CONFIRMATION_NEEDED, ABORTED. */
-  confirm(question: string): Promise<void>;
+  confirm(question: string, briefing?: Briefing): Promise<void>;
   /** Asks for a name before data is destroyed; `given` is the value of --confirm. Throws as confirm. */
-  confirmName(question: string, name: string, given?: string): Promise<void>;
+  confirmName(question: string, name: string, given?: string, briefing?: Briefing): Promise<void>;
   /** Writes text to standard error, above the progress. */
   show(text: (theme: Theme) => string): void;
 }
@@ -39,6 +39,8 @@ export interface OpenSession {
   readonly session: Session;
   /** Ends progress, journal and signal handling. Safe to call twice. */
   close(): Promise<void>;
+  /** All warnings so far, for the document of -o json, which shows no events. */
+  warnings(): readonly string[];
   /** The journal of the run, if there is one. */
   logFile(): string | undefined;
   /** Warns of machines on which commands timed out. `argv` is the command line without the program. */
@@ -56,6 +58,8 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   const underWay = watchUnderWay();
   const timeouts = watchTimeouts();
   for (const { onEvent } of [renderer, journal, underWay, timeouts]) bus.subscribe(onEvent);
+  const warnings = new Set<string>();
+  bus.subscribe((event) => void (event.code === 'warning' && warnings.add(redactor.redact(event.data.text))));
   const { timeoutMs } = options;
   const end = (ms: number) =>
     controller.abort(new QuorateError('WAIT_TIMED_OUT', underWay.describe(ms), { data: { isExactTimeout: true } }));
@@ -67,22 +71,16 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
         say: (text) => renderer.print(text),
         restore: () => renderer.close(),
       });
-  const asking = { isUnattended: options.output === 'json', signal: controller.signal };
+  const show: Session['show'] = (text) => renderer.print(text(themeOf(io, 'stderr', options)));
+  const warn = (text: string) => bus.emit('warning', { text });
   const session: Session = {
     ctx: { emit: bus.emit, signal: controller.signal, redactor },
     io,
     options,
     theme: themeOf(io, 'stdout', options),
     spec: (settings) => readSpec(session, settings),
-    confirm: (question) => {
-      renderer.pause();
-      return confirm(io, question, { ...asking, yes: options.yes });
-    },
-    confirmName: (question, name, given) => {
-      renderer.pause();
-      return confirmName(io, question, name, { ...asking, ...(given === undefined ? {} : { given }) });
-    },
-    show: (text) => renderer.print(text(themeOf(io, 'stderr', options))),
+    ...questions(io, options, controller.signal, { show, warn, pause: () => renderer.pause() }),
+    show,
   };
   let closing: Promise<void> | undefined;
   const close = async () => {
@@ -97,10 +95,34 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
       closing ??= close();
       return closing;
     },
+    warnings: () => [...warnings],
     logFile: journal.location,
     warnOfTimeouts: (argv) => {
       const text = timeouts.warning(argv, io.env);
-      if (text !== undefined) bus.emit('warning', { text });
+      if (text !== undefined) warn(text);
+    },
+  };
+}
+
+/** No command looks at --yes itself, so none can skip a warning with its question. */
+function questions(
+  io: Io,
+  { yes, output }: GlobalOptions,
+  signal: AbortSignal,
+  { pause, ...audience }: Omit<Audience, 'isAsked'> & { pause(): void },
+): Pick<Session, 'confirm' | 'confirmName'> {
+  const asking = { isUnattended: output === 'json', signal };
+  return {
+    confirm: (question, briefing) => {
+      const text = brief({ ...audience, isAsked: !yes && !asking.isUnattended }, question, briefing);
+      pause();
+      return confirm(io, text, { ...asking, yes });
+    },
+    // The details also with --confirm: a log has to say what was destroyed.
+    confirmName: (question, name, given, briefing) => {
+      const text = brief({ ...audience, isAsked: !asking.isUnattended }, question, briefing);
+      pause();
+      return confirmName(io, text, name, { ...asking, ...(given === undefined ? {} : { given }) });
     },
   };
 }

@@ -2,8 +2,8 @@ import { Option } from 'commander';
 import { type RestoreReport, restoreBackup, writeArchivedSpec } from '../../backup/restore.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
+import { briefingOf } from '../change.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
-import { renderPlan } from '../screens/plan-screen.ts';
 import { ARCHIVE, OPEN_OPTIONS, type OpenFlags, openOptions } from './etcd/snapshot/shared.ts';
 
 export const command: CommandDefinition = {
@@ -38,7 +38,7 @@ export async function run(session: Session, { args, options }: Call<RestoreFlags
   const keys = openOptions(options);
   if (writeSpec !== undefined) {
     const written = await writeArchivedSpec(ctx, spec, args[0], keys, writeSpec);
-    const text = `${written.path} is the cluster.yaml of the backup of ${written.takenAt}`;
+    const text = `${written.path} is the cluster.yaml of the backup of ${written.takenAt}: all settings, without comments, anchors and x- fields`;
     return { data: written, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${text}` };
   }
   const report = await restoreBackup(ctx, spec, args[0], {
@@ -46,9 +46,8 @@ export async function run(session: Session, { args, options }: Call<RestoreFlags
     startedMs,
     ...(keys.bundle === undefined ? {} : { bundle: keys.bundle }),
     confirm: async (plan) => {
-      session.show((theme) => renderPlan(plan, theme));
       const question = `The state of cluster ${spec.name} will be replaced. Type its name to continue:`;
-      await session.confirmName(question, spec.name, given);
+      await session.confirmName(question, spec.name, given, briefingOf(plan));
     },
   });
   return { data: report, text: (theme) => render(report, theme) };

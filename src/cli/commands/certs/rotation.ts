@@ -4,16 +4,14 @@ import { type RotateOptions, type RotateReport, rotate } from '../../../certific
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
+import { briefingOf } from '../../change.ts';
 import type { Result, Session } from '../../command.ts';
-import { renderPlan } from '../../screens/plan-screen.ts';
 
 export async function runRotation(session: Session, options: Omit<RotateOptions, 'confirm'>): Promise<Result> {
   const report = await rotate(session.ctx, await session.spec(), {
     ...options,
-    confirm: async (plan, stage) => {
-      if (!session.options.yes) session.show((theme) => renderPlan(plan, theme));
-      await session.confirm(`Stage "${stage}" on cluster ${plan.cluster}: do this?`);
-    },
+    confirm: (plan, stage) =>
+      session.confirm(`Stage "${stage}" on cluster ${plan.cluster}: do this?`, briefingOf(plan)),
   });
   // `kind` is the kind of the JSON document.
   const { kind: rotation, ...data } = report;

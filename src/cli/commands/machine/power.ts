@@ -71,7 +71,7 @@ export async function runPower(
   names: readonly string[],
   done: string,
 ): Promise<Result> {
-  const confirm = (risk: string) => session.confirm(`${risk}. Continue?`);
+  const confirm = (risk: string) => session.confirm('Continue?', { warnings: [risk] });
   const report = await powerMachines(session.ctx, await session.spec(), verb, names, { confirm });
   const text = `${done}: ${report.machines.join(', ')}`;
   return { data: report, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${text}` };

@@ -98,9 +98,9 @@ export async function run(
     ...options,
     ...(timeoutMs === undefined ? {} : { deadlineMs: exactly(timeoutMs) }),
     confirm: (nodes, risk) =>
-      session.confirm(
-        risk === undefined ? `Move all pods off ${nodes.join(', ')}?` : `${risk}. Drain ${nodes.join(', ')} anyway?`,
-      ),
+      risk === undefined
+        ? session.confirm(`Move all pods off ${nodes.join(', ')}?`)
+        : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { warnings: [risk] }),
   });
   return { data: report, text: (theme) => renderDrain(report, theme) };
 }
