@@ -1,4 +1,5 @@
 // Settings of cluster.yaml that RKE2 takes from elsewhere than the rendered files.
+import { DEFAULTS } from '../spec/defaults.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 export interface LeftSetting {
@@ -63,8 +64,45 @@ const ELSEWHERE: readonly (LeftSetting & { readonly isSet: IsSet })[] = [
     instead: 'the etcd-s3 keys of config.yaml',
     isSet: ({ etcd }) => etcd.snapshots.s3 !== undefined,
   },
+  {
+    setting: 'etcd.snapshots',
+    instead: 'the etcd-snapshot keys of config.yaml, which keep a number of snapshots and do not encrypt them',
+    isSet: ({ etcd: { snapshots } }) =>
+      snapshots.schedule !== DEFAULTS.snapshotSchedule ||
+      snapshots.retention !== DEFAULTS.snapshotRetention ||
+      snapshots.directory !== DEFAULTS.snapshotDirectory ||
+      snapshots.recipients.length > 0,
+  },
+  {
+    setting: 'loadBalancer',
+    instead: 'a load balancer of your own, or kube-vip for a virtual IP',
+    isSet: ({ loadBalancer, endpoint, machines }) =>
+      loadBalancer.type === 'nginx' ||
+      loadBalancer.preferLocal === true ||
+      endpoint.name !== undefined ||
+      machines.some(({ role }) => role === 'loadbalancer'),
+  },
+  {
+    setting: 'the port of controlPlaneEndpoint',
+    instead: 'your load balancer, which passes it to port 6443',
+    isSet: ({ endpoint }) => endpoint.port !== DEFAULTS.port,
+  },
+  {
+    setting: 'cloud',
+    instead: 'cloud-provider-name, and charts of your cloud',
+    isSet: ({ cloud }) => cloud !== undefined,
+  },
+  {
+    setting: 'machines[].providerID',
+    instead: 'provider-id in kubelet-arg',
+    isSet: ({ machines }) => machines.some(({ providerID }) => providerID !== undefined),
+  },
   { setting: 'fips', instead: "the cryptographic module of RKE2's own builds", isSet: ({ fips }) => fips === true },
-  { setting: 'monitoring', instead: 'a chart of your choice', isSet: ({ monitoring }) => monitoring.enabled },
+  {
+    setting: 'monitoring',
+    instead: 'a chart of your choice',
+    isSet: ({ monitoring }) => Object.values(monitoring).some(Boolean),
+  },
   {
     setting: 'registries',
     instead: '/etc/rancher/rke2/registries.yaml',

@@ -11,6 +11,11 @@ export interface KubeconfigEntry {
 export const SECTIONS = ['clusters', 'users', 'contexts'] as const;
 type Section = (typeof SECTIONS)[number];
 
+const RENEWED = /^(?:certificate-authority|client-certificate|client-key)-data$/;
+/** Other ways to trust a server or to log in. Fields such as namespace and proxy-url stay. */
+const CONTRADICTING =
+  /^(?:certificate-authority|insecure-skip-tls-verify|client-certificate|client-key|token|tokenFile|username|password|exec|auth-provider)$/;
+
 /** Edits the text of a kubeconfig, and keeps everything else as it was written. Reads whatever kubectl reads. */
 export class KubeconfigDocument {
   readonly #document: Document;
@@ -36,13 +41,24 @@ export class KubeconfigDocument {
     }
   }
 
-  /** Adds an entry, or replaces the one with its name. */
-  put(section: Section, entry: KubeconfigEntry): void {
+  /** Adds an entry, or renews the one with its name. Returns the fields of that one that are lost. */
+  put(section: Section, entry: KubeconfigEntry): readonly string[] {
     const list = this.#list(section);
-    const node = this.#node(entry);
+    const node = this.#node(entry) as YAMLMap;
     const index = list.items.findIndex((item) => nameOf(item) === entry.name);
+    const kind = section.slice(0, -1);
+    const [old] = index < 0 ? [] : list.items.splice(index, 1, node);
     if (index < 0) list.items.push(node);
-    else list.items[index] = node;
+    const [before, after] = [isMap(old) ? old.get(kind, true) : undefined, node.get(kind, true)];
+    if (!isMap(old) || !isMap(before) || !isMap(after)) return [];
+    Object.assign(node, { commentBefore: old.commentBefore, comment: old.comment });
+    return before.items.flatMap((pair) => {
+      const name = String(pair.key);
+      if (RENEWED.test(name) || isEmpty(pair.value) || String(pair.value) === String(after.get(name))) return [];
+      if (after.has(name) || CONTRADICTING.test(name)) return [`${name} of ${kind} ${entry.name}`];
+      after.items.push(pair);
+      return [];
+    });
   }
 
   /** Removes the entries whose names are meant. Returns false when there are none. */

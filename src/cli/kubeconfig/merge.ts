@@ -26,6 +26,8 @@ export interface MergedKubeconfig {
   readonly context: string;
   /** A copy of the old file, if it was changed. */
   readonly previous?: string;
+  /** Fields that people had written into the cluster's entries, and that only the copy has. */
+  readonly replaced?: readonly string[];
 }
 
 /** Adds or replaces the cluster, and makes it current. The file becomes private. Throws KUBE_FAILED. */
@@ -33,12 +35,18 @@ export async function mergeKubeconfig(path: string, text: string): Promise<Merge
   const own = parse(text) as Kubeconfig;
   const context = own['current-context'];
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  const replaced: string[] = [];
   const previous = await edit(path, (file) => {
-    for (const section of SECTIONS) for (const entry of own[section]) file.put(section, entry);
+    for (const section of SECTIONS) for (const entry of own[section]) replaced.push(...file.put(section, entry));
     file.currentContext = context;
     return true;
   });
-  return { path, context, ...(previous === undefined ? {} : { previous }) };
+  return {
+    path,
+    context,
+    ...(previous === undefined ? {} : { previous }),
+    ...(replaced.length === 0 ? {} : { replaced }),
+  };
 }
 
 /** Removes the cluster with the contexts of its people. Returns false when it was not in the file. */

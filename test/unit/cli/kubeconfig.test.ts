@@ -190,3 +190,19 @@ extensions:
     expect(defaultKubeconfigPath({ HOME: '/home/ada' })).toBe('/home/ada/.kube/config');
   });
 });
+
+it('a second merge keeps what people added to its entries, and names what it replaces', async () => {
+  const own = entry('quorate-demo', 'https://10.87.0.10:6443');
+  const edited = parse(own);
+  edited.contexts[0].context.namespace = 'shop';
+  const tunnel = { server: 'https://127.0.0.1:7443', 'insecure-skip-tls-verify': true };
+  Object.assign(edited.clusters[0].cluster, { ...tunnel, 'proxy-url': 'socks5://localhost:1080' });
+  await mergeKubeconfig(path, own);
+  writeFileSync(path, stringify(edited));
+  const { replaced } = await mergeKubeconfig(path, own);
+  expect(replaced).toEqual(['server of cluster quorate-demo', 'insecure-skip-tls-verify of cluster quorate-demo']);
+  const { clusters, contexts } = parse(readFileSync(path, 'utf8'));
+  expect(contexts[0].context.namespace).toBe('shop');
+  expect(clusters[0].cluster).toEqual({ ...parse(own).clusters[0].cluster, 'proxy-url': 'socks5://localhost:1080' });
+  expect(await mergeKubeconfig(path, own)).not.toHaveProperty('replaced');
+});

@@ -111,7 +111,7 @@ describe('machines for RKE2', () => {
 describe('settings that RKE2 has elsewhere', () => {
   it('are named, and none for a plain cluster', () => {
     expect(leftSettings(makeSpec())).toEqual([]);
-    expect(leftSettings(full).map(({ setting }) => setting)).toEqual(['networking.cilium']);
+    expect(leftSettings(full).map(({ setting }) => setting)).toEqual(['networking.cilium', 'loadBalancer']);
     const [cp1, ...others] = makeSpec().machines;
     const rich = makeSpec({
       overrides: {

@@ -57,13 +57,14 @@ export async function run(
   const made = person === undefined ? {} : { access: person.access };
   if (merge === undefined) return { data: { kubeconfig, ...made }, text: () => kubeconfig };
   const merged = await mergeKubeconfig(merge === true ? defaultKubeconfigPath() : merge, kubeconfig);
-  const { context, path, previous } = merged;
+  const { context, path, previous, replaced } = merged;
   const next = person === undefined ? 'kubectl get nodes' : 'kubectl auth can-i --list';
   return {
     data: { ...merged, ...made },
     text: ({ style, glyphs }) =>
       [
         `${style.green(glyphs.ok)} ${context} is the current context of ${path}`,
+        ...(replaced === undefined ? [] : [style.yellow(`${glyphs.warning} replaced: ${replaced.join(', ')}`)]),
         ...(previous === undefined ? [] : [`copy of the old file: ${previous}`]),
         `next: ${style.bold(next)}`,
       ].join('\n'),

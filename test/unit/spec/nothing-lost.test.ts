@@ -1,0 +1,46 @@
+// Each field of the schema survives the export into backups, and `render rke2` uses it or names it.
+import { expect, it } from 'vitest';
+import { rke2Config, rke2Machines } from '../../../src/rke2/config.ts';
+import { leftSettings } from '../../../src/rke2/left.ts';
+import { installSteps } from '../../../src/rke2/steps.ts';
+import { clusterFileText } from '../../../src/spec/export.ts';
+import { type JsonSchema, schemaAt } from '../../../src/spec/json-schema.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { type Fields, nested } from '../../../src/spec/values.ts';
+import { clusterWith, problemsOf } from '../../helpers/follow-fix.ts';
+
+function examplesOf(schema: JsonSchema | undefined, path: readonly string[]): readonly (readonly [string, Fields])[] {
+  return Object.entries(schema?.properties ?? {}).flatMap(([name, field]) => [
+    ...(field.examples ?? []).map((example) => [[...path, name].join('.'), nested([...path, name], example)] as const),
+    ...examplesOf(field, [...path, name]),
+  ]);
+}
+
+const specOf = (file: Fields) => parseSpec(JSON.stringify(file)).spec;
+const plain = specOf(clusterWith({}));
+/** Those examples that are valid alone, and differ from the default. */
+const CHANGED = [
+  ...examplesOf(schemaAt(['spec']), []).map(([name, fields]) => [name, clusterWith(fields)] as const),
+  ...examplesOf(schemaAt(['spec', 'machines', 0]), []).map(
+    ([name, own]) => [`machines[].${name}`, clusterWith({}, own)] as const,
+  ),
+]
+  .filter(([, file]) => problemsOf(file).every(({ kind }) => kind === 'warning'))
+  .map(([name, file]) => [name, specOf(file)] as const)
+  .filter(([, spec]) => JSON.stringify(spec) !== JSON.stringify(plain));
+
+it('the export has every field', () => {
+  expect(CHANGED.length).toBeGreaterThan(40);
+  for (const [name, spec] of CHANGED) expect(parseSpec(clusterFileText(spec)).spec, name).toEqual(spec);
+});
+
+it('render rke2 uses or names every field, but the sizes of local machines', () => {
+  const rendered = (spec: ClusterSpec) => {
+    const machines = rke2Machines(spec, []);
+    const steps = installSteps(spec, machines, { directory: 'out', isNew: true });
+    return JSON.stringify([machines.map((machine) => rke2Config(spec, machine)), steps, leftSettings(spec)]);
+  };
+  const ignored = CHANGED.filter(([, spec]) => rendered(spec) === rendered(plain)).map(([name]) => name);
+  expect(ignored.filter((name) => !name.startsWith('machines[].local'))).toEqual([]);
+});
