@@ -3,6 +3,8 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
 import { filesOf } from '../../node/component.ts';
+import { KUBELET_DEFAULTS_PATH } from '../../node/components/kubelet.ts';
+import { isNode } from '../../spec/types.ts';
 import { textOf } from '../files/changed-lines.ts';
 import { isDifferent } from '../files/managed-files.ts';
 import { groupInput } from '../files/node-groups.ts';
@@ -43,7 +45,10 @@ export async function findHandChanges(
       if (current === undefined || written === undefined || current === written) continue;
       found.push({ machine, path, written, current });
     }
-    return found;
+    const extra = isNode(input.machine) ? textOf(await remote.readFile(ctx, KUBELET_DEFAULTS_PATH)) : undefined;
+    // Packages bring the file without flags.
+    const hasFlags = extra !== undefined && /^[^#\n]*[=\s"']--?[a-z]/m.test(extra);
+    return hasFlags ? [...found, { machine, path: KUBELET_DEFAULTS_PATH, written: '', current: extra }] : found;
   });
   return changes.flat();
 }

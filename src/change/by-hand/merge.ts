@@ -3,9 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../core/errors.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import { type Edit, valueAt, withValues } from '../../spec/edit.ts';
+import { assignment } from '../../spec/fixes.ts';
 import { parseSpec } from '../../spec/load.ts';
 import { formatPath, type Problem, type SpecPath } from '../../spec/problem.ts';
-import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import { minorOf } from '../../spec/upstream/table.ts';
+import { valueIn } from '../../spec/values.ts';
 import type { HandChange } from './find.ts';
 import { type Rest, type Setting, translate } from './translate.ts';
 
@@ -23,6 +26,8 @@ export interface LeftChange extends Rest {
 export interface SettingsImport {
   readonly settings: readonly ImportedSetting[];
   readonly left: readonly LeftChange[];
+  /** Of `quorate validate`, about the new settings. */
+  readonly warnings: readonly Problem[];
   /** cluster.yaml with the settings. */
   readonly text: string;
 }
@@ -39,92 +44,135 @@ export function mergeChanges(
   changes: readonly HandChange[],
   text: string,
 ): SettingsImport {
-  const translated = changes.map((change) => ({ change, ...translate(change) }));
+  const minor = minorOf(spec.kubernetesVersion);
+  const translated = changes.map((change) => ({ change, ...translate(change, minor) }));
   const found = translated.flatMap(({ change: { machine, path: file }, settings }) =>
     settings.map((setting): Found => ({ ...setting, machine, file })),
   );
   const left = translated.flatMap(({ change: { machine, path: file }, rest }) =>
     rest.map((part): LeftChange => ({ ...part, machine, file })),
   );
-  const groups = [...groupBy(found, ({ path }) => formatPath(path)).values()];
+  const inForce = [...groupBy(found, ({ machine, path }) => `${machine} ${formatPath(path)}`).values()].map(winnerOf);
+  const winners = inForce.flatMap(({ winner }) => winner);
+  const groups = [...groupBy(winners, ({ path }) => formatPath(path)).values()];
   const merged = groups.map((group) => mergeGroup(spec, names, group, text));
-  const wanted = merged.flatMap(({ settings }) => settings);
-  const checked = refuseWrong(
-    wanted.filter(({ path, value }) => !isDeepStrictEqual(valueAt(text, path), value)),
-    text,
-  );
-  const refused = checked.refused.flatMap(({ setting, reason }) =>
-    setting.machines.map((machine): LeftChange => {
-      const file = found.find((one) => one.machine === machine && isWithin(setting.path, one.path))?.file ?? '';
-      return { machine, file, lines: [`+ ${formatPath(setting.path)}`], reason };
+  const wanted = merged.flatMap(({ settings }) => settings).filter((one) => !isWritten(text, one));
+  // Whole maps first, so that they do not replace single keys.
+  const isPart = ({ path }: Placed) => wanted.some((other) => isBelow(formatPath(path), formatPath(other.path)));
+  const checked = refuseWrong([...wanted.filter((one) => !isPart(one)), ...wanted.filter(isPart)], text);
+  const known = problemsOf(text).map(({ message }) => message);
+  return {
+    settings: checked.settings.map(({ path, value, sources }) => {
+      return { path, value, machines: sources.map(({ machine }) => machine) };
     }),
-  );
-  return { ...checked, left: [...left, ...merged.flatMap((group) => group.left), ...refused] };
+    left: [...left, ...[...inForce, ...merged, checked].flatMap((step) => step.left)],
+    warnings: problemsOf(checked.text).filter(({ message }) => !known.includes(message)),
+    text: checked.text,
+  };
 }
 
-const isWithin = (path: SpecPath, own: SpecPath) => isDeepStrictEqual(path.slice(-own.length), own);
+/** A setting with its place in cluster.yaml. */
+interface Placed extends Edit {
+  readonly sources: readonly Found[];
+}
+
+const isWritten = (text: string, { path, value }: Edit) => isDeepStrictEqual(valueAt(text, path), value);
+const isBelow = (path: string, parent: string) => path.startsWith(`${parent}.`) || path.startsWith(`${parent}[`);
+
+function leftOut(
+  { machine, file, path, value }: Found,
+  reason: string,
+  place: SpecPath = ['spec', ...path],
+): LeftChange {
+  return { machine, file, lines: [`+ ${formatPath(place)}: ${assignment([], value)}`], reason };
+}
+
+/** One field in several files of a machine: flags win over the configuration, and later flags over earlier ones. */
+function winnerOf(same: readonly Found[]) {
+  const winner = same.findLast(({ isFlag }) => isFlag) ?? same.at(-1);
+  const losers = same.filter(({ value }) => !isDeepStrictEqual(value, winner?.value));
+  return { winner: winner ?? [], left: losers.map((one) => leftOut(one, `a flag in ${winner?.file} overrides it`)) };
+}
 
 /** One setting as it is on several machines. */
 function mergeGroup(spec: ClusterSpec, names: readonly string[], group: readonly Found[], text: string) {
-  const machines = group.map(({ machine }) => machine);
   const [first] = group;
   if (first === undefined) return { settings: [], left: [] };
   const { path, value, isOfMachine } = first;
   const isSame = group.every((other) => isDeepStrictEqual(other.value, value));
-  const nodes = spec.machines.filter((machine) => isNode(machine) && names.includes(machine.name));
-  if (isOfMachine && !(isSame && nodes.length === group.length && names.length === spec.machines.length)) {
-    const settings = group.map((one): ImportedSetting => {
+  const isOnAll = names.length === spec.machines.length && spec.machines.filter(isNode).length === group.length;
+  // A machine's own field would hide the one for all.
+  const isShared = isSame && isOnAll && path[0] === 'kubelet' && spec.machines.every((one) => !hasField(one, path));
+  if (isOfMachine && !isShared) {
+    const settings = group.map((one): Placed => {
       const index = spec.machines.findIndex(({ name }) => name === one.machine);
-      return { path: ['spec', 'machines', index, ...path], value: one.value, machines: [one.machine] };
+      return { path: ['spec', 'machines', index, ...path], value: one.value, sources: [one] };
     });
     return { settings, left: [] };
   }
-  const field = path.at(-1);
-  if (isSame || field === 'extraVolumes') {
-    const place = ['spec', ...path];
-    const merged = field === 'extraVolumes' || field === 'plugins' ? byName(valueAt(text, place), group) : value;
-    return { settings: [{ path: place, value: merged, machines }], left: [] };
+  const place = ['spec', ...path];
+  const isNamed = path.at(-1) === 'extraVolumes' || path.at(-1) === 'plugins';
+  const entries = isNamed ? group.flatMap((one) => one.value as readonly Named[]) : [];
+  const isClashing = entries.some((a) => entries.some((b) => a.name === b.name && !isDeepStrictEqual(a, b)));
+  if (isNamed ? !isClashing : isSame) {
+    const all = isNamed ? byName(valueAt(text, place), entries) : value;
+    return { settings: [{ path: place, value: all, sources: group }], left: [] };
   }
-  const reason = `it differs between ${machines.join(' and ')}: name the machine whose value counts`;
-  const left = group.map(({ machine, file, value: own }): LeftChange => {
-    return { machine, file, lines: [`+ ${formatPath(['spec', ...path])}: ${String(own)}`], reason };
-  });
-  return { settings: [], left };
+  const machines = group.map(({ machine }) => machine).join(' and ');
+  const reason = `it differs between ${machines}: name the machine whose value counts`;
+  return { settings: [], left: group.map((one) => leftOut(one, reason)) };
 }
 
-/** Those of cluster.yaml and of all machines, by name. */
-function byName(known: unknown, group: readonly Found[]): readonly unknown[] {
-  const all = [known, ...group.map(({ value }) => value)].flatMap((list) => (Array.isArray(list) ? list : []));
+const hasField = (machine: MachineSpec, path: SpecPath) => valueIn(machine, path) !== undefined;
+
+interface Named {
+  readonly name: string;
+}
+
+/** Those of cluster.yaml and of all machines. */
+function byName(known: unknown, entries: readonly Named[]): readonly Named[] {
+  const all: readonly Named[] = [...(Array.isArray(known) ? known : []), ...entries];
   return [...new Map(all.map((entry) => [entry.name, entry])).values()];
 }
 
+/** Errors, or else warnings. */
+function problemsOf(text: string): readonly Problem[] {
+  try {
+    return parseSpec(text).warnings;
+  } catch (error) {
+    if (!hasCode(error, 'SPEC_INVALID', 'SPEC_UNSUPPORTED')) throw error;
+    return (error.data as { problems: readonly Problem[] }).problems.filter(isError);
+  }
+}
+
+const isError = ({ kind }: Problem) => kind !== 'warning';
+
 interface Checked {
-  readonly settings: readonly ImportedSetting[];
-  readonly refused: readonly { readonly setting: ImportedSetting; readonly reason: string }[];
+  readonly settings: readonly Placed[];
+  readonly left: readonly LeftChange[];
   readonly text: string;
 }
 
 /** Leaves out what `quorate validate` would refuse. */
-function refuseWrong(settings: readonly ImportedSetting[], before: string): Checked {
+function refuseWrong(settings: readonly Placed[], before: string): Checked {
   const text = withValues(before, settings);
-  try {
-    parseSpec(text);
-    return { settings, refused: [], text };
-  } catch (error) {
-    if (!hasCode(error, 'SPEC_INVALID', 'SPEC_UNSUPPORTED')) throw error;
-    const problems = ((error.data as { problems?: readonly Problem[] })?.problems ?? []).filter(
-      ({ kind }) => kind !== 'warning',
-    );
-    const refused = settings.flatMap((setting) => {
-      const place = formatPath(setting.path);
-      const problem = problems.find(({ path }) => path.startsWith(place) || place.startsWith(path));
-      return problem === undefined ? [] : [{ setting, reason: `${problem.message}; ${problem.fix}` }];
-    });
-    if (refused.length === 0) throw error;
-    const rest = refuseWrong(
-      settings.filter((setting) => !refused.some((one) => one.setting === setting)),
-      before,
-    );
-    return { ...rest, refused: [...refused, ...rest.refused] };
-  }
+  const [problem] = problemsOf(text).filter(isError);
+  if (problem === undefined || settings.length === 0) return { settings, left: [], text };
+  const isAt = ({ path }: Placed) => {
+    const place = formatPath(path);
+    return problem.path === place || isBelow(problem.path, place) || isBelow(place, problem.path);
+  };
+  // A setting can also make one wrong that cluster.yaml has.
+  const isCause = (one: Placed) => {
+    const others = settings.filter((other) => other !== one);
+    return !problemsOf(withValues(before, others)).some(({ message }) => message === problem.message);
+  };
+  const near = settings.filter(isAt);
+  const refused = (near.length === 1 ? near[0] : [...near, ...settings].find(isCause)) ?? near[0] ?? settings.at(-1);
+  const rest = refuseWrong(
+    settings.filter((one) => one !== refused),
+    before,
+  );
+  const left = refused?.sources.map((one) => leftOut(one, `${problem.message}; ${problem.fix}`, refused.path)) ?? [];
+  return { ...rest, left: [...left, ...rest.left] };
 }

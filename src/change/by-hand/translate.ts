@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { writeYaml } from '../../core/yaml.ts';
 import { unitPath } from '../../node/component.ts';
+import { KUBELET_CONFIG_PATH, KUBELET_DEFAULTS_PATH } from '../../node/components/kubelet.ts';
 import {
   ADMISSION_CONFIG_PATH,
   AUDIT_POLICY_PATH,
@@ -10,10 +11,14 @@ import {
   MANIFESTS_DIR,
   SCHEDULER_CONFIG_PATH,
 } from '../../node/paths.ts';
+import { commentsOf } from '../../spec/edit.ts';
 import type { SpecPath } from '../../spec/problem.ts';
-import { find, NEWEST_MINOR, UPSTREAM } from '../../spec/upstream/table.ts';
+import { flagAsField, readFlagValue } from '../../spec/upstream/kubelet-flags.ts';
+import { NEWEST_MINOR } from '../../spec/upstream/table.ts';
+import { type Fields, isMap } from '../../spec/values.ts';
 import { changedLines } from '../files/changed-lines.ts';
 import type { HandChange } from './find.ts';
+import { type Flags, flagLines, flagsOf, wordsOf } from './flags.ts';
 
 /** A setting that a person has made on one machine. */
 export interface Setting {
@@ -22,6 +27,8 @@ export interface Setting {
   readonly value: unknown;
   /** It may differ between machines. */
   readonly isOfMachine?: true;
+  /** It wins over the same field in the kubelet's configuration. */
+  readonly isFlag?: true;
 }
 
 export interface Translation {
@@ -39,7 +46,7 @@ export interface Rest {
 const NO_FIELD = 'cluster.yaml has no field for it';
 const NOT_REMOVED = 'fields can change what quorate sets, but not remove it';
 
-type Translator = (written: string, current: string) => Translation;
+type Translator = (written: string, current: string, minor: number) => Translation;
 
 const TRANSLATORS: Readonly<Record<string, Translator>> = {
   [`${MANIFESTS_DIR}/kube-apiserver.yaml`]: manifest('apiServer', 'kube-apiserver'),
@@ -47,11 +54,13 @@ const TRANSLATORS: Readonly<Record<string, Translator>> = {
   [`${MANIFESTS_DIR}/kube-scheduler.yaml`]: manifest('scheduler', 'kube-scheduler'),
   [`${MANIFESTS_DIR}/etcd.yaml`]: manifest('etcd', 'etcd'),
   [unitPath('etcd.service')]: etcdUnit,
-  '/var/lib/kubelet/config.yaml': (written, current) => {
+  [KUBELET_CONFIG_PATH]: (written, current) => {
     const { settings, rest } = fields(parse(written), parse(current), ['kubelet']);
     return { settings: settings.map((setting) => ({ ...setting, isOfMachine: true })), rest };
   },
   '/var/lib/kubelet/kubeadm-flags.env': kubeletFlags,
+  [`${unitPath('kubelet.service')}.d/10-kubeadm.conf`]: kubeletFlags,
+  [KUBELET_DEFAULTS_PATH]: kubeletFlags,
   // The whole policy: rules are tried in order.
   [AUDIT_POLICY_PATH]: (_written, current) => whole(current, ['apiServer', 'auditPolicy']),
   [AUTHENTICATION_CONFIG_PATH]: configuration(['apiServer', 'authentication']),
@@ -59,16 +68,26 @@ const TRANSLATORS: Readonly<Record<string, Translator>> = {
   [SCHEDULER_CONFIG_PATH]: configuration(['scheduler', 'configuration']),
 };
 
-export function translate({ path, written, current }: HandChange): Translation {
-  const nothing = { settings: [], rest: restOf(written, current, NO_FIELD) };
+/** `minor`: of the cluster's Kubernetes. */
+export function translate({ path, written, current }: HandChange, minor: number = NEWEST_MINOR): Translation {
+  const translator = TRANSLATORS[path];
+  if (translator === undefined) return { settings: [], rest: restOf(written, current, NO_FIELD) };
   try {
-    return TRANSLATORS[path]?.(written, current) ?? nothing;
+    const translation = translator(written, current, minor);
+    const comments = path.endsWith('.yaml') ? addedComments(written, current) : [];
+    return joined([translation, { settings: [], rest: comments }]);
   } catch {
     return {
       settings: [],
       rest: restOf(written, current, 'the file cannot be read: correct it, or let quorate up write it'),
     };
   }
+}
+
+function addedComments(written: string, current: string): readonly Rest[] {
+  const known = commentsOf(written);
+  const lines = commentsOf(current).flatMap((comment) => (known.includes(comment) ? [] : [`+ ${comment}`]));
+  return lines.length === 0 ? [] : [{ lines, reason: 'comments are not imported' }];
 }
 
 /** Changes by hand, and so what a plan would take away with the opposite signs. */
@@ -135,7 +154,9 @@ function addedVolumes(before: Pod, after: Pod) {
     const own = mounts.filter((mount) => mount.name === name);
     const [mount] = own;
     if (known.has(name) || hostPath === undefined || mount === undefined || own.length > 1) return [];
-    const { mountPath, readOnly } = mount;
+    const { name: _name, mountPath, readOnly, ...more } = mount;
+    // Such as subPath, without which it would be another mount.
+    if (Object.keys(more).length > 0) return [];
     return [
       {
         ...{ name, hostPath: hostPath.path, mountPath },
@@ -146,31 +167,21 @@ function addedVolumes(before: Pod, after: Pod) {
   });
 }
 
-/** Values by name. A flag without a value is true. Of one that takes a single value, the last counts. */
-function flagsOf(words: readonly string[], component = 'kubelet'): ReadonlyMap<string, readonly string[]> {
-  const flags = new Map<string, readonly string[]>();
-  for (const word of words) {
-    const [, name = word, value = 'true'] = /^--?([^=]+)(?:=([\s\S]*))?$/.exec(word) ?? [];
-    const { kind = 'any' } = find(UPSTREAM.flags[component], name, NEWEST_MINOR);
-    flags.set(name, kind === 'list' || kind === 'any' ? [...(flags.get(name) ?? []), value] : [value]);
-  }
-  return flags;
+const changedFlags = (before: Flags, after: Flags) =>
+  [...after].filter(([name, values]) => !isDeepStrictEqual(before.get(name), values));
+
+function removedFlags(before: Flags, after: Flags): readonly Rest[] {
+  const lines = [...before].flatMap(([name, values]) => (after.has(name) ? [] : flagLines('-', name, values)));
+  return lines.length === 0 ? [] : [{ lines, reason: NOT_REMOVED }];
 }
 
-type Flags = ReturnType<typeof flagsOf>;
-
 function flagChanges(before: Flags, after: Flags, path: SpecPath): Translation {
-  const removed = [...before].filter(([name]) => !after.has(name));
-  const changed = [...after].filter(([name, values]) => !isDeepStrictEqual(before.get(name), values));
   return {
-    settings: changed.map(([name, values]) => ({
+    settings: changedFlags(before, after).map(([name, values]) => ({
       path: [...path, name],
       value: values.length === 1 ? plain(values[0]) : values,
     })),
-    rest:
-      removed.length === 0
-        ? []
-        : [{ lines: removed.map(([name, [value]]) => `- --${name}=${value}`), reason: NOT_REMOVED }],
+    rest: removedFlags(before, after),
   };
 }
 
@@ -180,36 +191,58 @@ function plain(text = ''): unknown {
   return text !== '' && String(Number(text)) === text && Number.isSafeInteger(Number(text)) ? Number(text) : text;
 }
 
-const UNIT_FLAG = /--([a-z][\w-]*=\S*[^\s\\]|[a-z][\w-]*)/g;
+const ETCD_COMMAND = /^(ExecStart=\S+)((?:.*\\\r?\n)*.*)/m;
 
 function etcdUnit(written: string, current: string): Translation {
-  const flagsIn = (text: string) => flagsOf((text.match(UNIT_FLAG) ?? []).map(String), 'etcd');
+  const flagsIn = (text: string) => flagsOf(wordsOf(ETCD_COMMAND.exec(text)?.[2] ?? ''), 'etcd');
   const { settings, rest } = flagChanges(flagsIn(written), flagsIn(current), ['etcd', 'extraArgs']);
-  const others = (text: string) => text.replace(UNIT_FLAG, '').replace(/^[\s\\]*\n/gm, '');
+  const others = (text: string) => text.replace(ETCD_COMMAND, '$1');
   return { settings, rest: [...rest, ...restOf(others(written), others(current), NO_FIELD)] };
 }
 
+/** In a file of variables, or a unit. */
+const KUBELET_VARIABLE =
+  /^(?:Environment="KUBELET_\w+_ARGS=(.*)"|KUBELET_\w+_ARGS=(?:"((?:[^"\\]|\\[\s\S])*)"|'([^']*)'|(.*)))[ \t\r]*$/gm;
+
 /** Most flags of the kubelet are fields of its configuration: --max-pods is maxPods. */
-function kubeletFlags(written: string, current: string): Translation {
-  const flagsIn = (text: string) => flagsOf((/="(.*)"/.exec(text)?.[1] ?? '').split(/\s+/).filter(Boolean));
-  const { settings, rest } = flagChanges(flagsIn(written), flagsIn(current), ['kubelet']);
-  return {
-    settings: settings.map(({ path, value }) => ({
-      path: path.map((word) => String(word).replace(/-([a-z])/g, (_dash, letter: string) => letter.toUpperCase())),
-      value,
-      isOfMachine: true,
-    })),
-    rest,
+function kubeletFlags(written: string, current: string, minor: number): Translation {
+  const flagsIn = (text: string) => {
+    const lines = [...text.matchAll(KUBELET_VARIABLE)].map(([, ...forms]) => forms.join('').replaceAll('\\"', '"'));
+    return flagsOf(lines.flatMap(wordsOf), 'kubelet');
   };
+  const [before, after] = [flagsIn(written), flagsIn(current)];
+  const parts = changedFlags(before, after).map(([name, values]): Translation => {
+    if (name === 'node-labels') return labelChanges(before.get(name) ?? [], values);
+    const field = flagAsField(name, values, 'KubeletConfiguration', minor);
+    if ('reason' in field)
+      return { settings: [], rest: [{ lines: flagLines('+', name, values), reason: field.reason }] };
+    // Key by key, so that the keys that cluster.yaml has stay.
+    const entries = isMap(field.value) ? Object.entries(field.value) : [];
+    const path = ['kubelet', ...field.path];
+    const own = entries.map(([key, value]) => ({ path: [...path, key], value }));
+    const settings = own.length === 0 ? [{ path, value: field.value }] : own;
+    return { settings: settings.map((setting) => ({ ...setting, isOfMachine: true, isFlag: true })), rest: [] };
+  });
+  const others = (text: string) => text.replace(KUBELET_VARIABLE, '');
+  const rest = [...removedFlags(before, after), ...restOf(others(written), others(current), NO_FIELD)];
+  return joined([...parts, { settings: [], rest }]);
+}
+
+function labelChanges(before: readonly string[], after: readonly string[]): Translation {
+  const [old, now] = [before, after].map((texts) => readFlagValue('map text', texts) as Fields | undefined);
+  if (now === undefined)
+    return { settings: [], rest: [{ lines: flagLines('+', 'node-labels', after), reason: NO_FIELD }] };
+  const { settings, rest } = fields(old, now, ['labels']);
+  return { settings: settings.map((setting) => ({ ...setting, isOfMachine: true })), rest };
+}
+
+function joined(parts: readonly Translation[]): Translation {
+  return { settings: parts.flatMap(({ settings }) => settings), rest: parts.flatMap(({ rest }) => rest) };
 }
 
 function configuration(path: SpecPath): Translator {
   return (written, current) => fields(parse(written), parse(current), path);
 }
-
-type Fields = Readonly<Record<string, unknown>>;
-
-const isMap = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Maps are merged with quorate's own, so only the fields that differ count. */
 function fields(before: unknown, after: unknown, path: SpecPath): Translation {
@@ -224,10 +257,7 @@ function fields(before: unknown, after: unknown, path: SpecPath): Translation {
       : { settings: [{ path: place, value }], rest: [] };
   });
   const gone = removed.map((name) => `- ${writeYaml({ [name]: known[name] }, { flow: true }).trim()}`);
-  return {
-    settings: parts.flatMap(({ settings }) => settings),
-    rest: [...parts.flatMap(({ rest }) => rest), ...(gone.length === 0 ? [] : [{ lines: gone, reason: NOT_REMOVED }])],
-  };
+  return joined([...parts, { settings: [], rest: gone.length === 0 ? [] : [{ lines: gone, reason: NOT_REMOVED }] }]);
 }
 
 /** The plugins that differ. Those that quorate configures itself need no place in cluster.yaml. */

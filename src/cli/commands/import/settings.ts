@@ -10,6 +10,7 @@ import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { decodeText } from '../../../core/user-text.ts';
 import { writeYaml } from '../../../core/yaml.ts';
+import { KUBELET_DEFAULTS_PATH } from '../../../node/components/kubelet.ts';
 import { CLUSTER_FILE_PATH } from '../../../node/paths.ts';
 import { editSpecFile } from '../../../spec/edit.ts';
 import { formatPath } from '../../../spec/problem.ts';
@@ -38,6 +39,8 @@ export interface SettingsReport extends Pick<SettingsImport, 'left'> {
     readonly value: unknown;
     readonly machines: readonly string[];
   }[];
+  /** What to know about the settings that are kept. */
+  readonly notes: readonly string[];
   /** Machines that could not be read. */
   readonly skipped: readonly string[];
   /** false: nothing to write, or --dry-run. */
@@ -67,7 +70,14 @@ export async function findSettings(
   const wanted = machines.length === 0 ? spec.machines.map(({ name }) => name) : machines;
   const read = wanted.filter((name) => opened.observed.machines[name]?.facts !== undefined);
   const changes = await findHandChanges(ctx, opened, read);
-  const { settings: edits, left } = mergeChanges(spec, read, changes, decodeText(await readFile(file)).text);
+  const { settings: edits, left, warnings } = mergeChanges(spec, read, changes, decodeText(await readFile(file)).text);
+  const overriding = changes.filter(({ path }) => path === KUBELET_DEFAULTS_PATH).map(({ machine }) => machine);
+  const notes = [
+    ...warnings.map(({ path, message }) => `${path}: ${message}`),
+    ...overriding.map(
+      (name) => `${name}: quorate up leaves ${KUBELET_DEFAULTS_PATH}, whose flags override cluster.yaml`,
+    ),
+  ];
   const settings = edits.map(({ path, value, machines: where }) => ({
     path: formatPath(path),
     value,
@@ -77,7 +87,8 @@ export async function findSettings(
     cluster,
     file,
     settings,
-    left,
+    left: left.map((change) => ({ ...change, lines: change.lines.map(hideSecrets) })),
+    notes,
     skipped: wanted.filter((name) => !read.includes(name)),
     written: false,
     edits,
@@ -89,38 +100,51 @@ export async function run(
   { args: [machines], options }: Call<{ readonly dryRun?: boolean }, [readonly string[]]>,
 ): Promise<Result> {
   const { edits, ...report } = await findSettings(session.ctx, await session.spec(), machines);
+  let isShown = false;
   const result = (written: boolean): Result => ({
     data: { ...report, written },
-    text: (theme) => renderResult({ ...report, written }, theme),
+    text: (theme) => renderResult({ ...report, written }, isShown, theme),
   });
   if (options.dryRun || edits.length === 0) return result(false);
-  if (!session.options.yes) session.show((theme) => renderSettings(report, theme));
-  await session.confirm(`Write ${count(edits.length, 'setting')} to ${report.file}?`);
+  await session.confirm(`Write ${count(edits.length, 'setting')} to ${report.file}?`, {
+    details: (theme) => {
+      isShown = true;
+      return renderSettings(report, theme);
+    },
+  });
   await editSpecFile(report.file, edits);
   return result(true);
 }
 
-function renderResult(report: SettingsReport, theme: Theme): string {
+/** `isShown`: the settings stood above the question. */
+function renderResult(report: SettingsReport, isShown: boolean, theme: Theme): string {
   const { style, glyphs } = theme;
   if (!report.written) return renderSettings(report, theme);
   const done = `${style.green(glyphs.ok)} wrote ${count(report.settings.length, 'setting')} to ${report.file}`;
-  return `${done}\nnext: ${style.bold('quorate plan')}  what is left to do on the machines`;
+  return `${isShown ? '' : `${renderSettings(report, theme)}\n\n`}${done}\nnext: ${style.bold('quorate plan')}  what is left to do on the machines`;
 }
 
-function renderSettings({ settings, left, skipped, file }: SettingsReport, { style, glyphs }: Theme): string {
+function renderSettings({ settings, left, notes, skipped, file }: SettingsReport, { style, glyphs }: Theme): string {
   const lines = settings.map(({ path, value, machines }) => {
     const text = hideSecrets(`${path}: ${writeYaml(value, { flow: true }).trim()}`);
     return `  ${style.green('+')} ${text}  ${style.dim(`from ${machines.join(', ')}`)}`;
   });
   const head = settings.length === 0 ? 'no setting to write: ' : '';
-  const nothing = left.length === 0 ? 'nothing was changed by hand' : 'cluster.yaml has all that its fields can say';
+  const unchanged = `nothing was changed by hand${skipped.length === 0 ? '' : ' on the machines that were read'}`;
+  const section = (title: string, isStaying: boolean) => {
+    const own = left.filter((change) => (change.file === KUBELET_DEFAULTS_PATH) === isStaying);
+    return own.length === 0 ? [] : ['', style.cyan(title), ...own.flatMap(leftLines)];
+  };
+  const nothing = left.length + notes.length === 0 ? unchanged : 'cluster.yaml has all that its fields can say';
   return [
     ...skipped.map((name) => style.yellow(`${glyphs.warning} ${name} could not be read`)),
     ...(settings.length === 0 ? [`${head}${nothing}`] : [style.cyan(`For ${file}`), ...lines]),
-    ...(left.length === 0 ? [] : ['', style.cyan('Not kept, and reverted by quorate up'), ...left.flatMap(leftLines)]),
+    ...notes.map((note) => style.yellow(`${glyphs.warning} ${note}`)),
+    ...section('Not kept, and reverted by quorate up', false),
+    ...section('Not kept, and lost when the machine is replaced', true),
   ].join('\n');
 }
 
 function leftLines({ machine, file, lines, reason }: LeftChange): readonly string[] {
-  return [`  ${machine}: ${file}: ${reason}`, ...lines.map((line) => `      ${hideSecrets(line)}`)];
+  return [`  ${machine}: ${file}: ${reason}`, ...lines.map((line) => `      ${line}`)];
 }

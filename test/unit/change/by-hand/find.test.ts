@@ -16,9 +16,10 @@ beforeAll(async () => {
 });
 
 /** The healthy cluster, with a file of w1 that has one more line. */
-function edited(hasCopies: boolean): OpenCluster {
+function edited(hasCopies: boolean, defaults = 'KUBELET_EXTRA_ARGS=\n'): OpenCluster {
   const files = new Map(healthy.files.w1?.map(({ path, content }) => [path, String(content)]));
   files.set(KUBELET, `${files.get(KUBELET)}maxPods: 200\n`);
+  files.set('/etc/default/kubelet', defaults);
   const machine = healthy.observed.machines.w1 ?? expect.fail('no w1');
   const facts = machine.facts ?? expect.fail('no facts');
   const sha256 = createHash('sha256')
@@ -27,7 +28,8 @@ function edited(hasCopies: boolean): OpenCluster {
   const seen = Object.entries(facts.files).filter(([path]) => hasCopies || !path.startsWith(copyPath('')));
   const changed = { ...Object.fromEntries(seen), [KUBELET]: { sha256, mode: 0o600, mtimeMs: 0 } };
   const w1 = { ...machine, facts: { ...facts, files: changed } };
-  const readFile = async (_ctx: unknown, path: string) => Buffer.from(files.get(path) ?? expect.fail(path));
+  const readFile = async (_ctx: unknown, path: string) =>
+    files.has(path) ? Buffer.from(files.get(path) ?? '') : undefined;
   return {
     fleet: { spec, machine: () => ({ readFile }) },
     observed: { ...healthy.observed, machines: { ...healthy.observed.machines, w1 } },
@@ -43,4 +45,10 @@ it.each([
   expect(await findHandChanges(silentContext(), edited(hasCopies), names)).toEqual([
     { machine: 'w1', path: KUBELET, written, current: `${written}maxPods: 200\n` },
   ]);
+});
+
+it('flags in /etc/default/kubelet', async () => {
+  const current = 'KUBELET_EXTRA_ARGS=--max-pods=9\n';
+  const changes = await findHandChanges(silentContext(), edited(true, current), ['w1']);
+  expect(changes).toContainEqual({ machine: 'w1', path: '/etc/default/kubelet', written: '', current });
 });

@@ -131,7 +131,7 @@ describe('changes by hand', () => {
       {
         machine: 'cp1',
         file: API_SERVER,
-        lines: ['+ spec.apiServer.extraArgs.anonymous-auth'],
+        lines: ['+ spec.apiServer.extraArgs.anonymous-auth: true'],
         reason: expect.stringMatching(/only health checks and cluster-info answer anonymous requests; remove it/),
       },
     ]);
@@ -169,7 +169,7 @@ describe('flags of services', () => {
   it('of the kubelet become fields of its configuration', () => {
     const flags = (text: string) => `KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.1${text}"\n`;
     expect(change('/var/lib/kubelet/kubeadm-flags.env', flags(''), flags(' --max-pods=50'))).toEqual({
-      settings: [{ path: ['kubelet', 'maxPods'], value: 50, isOfMachine: true }],
+      settings: [{ path: ['kubelet', 'maxPods'], value: 50, isOfMachine: true, isFlag: true }],
       rest: [],
     });
   });
