@@ -4,7 +4,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ObservedEtcd } from '../../src/cluster/etcd/types.ts';
 import { FACTS_SCRIPT } from '../../src/cluster/observe/machine-facts.ts';
+import { SERVICES_SCRIPT } from '../../src/cluster/observe/service-access.ts';
 import type { Context } from '../../src/core/context.ts';
+import { SYSCTL_PATH, wantedSysctls } from '../../src/node/kernel-settings.ts';
+import { KUBELET_PORT } from '../../src/spec/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../src/spec/types.ts';
 import { clockText } from '../../test/helpers/facts-text.ts';
 import { createFakeDriver, type FakeDriver } from '../../test/helpers/fake-machines/driver.ts';
@@ -20,7 +23,7 @@ export interface Players {
 export async function enterStage(ctx: Context, directory: string, latencyMs: number): Promise<Players> {
   const spec = JSON.parse(readFileSync(join(directory, SPEC_FILE), 'utf8')) as ClusterSpec;
   const etcd = JSON.parse(readFileSync(join(directory, ETCD_FILE), 'utf8')) as ObservedEtcd;
-  const rules = [factsRule(directory), ...etcdRules(etcd)];
+  const rules = [factsRule(spec, directory), ...networkRules(spec), ...etcdRules(etcd)];
   const driver = createFakeDriver({ power: 'running', latencyMs, rules });
   await driver.provider.prepareHost(ctx, spec);
   const content = readFileSync(join(directory, OPERATOR_FILE));
@@ -30,13 +33,35 @@ export async function enterStage(ctx: Context, directory: string, latencyMs: num
 }
 
 /** Read when it is asked for, as from a pipe: what is not being parsed takes no memory. */
-function factsRule(directory: string): FakeRule {
+function factsRule(spec: ClusterSpec, directory: string): FakeRule {
   return {
     when: ({ argv }) => argv[2] === FACTS_SCRIPT,
-    answer: async (_command, { spec: { name } }) => ({
-      stdout: clockText(Date.now()) + (await readFile(join(directory, FACTS_DIR, name), 'utf8')),
-    }),
+    answer: async (_command, { spec: machine }) => {
+      const facts = await readFile(join(directory, FACTS_DIR, machine.name), 'utf8');
+      const boot = Object.entries(wantedSysctls(spec, machine)).map(
+        ([key, value], index) => `boot\tsysctl\t${SYSCTL_PATH}\t${index + 1}\t${key} = ${value}\n`,
+      );
+      return { stdout: `${clockText(Date.now())}${facts}${boot.join('')}boot\tcomplete\n` };
+    },
   };
+}
+
+/** Every connection succeeds. On the stage, all nodes have the first subnet for pods. */
+function networkRules(spec: ClusterSpec): FakeRule[] {
+  const kubelets = spec.machines.map(({ address }) => `kubelet\thttp://${address}:${KUBELET_PORT}/\t0.001\n`).join('');
+  return [
+    {
+      when: ({ argv }) => argv[2] === SERVICES_SCRIPT,
+      answer: { stdout: `used\tpod\tok\tok\t${spec.networking.dnsServiceIP}\n` },
+    },
+    {
+      when: ({ argv }) => argv[2]?.includes(' dial pods') === true,
+      answer: ({ argv }, { spec: { role } }) => {
+        const pods = (argv[2]?.match(/[\d.]+\/53\b/g) ?? []).map((target) => `reached\tmachine\t${target}\n`).join('');
+        return { stdout: `from\tmachine\ntunnel\t10.42.0.0\treached\n${pods}${role === 'worker' ? '' : kubelets}` };
+      },
+    },
+  ];
 }
 
 /** etcdctl's own JSON (member list, endpoint status, alarm list), ids in decimal. */

@@ -54,6 +54,7 @@ function nodeObject(node: ShownNode): KubeObject {
       name: node.name,
       labels: { ...node.labels },
       annotations: {
+        'flannel.alpha.coreos.com/backend-data': '{"VNI":1,"VtepMAC":"02:00:00:00:00:01"}',
         'flannel.alpha.coreos.com/backend-type': 'vxlan',
         'flannel.alpha.coreos.com/public-ip': node.address,
       },

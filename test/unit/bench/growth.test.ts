@@ -52,14 +52,14 @@ describe(`${MACHINES} machines that are as they should be`, () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it.each(VERBS)('%s finds nothing to do with a command or two for each worker, many workers at once', async (verb) => {
+  it.each(VERBS)('%s finds nothing to do with up to three commands for each worker, many at once', async (verb) => {
     const { spec, driver } = await enterStage(silentContext(), directory, 0);
     const counted = counting(driver);
     await perform(verb, spec, counted.driver, directory);
     const workers = spec.machines.filter(({ role }) => role === 'worker');
     const counts = new Set(workers.map(({ name }) => driver.inside(spec, name).commands.length));
-    // Only for people who ask how the cluster is do its nodes dial each other.
-    expect([...counts]).toEqual([verb === 'status' ? 2 : 1]);
+    // Facts; then Services are tried; and only for people who ask how the cluster is do its nodes dial each other.
+    expect([...counts]).toEqual([{ plan: 1, up: 2, status: 3 }[verb]]);
     expect(counted.mostAtOnce()).toBeGreaterThan(MACHINES / 2);
   });
 
