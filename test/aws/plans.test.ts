@@ -12,7 +12,10 @@ const CONFIGURATION = `
 variable "cloud_init" { default = "first" }
 variable "memory" { default = 4 }
 variable "disk" { default = "first" }
-variable "workers" { default = [1, 2] }
+variable "workers" {
+  type    = list(number)
+  default = [1, 2]
+}
 locals { planes = { cp1 = "10.0.0.11", cp2 = "10.0.0.12", cp3 = "10.0.0.13" } }
 resource "terraform_data" "vm" {
   for_each         = local.planes
@@ -67,7 +70,7 @@ describe.each(PROGRAMS)('a plan of %s', (program) => {
       ['', ALL, 0, 'the plan destroys no machine'],
       ['-var=cloud_init=second', ALL, 3, 'replace terraform_data.vm["cp3"], of cp3'],
       ['-var=cloud_init=second -target=terraform_data.vm["cp1"]', ALL, 3, 'quorate reset cp1'],
-      ['-var=cloud_init=second -target=terraform_data.vm["cp1"]', ALL.slice(1), 0, 'the plan is partial'],
+      ['-var=cloud_init=second -target=terraform_data.vm["cp1"]', ALL.slice(1), 0, 'the plan may be applied'],
       ['-var=disk=second -target=terraform_data.disk', ALL, 3, '--allow terraform_data.disk'],
       ['-var=memory=8', ALL, 3, 'updates several etcd members'],
       ['-var=memory=0', ALL, 3, 'planning has failed'],
