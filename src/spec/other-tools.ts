@@ -40,6 +40,11 @@ const inField = (field: string): string => `put its fields below ${field} of a c
 
 const RANCHER_KEYS =
   /^(?:server|token|token-file|agent-token|tls-san|cluster-init|cluster-cidr|service-cidr|cni|disable|profile|node-(?:name|ip|label|taint)|write-kubeconfig-mode|flannel-backend|etcd-snapshot-.+|(?:kube.+|etcd)-arg)\+?$/;
+/** Patches have only some of them. */
+const TALOS_FIELDS = [
+  ...['type', 'token', 'install', 'network', 'kubelet'].map((field) => ['machine', field]),
+  ...['controlPlane', 'clusterName', 'apiServer', 'network', 'proxy'].map((field) => ['cluster', field]),
+];
 const KUBESPRAY_GROUPS = /\b(?:kube[_-](?:control_plane|master|node)|k8s[_-]cluster)\b/;
 const INVENTORY = tool(
   'an inventory of kubespray',
@@ -68,7 +73,7 @@ const FORMATS: readonly Format[] = [
   tool('a configuration of eksctl', ofGroup(/^eksctl\.io\//), 'for a cluster on AWS, see docs/guides/aws.md'),
   tool(
     'a machine configuration of Talos',
-    (document) => document.apiVersion === undefined && (isMap(document.machine) || isMap(document.cluster)),
+    (document) => hasKey(/^(?:machine|cluster)$/)(document) && TALOS_FIELDS.some((path) => valueIn(document, path)),
     translate('your settings into it'),
   ),
   tool('a configuration of talhelper, for Talos', hasKey(/^talosVersion$/)),
@@ -100,7 +105,7 @@ const FORMATS: readonly Format[] = [
 
 /** Also one whose apiVersion is wrong or missing. */
 function isOurs(document: Fields): boolean {
-  const has = (field: string) => valueIn(document, ['spec', field]);
+  const has = (field: string) => valueIn(document.spec ?? (document.apiVersion ? {} : document), [field]);
   return (
     /^quorate/i.test(textOf(document.apiVersion)) ||
     Array.isArray(has('machines')) ||

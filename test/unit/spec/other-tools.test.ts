@@ -57,3 +57,7 @@ it.each(['v1', 'kubeadm.k8s.io/v1beta4', undefined])(
     expect(problemsOf({ ...clusterWith({}), apiVersion }).map(({ path }) => path)).toEqual(['apiVersion']);
   },
 );
+
+it.each(['cluster: { name: demo }', 'cni: cilium\nmachines: []', 'hello'])('%j is of no tool', (text) => {
+  expect(errorOf(text).message).toMatch(/^their.yaml has \d+ problem/);
+});

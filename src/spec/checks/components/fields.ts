@@ -100,6 +100,8 @@ function* checkFields(value: Readonly<Record<string, unknown>>, type: string, pl
 
 /** The fix for a flag or field that quorate sets itself. */
 export function insteadOf({ instead = 'remove it' }: Owned, value: unknown): string {
+  // kubeadm writes fields that are not set as empty.
+  if (value === '' || value === null) return 'remove it';
   if (instead.includes('VALUE')) return instead.replace('VALUE', () => assignment([], value));
   const fields = isMap(value) ? Object.keys(value) : [];
   return fields.length === 0 ? instead : `${instead}; this concerns ${fields.join(', ')}`;

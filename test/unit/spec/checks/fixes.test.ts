@@ -86,6 +86,7 @@ const CARRIED: readonly (readonly [string, string])[] = [
   ],
   ['kubelet: { extraConfig: { eventBurst: 33 } }', 'kubelet: { eventBurst: 33 }'],
   ['kubelet: { syncFrequency: 500 ms }', 'kubelet: { syncFrequency: 500ms }'],
+  ['kubeProxy: { clusterCIDR: "", oomScoreAdj: -5 }', 'kubeProxy: { oomScoreAdj: -5 }'],
   ['kubelet: { clusterDomain: corp.local }', 'networking: { dnsDomain: corp.local }'],
   ['kubeProxy: { extraArgs: { conntrack-min: "131" } }', 'kubeProxy: { conntrack: { min: 131 } }'],
   ['scheduler: { extraArgs: { registry-qps: "17" } }', 'kubelet: { registryPullQPS: 17 }'],
@@ -100,7 +101,7 @@ const CARRIED: readonly (readonly [string, string])[] = [
     'apiServer: { extraArgs: { token-auth-file: /etc/kubernetes/t.csv, tracing-config-file: /srv/t/a.yaml } }',
     'apiServer: { extraVolumes: [{ mountPath: /etc/kubernetes/t.csv }, { mountPath: /srv/t }] }',
   ],
-  ['kubelet: { cpuManagerPolicy: Static }', 'kubelet: { cpuManagerPolicy: static, reservedSystemCPUs: "0" }'],
+  ['kubelet: { cpuManagerPolicy: Static }', 'kubelet: { cpuManagerPolicy: static }'],
   [
     'kubelet: { evictionSoft: { nodefs.available: 20% } }',
     'kubelet: { evictionSoftGracePeriod: { nodefs.available: 1m30s } }',
