@@ -13,10 +13,9 @@ import { renderedMachine } from './rendered-machine.ts';
 /** Programs and configuration of a machine of the demo cluster. */
 function seenMachine(spec: ClusterSpec, machine: MachineSpec): SeenMachine {
   const facts = parseMachineFacts('', machine.address, { fromMs: 0, toMs: 0 });
-  const bootstrap = () => ({ etcdToken: 'demo', initialClusterState: 'new' as const });
   const components = CATALOGUE.filter(({ id }) => id === 'static-pods' || id === 'kubelet');
   const files = components.flatMap((component) =>
-    filesOf(component, { spec, whole: spec, machine, facts, bootstrap }).map(({ path, mode, content }) => ({
+    filesOf(component, { spec, whole: spec, machine, facts }).map(({ path, mode, content }) => ({
       path,
       mode,
       content: String(content),

@@ -2,6 +2,7 @@
 
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { refuseSplit } from '../cluster/etcd/split.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -59,8 +60,11 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
 }
 
 async function chooseMachine(ctx: Context, fleet: Fleet, wanted: string | undefined): Promise<Machine> {
+  const observed = await observe(ctx, fleet, { parts: ['etcd'] });
+  // A backup of the wrong side would become the newest one.
+  refuseSplit(observed);
   if (wanted === undefined) {
-    const [name] = healthyMachines(fleet.spec, await observe(ctx, fleet, { parts: ['etcd'] }));
+    const [name] = healthyMachines(fleet.spec, observed);
     if (name !== undefined) return fleet.machine(name);
     throw new QuorateError('ETCD_UNAVAILABLE', 'no control plane with a healthy etcd member answers');
   }

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { refuseBadBundle } from '../artifacts/bundle/open.ts';
+import { refuseSplit } from '../cluster/etcd/split.ts';
 import { awaitHealthy, type Health } from '../cluster/health/await-healthy.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { withoutFormerNetwork } from '../cluster/observe/former-network.ts';
@@ -162,15 +163,16 @@ export function planOf(
   observed: Observed,
   { phases, expected, rest = [] }: ChangePlan,
 ): readonly PlannedPhase[] {
-  return [...makePlan(spec, observed, phases), ...makePlan(spec, expected?.(observed) ?? observed, rest)];
+  return [...makePlan(spec, observed, phases), ...makePlan(spec, expected?.(observed) ?? observed, rest, phases)];
 }
 
 /**
  * Without the record, nodes and versions of a living cluster, a plan would be one for a new cluster. Throws
- * QUORUM_RECOVERY_UNFINISHED, API_UNREACHABLE. An API that is down is no reason to refuse: the change may repair it.
+ * QUORUM_RECOVERY_UNFINISHED, ETCD_SPLIT, API_UNREACHABLE. An API that is down is no reason: the change may repair it.
  */
 function refuseUnreadable(observed: Observed): void {
   refuseUnfinishedRecovery(observed);
+  refuseSplit(observed);
   const { kube, kubeError } = observed;
   if (kube !== undefined || kubeError === undefined) return;
   const text = `an API server is ready, but the cluster cannot be read: ${kubeError.message}`;

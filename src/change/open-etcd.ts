@@ -1,6 +1,7 @@
 import { readEtcd } from '../cluster/etcd/etcdctl.ts';
 import { findMember, memberName } from '../cluster/etcd/members.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
+import { refuseSplit } from '../cluster/etcd/split.ts';
 import type { ObservedEtcd, ObservedMember } from '../cluster/etcd/types.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
@@ -16,6 +17,7 @@ import { type FleetOptions, type OpenCluster, openCluster } from './open-cluster
 export async function openEtcd(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<OpenCluster> {
   const cluster = await openCluster(ctx, spec, options);
   if (cluster.observed.etcd === undefined) throw await explainSilence(ctx, cluster.fleet);
+  refuseSplit(cluster.observed);
   return cluster;
 }
 

@@ -47,6 +47,8 @@ export interface Phase<T = unknown> {
   readonly title: string;
   /** What to observe for it, beside the machines. */
   readonly needs?: readonly ObservedPart[];
+  /** The machine that it removes from the cluster, and that may come back with another address. */
+  readonly retires?: string;
   /** It is skipped for a new cluster. */
   readonly isForLiving?: true;
   /**

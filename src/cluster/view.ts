@@ -8,7 +8,7 @@ import type { PowerState } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { FORMED_PATH, STAND_IN_DIR } from '../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, machinesOf } from '../spec/types.ts';
-import { isMemberAt } from './etcd/members.ts';
+import { memberOf } from './etcd/members.ts';
 import type { ObservedNode } from './kube/types.ts';
 import { countVotes, leaderId, type MemberView, type Quorum, viewMembers } from './members.ts';
 import type { Observed } from './observe/observed.ts';
@@ -93,7 +93,7 @@ function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
   const view = (machine: MachineSpec): MachineView => {
     const { state = 'unreachable', facts } = seen[machine.name] ?? {};
     const planningFacts = facts ?? (state === 'absent' ? bareFacts(machine) : undefined);
-    const member = members.find((one) => isMemberAt(one, machine.address)) ?? findByName(members, machine.name);
+    const member = memberOf(members, machine);
     const node = findByName(kube?.nodes, machine.name);
     const about = {
       state,
@@ -198,9 +198,7 @@ function bareFacts(machine: MachineSpec): MachineFacts {
     backends: {},
     packages: [],
     hasEtcdData: false,
-    etcdHadData: false,
     running: [],
-    etcdFlags: {},
   };
 }
 

@@ -8,6 +8,11 @@ export const RECOVERY_ERRORS = {
     meaning: 'a recovery of the quorum was interrupted; temporary members still vote for the lost ones',
     hint: 'finish it first: quorate recover shows the command',
   },
+  ETCD_SPLIT: {
+    family: 'etcd',
+    meaning: 'etcd members disagree about who is in the cluster, or etcd has started over without its data',
+    hint: 'nothing was changed; see which data to keep: quorate recover',
+  },
   RESTORE_UNPROVED: {
     family: 'etcd',
     meaning: 'the restored cluster differs from the backup, or a program still uses the old state',

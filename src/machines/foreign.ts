@@ -15,9 +15,7 @@ export function bareHost({ cluster: _cluster, ...facts }: MachineFacts): Machine
     binaries: {},
     backends: {},
     hasEtcdData: false,
-    etcdHadData: false,
     running: [],
-    etcdFlags: {},
   };
 }
 

@@ -1,7 +1,6 @@
 // The form of the catalogue's entries (catalogue.ts), and the files that a machine gets from one.
 import type { RegistryAccess } from '../artifacts/download/registry-access.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec, type Role } from '../spec/types.ts';
-import type { EtcdBootstrap } from './etcd.ts';
 import type { MachineFacts } from './facts.ts';
 import type { FileEffect, RenderedFile } from './file.ts';
 import { UNITS_DIR } from './paths.ts';
@@ -21,8 +20,6 @@ export interface NodeInput {
   readonly facts: MachineFacts;
   /** Absent where cluster.yaml names no registry, and when the operator's files cannot be read. */
   readonly registryAccess?: RegistryAccess;
-  /** How its etcd member begins. Takes time, so only members ask. */
-  readonly bootstrap: () => EtcdBootstrap;
 }
 
 /** A file of a component. Without content, this machine does not get it. */

@@ -3,24 +3,24 @@ import { imageReference } from '../artifacts/catalog.ts';
 import { trustDigest } from '../certificates/pki/inspect.ts';
 import { certificatePath, ETCD_PKI_DIR } from '../certificates/pki/names.ts';
 import { ETCD_CLIENT_PORT, ETCD_METRICS_PORT, ETCD_PEER_PORT } from '../spec/ports.ts';
-import { type ClusterSpec, etcdMachines, type MachineSpec } from '../spec/types.ts';
+import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { CIPHER_FLAG } from './cipher-suites.ts';
 import type { MachineFacts } from './facts.ts';
 import { failoverTimings } from './failover.ts';
 import { memoryLimit } from './memory-limits.ts';
 import type { KubeObject } from './object.ts';
-import { ETCD_DATA_DIR, ETCD_KEYS_DIR, PREPARE_ETCD_PATH } from './paths.ts';
+import { ETCD_DATA_DIR, ETCD_KEYS_DIR, FIRST_START_SOCKET, PREPARE_ETCD_PATH, SCRIPTS_DIR } from './paths.ts';
 import { withExtraArgs } from './settings.ts';
 import { type Flags, type HostMount, staticPod } from './static-pod.ts';
 
-/** How a member begins. etcd reads this only while its data directory is empty. */
+/** How a member gets its data at its first start. */
 export interface EtcdBootstrap {
   /** A new one for every new or restored cluster, so that members of an older one are refused. */
   readonly etcdToken: string;
   /** new: all members start together. existing: it joins a running cluster. */
   readonly initialClusterState: 'new' | 'existing';
-  /** Value of the flag. Default: all machines that carry etcd. */
-  readonly initialCluster?: string;
+  /** Value of the flag. */
+  readonly initialCluster: string;
 }
 
 /** `cp1=https://10.87.0.11:2380,cp2=…` */
@@ -40,12 +40,7 @@ export const ETCD_ID = 2379;
 const DATA_MOUNT: HostMount = { name: 'etcd-data', path: ETCD_DATA_DIR, type: 'DirectoryOrCreate' };
 const KEYS_MOUNT: HostMount = { name: 'etcd-certs', path: ETCD_KEYS_DIR, type: 'DirectoryOrCreate' };
 
-export function etcdPod(
-  spec: ClusterSpec,
-  machine: MachineSpec,
-  facts: MachineFacts,
-  bootstrap: EtcdBootstrap,
-): KubeObject {
+export function etcdPod(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): KubeObject {
   const target = { host: '127.0.0.1', scheme: 'HTTP' } as const;
   const user = facts.etcdUser ?? { uid: ETCD_ID, gid: ETCD_ID };
   return staticPod({
@@ -53,7 +48,7 @@ export function etcdPod(
     component: 'etcd',
     annotations: { 'kubeadm.kubernetes.io/etcd.advertise-client-urls': clientURL(machine) },
     image: imageReference('etcd', spec.kubernetesVersion),
-    flags: etcdFlags(spec, machine, bootstrap),
+    flags: etcdFlags(spec, machine),
     probePort: ETCD_METRICS_PORT,
     startup: { ...target, path: '/readyz' },
     startupSeconds: START_S,
@@ -72,7 +67,7 @@ export function etcdPod(
     preparation: {
       name: 'prepare',
       command: ['/usr/bin/sh', PREPARE_ETCD_PATH, String(user.uid), String(user.gid)],
-      capabilities: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER'],
+      capabilities: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'SETGID', 'SETUID'],
       mounts: [
         DATA_MOUNT,
         KEYS_MOUNT,
@@ -83,10 +78,15 @@ export function etcdPod(
   });
 }
 
-/** etcd's image has no shell. The loader of amd64 programs is in /lib64, that of arm64 in /lib. */
+/**
+ * etcd's image has no shell. Not all of /usr, which would hide the image's /usr/local/bin/etcd. The loader of amd64
+ * programs is in /lib64, that of arm64 in /lib.
+ */
 function machinePrograms({ arch }: MachineFacts): readonly HostMount[] {
   return [
-    { name: 'usr', path: '/usr', readOnly: true },
+    { name: 'scripts', path: SCRIPTS_DIR, readOnly: true },
+    { name: 'usr-bin', path: '/usr/bin', readOnly: true },
+    { name: 'usr-lib', path: '/usr/lib', readOnly: true },
     { name: 'lib', path: '/usr/lib', mountPath: '/lib', readOnly: true },
     ...(arch === 'amd64' ? [{ name: 'lib64', path: '/usr/lib64', mountPath: '/lib64', readOnly: true }] : []),
   ];
@@ -96,19 +96,14 @@ function machinePrograms({ arch }: MachineFacts): readonly HostMount[] {
  * `certificates`: the directory where etcd finds its own. No --auto-compaction-*, because the API server compacts every
  * five minutes, and never --unsafe-no-fsync.
  */
-export function etcdFlags(
-  spec: ClusterSpec,
-  machine: MachineSpec,
-  bootstrap: EtcdBootstrap,
-  certificates: string = ETCD_PKI_DIR,
-): Flags {
+export function etcdFlags(spec: ClusterSpec, machine: MachineSpec, certificates: string = ETCD_PKI_DIR): Flags {
   return {
     name: machine.name,
     'data-dir': ETCD_DATA_DIR,
     ...urlFlags(machine),
-    'initial-cluster': bootstrap.initialCluster ?? initialCluster(etcdMachines(spec)),
-    'initial-cluster-state': bootstrap.initialClusterState,
-    'initial-cluster-token': bootstrap.etcdToken,
+    // Without data, etcd exits: it may not found a cluster, and has no peer to join with its old identity (ADR 0021).
+    'initial-cluster': initialCluster([machine]),
+    'initial-cluster-state': 'existing',
     'cert-file': `${certificates}/server.crt`,
     'key-file': `${certificates}/server.key`,
     'trusted-ca-file': `${certificates}/ca.crt`,
@@ -118,6 +113,19 @@ export function etcdFlags(
     'peer-trusted-ca-file': `${certificates}/ca.crt`,
     'peer-client-cert-auth': 'true',
     ...etcdExtraFlags(spec),
+  };
+}
+
+/** Flags of the one run that gives a member its data (scripts/prepare-etcd.sh). No client reaches that run. */
+export function firstStartFlags(spec: ClusterSpec, machine: MachineSpec, bootstrap: EtcdBootstrap): Flags {
+  return {
+    ...etcdFlags(spec, machine, ETCD_KEYS_DIR),
+    'initial-cluster': bootstrap.initialCluster,
+    'initial-cluster-state': bootstrap.initialClusterState,
+    'initial-cluster-token': bootstrap.etcdToken,
+    'listen-client-urls': `unix://${FIRST_START_SOCKET}`,
+    // The first snapshot records the voters (ADR 0014), and ends this run.
+    'snapshot-count': '1',
   };
 }
 

@@ -140,8 +140,8 @@ export interface MachineFacts {
    * haveWAL), and a log that begins later does not count.
    */
   readonly hasEtcdData: boolean;
-  /** True when ETCD_MEMBER_MARK exists. */
-  readonly etcdHadData: boolean;
+  /** The disk for etcd's data is configured, and not mounted. */
+  readonly isEtcdDiskAway?: boolean;
   /** `etcd` and `kube-apiserver`, if they run. */
   readonly running: readonly string[];
   /** When its scheduler, controller-manager and kube-proxy started, by its clock: milliseconds since the Unix epoch. */
@@ -151,6 +151,4 @@ export interface MachineFacts {
   readonly backup?: BackupState;
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;
-  /** The `initial-…` flags of its etcd member, from manifest or unit. */
-  readonly etcdFlags: Readonly<Record<string, string>>;
 }

@@ -4,10 +4,10 @@ import { ETCD_DATA_DIR } from './paths.ts';
 
 /** Patterns of the shell, by directory. The files of the catalogue need no entry. */
 export const KNOWN_ENTRIES: Readonly<Record<string, string>> = {
-  [ETCD_DATA_DIR]: 'member restoring restore-unproved removed-[0-9]* before-restore-[0-9]*',
+  [ETCD_DATA_DIR]: 'member first-start* restoring restore-unproved removed-[0-9]* before-restore-[0-9]*',
   [`${ETCD_DATA_DIR}/member`]: 'snap wal',
   [KUBERNETES_DIR]:
-    'manifests pki enc parked .renewal kube-apiserver kube-scheduler etcd-member admin.conf super-admin.conf ' +
+    'manifests pki enc parked .renewal kube-apiserver kube-scheduler admin.conf super-admin.conf ' +
     'kubelet.conf bootstrap-kubelet.conf controller-manager.conf scheduler.conf kube-proxy.conf',
   '/var/lib/kubelet':
     'pods plugins plugins_registry device-plugins pod-resources checkpoints image_manager ' +

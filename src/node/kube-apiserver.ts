@@ -65,7 +65,8 @@ export function apiServerPod(spec: ClusterSpec, machine: MachineSpec, facts: Mac
     flags: { ...kubeadmFlags(spec), ...addressFlags(machine), ...apiServerExtraFlags(spec) },
     probePort: API_SERVER_PORT,
     startup: { ...target, path: '/livez' },
-    liveness: { ...target, path: '/livez' },
+    // A restart does not bring etcd back, and would end the watches that its cache still serves.
+    liveness: { ...target, path: '/livez?exclude=etcd' },
     readiness: { ...target, path: '/readyz' },
     requests: { cpu: '250m', memory: '256Mi' },
     memoryLimit: memoryLimit('kube-apiserver', facts.memoryBytes),

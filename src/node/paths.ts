@@ -10,8 +10,11 @@ export const MANIFESTS_DIR = '/etc/kubernetes/manifests';
 export const API_SERVER_MANIFEST = `${MANIFESTS_DIR}/kube-apiserver.yaml`;
 export const ETCD_MANIFEST = `${MANIFESTS_DIR}/etcd.yaml`;
 export const ETCD_DATA_DIR = '/var/lib/etcd';
-/** Exists once the machine's etcd member has had data. It is not on etcd's disk, which can be missing. */
-export const ETCD_MEMBER_MARK = '/etc/kubernetes/etcd-member';
+/** Flags of a member's first start, one on each line. Beside the data, so that they are lost together with it. */
+export const FIRST_START_PATH = `${ETCD_DATA_DIR}/first-start`;
+/** The same file afterwards. It tells founders that start later who the others expect. */
+export const FIRST_START_DONE_PATH = `${FIRST_START_PATH}.done`;
+export const FIRST_START_SOCKET = `${FIRST_START_PATH}.sock`;
 /** Copies of the certificates and keys that etcd reads, for its user. They are made again at each start. */
 export const ETCD_KEYS_DIR = '/run/quorate/etcd';
 /** Prepares these two directories (components/etcd-files.ts). */

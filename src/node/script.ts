@@ -7,6 +7,7 @@ import * as paths from './paths.ts';
 import certificates from './scripts/lib/certificates.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
 import deleteTrees from './scripts/lib/delete.sh';
+import etcdDisk from './scripts/lib/etcd-disk.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
 import kernel from './scripts/lib/kernel.sh';
@@ -36,6 +37,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   certificates,
   'cluster-paths': clusterPaths,
   delete: deleteTrees,
+  'etcd-disk': etcdDisk,
   'flannel-address': flannelAddress,
   foreign,
   kernel,

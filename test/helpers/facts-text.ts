@@ -8,7 +8,6 @@ export function factsText(facts: MachineFacts): string {
     ...Object.entries(plainFacts(facts)).map(([name, value]) => ['fact', name, value]),
     ...facts.running.map((name) => ['running', name]),
     ...Object.entries(facts.startedMs ?? {}).map(([name, atMs]) => ['started', name, ticks(atMs)]),
-    ...Object.entries(facts.etcdFlags).map(([name, value]) => ['etcd', name, value]),
     ['address', 'lo', '127.0.0.1/8'],
     ...facts.addresses.map((address) => ['address', facts.interface, `${address}/24`]),
     ...Object.entries(facts.files).map(([path, { mode, mtimeMs }]) => [
@@ -66,7 +65,6 @@ function plainFacts(facts: MachineFacts): Record<string, string | number> {
     ...(facts.cluster === undefined ? {} : { cluster: facts.cluster }),
     ...(facts.hasEnvoy === undefined ? {} : { envoy: facts.hasEnvoy ? 'yes' : 'no' }),
     ...(facts.hasEtcdData ? { 'etcd-data': 'yes' } : {}),
-    ...(facts.etcdHadData ? { 'etcd-had-data': 'yes' } : {}),
     'os-id': facts.os.id,
     'os-version': facts.os.versionId,
     'os-name': facts.os.name,

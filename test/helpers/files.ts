@@ -1,19 +1,11 @@
 // The files that a machine gets from components of the catalogue.
 import { type Component, filesOf, type NodeInput } from '../../src/node/component.ts';
-import type { EtcdBootstrap } from '../../src/node/etcd.ts';
 import type { MachineFacts } from '../../src/node/facts.ts';
 import type { RenderedFile } from '../../src/node/file.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 
-const BOOTSTRAP: EtcdBootstrap = { etcdToken: 'demo-1', initialClusterState: 'new' };
-
-export function nodeInput(
-  spec: ClusterSpec,
-  machine: MachineSpec,
-  facts: MachineFacts,
-  bootstrap: EtcdBootstrap = BOOTSTRAP,
-): NodeInput {
-  return { spec, whole: spec, machine, facts, bootstrap: () => bootstrap };
+export function nodeInput(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): NodeInput {
+  return { spec, whole: spec, machine, facts };
 }
 
 export function filesFrom(components: readonly Component[], input: NodeInput): readonly RenderedFile[] {

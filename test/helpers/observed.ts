@@ -6,7 +6,6 @@ import { expectedCertificates } from '../../src/certificates/pki/expected.ts';
 import { controlPlaneKubeletConf, issueCertificates } from '../../src/certificates/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/certificates/pki/names.ts';
 import {
-  etcdClusterToken,
   generateSharedMaterial,
   type SharedMaterial,
   sharedFiles,
@@ -26,14 +25,12 @@ import { recipientsFile } from '../../src/node/components/backup.ts';
 import { haproxy } from '../../src/node/components/haproxy.ts';
 import { exporter } from '../../src/node/components/node-exporter.ts';
 import { staticPodDigests, staticPods } from '../../src/node/components/static-pods.ts';
-import { type EtcdBootstrap, etcdFlags, initialCluster } from '../../src/node/etcd.ts';
 import type { MachineFacts } from '../../src/node/facts.ts';
 import { textFile } from '../../src/node/file.ts';
 import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/alertmanager.ts';
 import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
 import { FORMED_PATH } from '../../src/node/paths.ts';
-import type { Flags } from '../../src/node/static-pod.ts';
 import {
   type ClusterSpec,
   controlPlanes,
@@ -73,6 +70,15 @@ export async function healthyCluster(spec: ClusterSpec): Promise<Observed> {
   const fleet = healthyClusters.get(key) ?? healthyFleet(spec, NOW);
   healthyClusters.set(key, fleet);
   return (await fleet).observed;
+}
+
+/** The machines before their first `up` has ended. */
+export function withoutFormedMark({ machines }: Observed): Observed['machines'] {
+  const entries = Object.values(machines).map(({ facts, ...seen }) => {
+    const { [FORMED_PATH]: _mark, ...files } = facts?.files ?? {};
+    return [seen.name, { ...seen, facts: facts && { ...facts, files } }];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** A healthy cluster and what lies on its machines. */
@@ -174,7 +180,7 @@ function observedOf(
       ],
       dnsNodes: ['w1', 'w2'],
       staticPods: Object.fromEntries(
-        controlPlanes(spec).flatMap((machine) => podsOf(spec, machine, material, machines[machine.name]?.facts)),
+        controlPlanes(spec).flatMap((machine) => podsOf(spec, machine, machines[machine.name]?.facts)),
       ),
       record: finishedRecord(spec, undefined),
       clusterConfiguration: toYaml(kubeadmClusterConfiguration(spec)),
@@ -184,23 +190,12 @@ function observedOf(
 
 type ShownPod = NonNullable<Observed['kube']>['staticPods'][string];
 
-function podsOf(
-  spec: ClusterSpec,
-  machine: MachineSpec,
-  material: SharedMaterial,
-  facts = bareFacts(spec, machine),
-): [string, ShownPod][] {
-  const digests = staticPodDigests(nodeInput(spec, machine, facts, firstStart(spec, material)));
+function podsOf(spec: ClusterSpec, machine: MachineSpec, facts = bareFacts(spec, machine)): [string, ShownPod][] {
+  const digests = staticPodDigests(nodeInput(spec, machine, facts));
   return Object.entries(digests).map(([pod, digest]) => [
     `${pod}-${machine.name}`,
     { ready: true, digest, restarts: 0 },
   ]);
-}
-
-/** What every member was told when the cluster began. */
-function firstStart(spec: ClusterSpec, material: SharedMaterial): EtcdBootstrap {
-  const etcdToken = etcdClusterToken(material.authorities['etcd/ca'].certificate, spec.name);
-  return { etcdToken, initialClusterState: 'new', initialCluster: initialCluster(etcdMachines(spec)) };
 }
 
 function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
@@ -235,9 +230,7 @@ function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
     backends: {},
     packages: machine.driver === 'ssh' ? [] : HOST_PACKAGES,
     hasEtcdData: false,
-    etcdHadData: false,
     running: [],
-    etcdFlags: {},
   };
 }
 
@@ -266,7 +259,6 @@ async function filesOf(
 ): Promise<FileContent[]> {
   const bare = bareFacts(spec, machine);
   const isMember = etcdMachines(spec).some(({ name }) => name === machine.name);
-  const bootstrap = firstStart(spec, material);
   const secrets = await secretsOf(spec, machine, material, now);
   // Manifests are rendered on a machine that has its authorities and keys already.
   const keyed = {
@@ -276,8 +268,8 @@ async function filesOf(
   };
   const others = CATALOGUE.filter((component) => component !== staticPods);
   const managed = [
-    ...filesFrom(others, nodeInput(spec, machine, bare, bootstrap)),
-    ...filesFrom([staticPods], nodeInput(spec, machine, keyed, bootstrap)),
+    ...filesFrom(others, nodeInput(spec, machine, bare)),
+    ...filesFrom([staticPods], nodeInput(spec, machine, keyed)),
   ];
   return [
     ...secrets,
@@ -299,7 +291,6 @@ function factsOf(
 ): MachineFacts {
   const bare = bareFacts(spec, machine);
   const isMember = etcdMachines(spec).some(({ name }) => name === machine.name);
-  const bootstrap = firstStart(spec, material);
   const asksApiServers = haproxy.runsOn.has(spec, machine);
   return {
     ...bare,
@@ -315,19 +306,11 @@ function factsOf(
     certificates: certificatesOf(files, material.authorities.ca.certificate),
     backends: asksApiServers ? Object.fromEntries(controlPlanes(spec).map(({ name }) => [name, 'UP'])) : {},
     hasEtcdData: isMember,
-    etcdHadData: isMember,
     running: [...(isMember ? ['etcd'] : []), ...(machine.role === 'control-plane' ? ['kube-apiserver'] : [])],
     ...(machine.role === 'control-plane'
       ? { startedMs: { 'kube-controller-manager': now - 60_000, 'kube-scheduler': now - 60_000 } }
       : {}),
-    etcdFlags: isMember ? initialFlags(etcdFlags(spec, machine, bootstrap)) : {},
   };
-}
-
-/** As the observation reads them: only the words that a member begins with. */
-function initialFlags(flags: Flags): Record<string, string> {
-  const initial = Object.entries(flags).filter(([name]) => name.startsWith('initial-cluster'));
-  return Object.fromEntries(initial.map(([name, value]) => [name, String(value)]));
 }
 
 function stateOf({ content, mode }: FileContent, now: number) {

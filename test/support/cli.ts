@@ -5,7 +5,8 @@ import { execa } from 'execa';
 import { parse } from 'yaml';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
-export const LAUNCHER = resolve(ROOT, 'quorate');
+/** QUORATE_TEST_LAUNCHER names the launcher of another checkout, to show that a test fails there. */
+export const LAUNCHER = resolve(ROOT, process.env.QUORATE_TEST_LAUNCHER ?? 'quorate');
 /**
  * The cluster that the tests of a project share: three control planes, two workers. `env` in vitest.config.ts can
  * name another file.
@@ -45,6 +46,8 @@ export interface CliOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Words before the launcher: `unshare -n`, `setpriv …`. */
   readonly under?: readonly string[];
+  /** Of another version. */
+  readonly launcher?: string;
 }
 
 /** Only for a command that hangs: quorate ends its own waits, and says what it waited for. */
@@ -52,7 +55,7 @@ const HANG_MS = 50 * 60_000;
 
 /** Runs `quorate ARGS`; never throws for an exit code. */
 export async function quorate(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
-  const [program = '', ...rest] = [...(options.under ?? []), LAUNCHER, ...args];
+  const [program = '', ...rest] = [...(options.under ?? []), options.launcher ?? LAUNCHER, ...args];
   const result = await execa(program, rest, {
     reject: false,
     timeout: HANG_MS,

@@ -41,12 +41,7 @@ export function restoreMembers(source: RestoreSource): Phase {
             id: `${machine.name}/member`,
             title: 'start only its etcd member',
             why: 'its data is compared with the backup before anything writes to it',
-            run: (ctx, tools) =>
-              startMemberAlone(ctx, tools, input, {
-                etcdToken: source.etcdToken,
-                initialClusterState: 'new',
-                initialCluster: initialCluster(etcdMachines(spec)),
-              }),
+            run: (ctx, tools) => startMemberAlone(ctx, tools, input),
           },
         ];
       }),

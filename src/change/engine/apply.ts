@@ -1,4 +1,5 @@
 // Runs phase after phase. Each is planned again from fresh observations just before it runs.
+import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { withFormerNetwork } from '../../cluster/observe/former-network.ts';
 import { type ObservedPart, observe } from '../../cluster/observe/observe.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -51,8 +52,9 @@ export async function applyPhases(
     if (!needed.every((part) => parts?.includes(part)) || parts === undefined) {
       observed = await observe(ctx, fleet, { parts: needed });
       parts = needed;
+      refuseSplit(observed);
       // The API may have been down when the plan was made.
-      if (observed.kube !== undefined) refuseImpossibleChanges(fleet.spec, observed);
+      if (observed.kube !== undefined) refuseImpossibleChanges(fleet.spec, observed, phases);
     }
     const steps = phase.plan(withFormerNetwork(fleet.spec, observed), observed, results);
     if (steps.length === 0) continue;

@@ -1,4 +1,5 @@
 // The quorum gate: every step that takes a control plane down for a moment has to pass it, one at a time.
+import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { podRefusal, wayPast } from '../../cluster/kube/admission.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
@@ -30,6 +31,7 @@ export async function askGate(
 ): Promise<void> {
   const { spec } = tools.fleet;
   const observed = await observeLeader(ctx, tools);
+  refuseSplit(observed);
   const { leader, votes } = clusterView(spec, observed);
   if (leader === undefined) {
     throw new QuorateError('ETCD_UNAVAILABLE', `${what} on ${disruption.machine}: ${silence(observed)}`, {

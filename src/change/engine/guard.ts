@@ -1,14 +1,18 @@
 // Refuses changes of cluster.yaml that a living cluster cannot make, before anything runs.
 import { parse } from 'yaml';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
+import { refuseSplit } from '../../cluster/etcd/split.ts';
+import { rejoin } from '../../cluster/health/address.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, standInHolder } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { describeForeign } from '../../machines/foreign.ts';
+import { ETCD_DATA_DIR } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.ts';
+import type { Phase } from '../step.ts';
 import { networkChanges } from './guard-network.ts';
 import { versionChange } from './version-change.ts';
 
@@ -21,22 +25,26 @@ export interface Change {
 }
 
 /**
- * Throws IMMUTABLE_CHANGE with every field that cannot change, VERSION_SKEW, FOREIGN_MACHINE, and the error of a
- * machine that refuses the login.
+ * Throws IMMUTABLE_CHANGE with every field that cannot change, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, and the error
+ * of a machine that refuses the login. `phases`: those of the whole change.
  */
-export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed): void {
+export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[] = []): void {
   refuseFailedLogins(spec, observed);
+  refuseSplit(observed);
+  refuseUnmounted(spec, observed);
   const changes = [
     ...builtChanges(spec, observed),
     ...networkChanges(spec, observed),
     ...fipsChange(spec, observed),
-    ...machineChanges(spec, observed),
+    ...machineChanges(spec, observed, phases),
     ...totalChange(spec, observed),
   ];
   if (changes.length > 0) {
     const texts = changes.map(({ field, was, is, why }) => `  ${field}: ${was} to ${is}: ${why}`);
-    throw new QuorateError('IMMUTABLE_CHANGE', `a living cluster cannot change\n${texts.join('\n')}`, {
+    const [moved] = changes.flatMap(({ field }) => spec.machines.filter(({ name }) => field === `address of ${name}`));
+    throw new QuorateError('IMMUTABLE_CHANGE', `these fields cannot change in a running cluster\n${texts.join('\n')}`, {
       data: { changes },
+      hint: moved && `undo the edit; or join it at the new address: ${rejoin(spec, moved).command}`,
     });
   }
   refuseForeign(spec, observed);
@@ -67,6 +75,15 @@ export function refuseUnfinishedRecovery(observed: Observed): void {
   const holder = standInHolder(observed);
   if (holder === undefined) return;
   throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins of lost members of etcd`);
+}
+
+/** Its data may be intact, and the next mount would hide a new member's data. Throws MACHINE_UNFIT. */
+function refuseUnmounted(spec: ClusterSpec, { machines }: Observed): void {
+  const names = etcdMachines(spec).flatMap(({ name }) => (machines[name]?.facts?.isEtcdDiskAway ? name : []));
+  if (names.length === 0) return;
+  throw new QuorateError('MACHINE_UNFIT', `the disk of ${ETCD_DATA_DIR} is not mounted on ${names.join(', ')}`, {
+    hint: `if the disk is lost, remove its line from /etc/fstab, or the link to it; otherwise: quorate machine exec ${names[0]} -- mount -a`,
+  });
 }
 
 /** Machines that do not answer are skipped, but a refused login needs its owner. */
@@ -131,16 +148,19 @@ function fipsChange(spec: ClusterSpec, { kube }: Observed): Change[] {
 }
 
 /** A machine cannot change its address, role or driver under the same name. */
-function machineChanges(spec: ClusterSpec, observed: Observed): Change[] {
+function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): Change[] {
   const record = observed.kube?.record;
   if (record === undefined) return [];
   const why = 'remove the machine (apply the file without it), then add it again';
   const machines = record.machines.flatMap((old): Change[] => {
     const now = findByName(spec.machines, old.name);
     if (now === undefined || hasLeft(observed, old)) return [];
-    return (['address', 'role', 'driver'] as const).flatMap((field) =>
-      now[field] === old[field] ? [] : [{ field: `${field} of ${old.name}`, was: old[field], is: now[field], why }],
-    );
+    const isRetired = phases.some(({ retires }) => retires === old.name);
+    return (['address', 'role', 'driver'] as const).flatMap((field) => {
+      if (now[field] === old[field] || (field === 'address' && isRetired)) return [];
+      const reason = field === 'address' ? 'certificates, firewalls and etcd members contain it' : why;
+      return [{ field: `${field} of ${old.name}`, was: old[field], is: now[field], why: reason }];
+    });
   });
   if (record.etcdTopology === spec.etcd.topology) return machines;
   const topology: Change = {

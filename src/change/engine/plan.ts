@@ -23,8 +23,13 @@ export interface PlannedPhase {
 interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings'> {}
 
 /** Pure. Throws as refuseImpossibleChanges, and what phases throw when they must not touch a machine. */
-export function makePlan(wanted: ClusterSpec, observed: Observed, phases: readonly Phase[] = PHASES): PlannedPhase[] {
-  refuseImpossibleChanges(wanted, observed);
+export function makePlan(
+  wanted: ClusterSpec,
+  observed: Observed,
+  phases: readonly Phase[] = PHASES,
+  earlier: readonly Phase[] = [],
+): PlannedPhase[] {
+  refuseImpossibleChanges(wanted, observed, [...earlier, ...phases]);
   const spec = withFormerNetwork(wanted, observed);
   const isNew = clusterView(spec, observed).life === 'new';
   return phases

@@ -1,6 +1,4 @@
 // The catalogue's components as groups of files on one machine: what phases compare, write and roll out.
-import { certificatePath } from '../../certificates/pki/names.ts';
-import { etcdClusterToken } from '../../certificates/pki/shared.ts';
 import { joinedByHand } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -8,11 +6,10 @@ import { withLeaving } from '../../machines/fleet.ts';
 import { pathsOf, ROLLED } from '../../node/catalogue.ts';
 import { type Component, driftOf, filesOf, type NodeInput } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
-import { type EtcdBootstrap, initialCluster } from '../../node/etcd.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
-import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import { asOneGroup, type ManagedFiles, managedFilesStep, type Retired } from './managed-files.ts';
 import { writtenPath } from './written.ts';
@@ -37,7 +34,6 @@ export function groupInput(spec: ClusterSpec, observed: Observed, machine: Machi
     machine,
     facts,
     ...(registryAccess === undefined || 'problem' in registryAccess ? {} : { registryAccess }),
-    bootstrap: () => bootstrapOf(spec, observed, machine, facts),
   };
 }
 
@@ -107,41 +103,4 @@ export function startGroup(input: GroupInput, started: readonly Component[] = []
   const [id, what] =
     input.machine.role === 'etcd' ? ['etcd', 'etcd configuration'] : ['control-plane', 'control plane configuration'];
   return asOneGroup(input.facts, groups, { id, what });
-}
-
-/**
- * How the machine's member begins. It keeps its first flags: etcd reads them only once, and manifests must not change
- * with every machine that joins. After an interrupted first start it gets the flags of the others.
- */
-function bootstrapOf(
-  spec: ClusterSpec,
-  observed: Observed,
-  machine: MachineSpec,
-  { hasEtcdData, etcdFlags }: MachineFacts,
-): EtcdBootstrap {
-  if (hasEtcdData && etcdFlags[INITIAL_CLUSTER] !== undefined) return asBootstrap(etcdFlags);
-  const machines = etcdMachines(spec);
-  const peers = machines.map(({ name }) => observed.machines[name]?.facts?.etcdFlags ?? {});
-  const begun = peers.find((flags) => flags['initial-cluster-state'] === 'new');
-  const isNamed = begun?.[INITIAL_CLUSTER]?.split(',').includes(initialCluster([machine])) ?? false;
-  if (begun !== undefined && isNamed) return asBootstrap(begun);
-  return { etcdToken: tokenOf(spec, observed), initialClusterState: 'new', initialCluster: initialCluster(machines) };
-}
-
-const INITIAL_CLUSTER = 'initial-cluster';
-
-function asBootstrap(flags: MachineFacts['etcdFlags']): EtcdBootstrap {
-  return {
-    etcdToken: flags['initial-cluster-token'] ?? '',
-    initialClusterState: flags['initial-cluster-state'] === 'new' ? 'new' : 'existing',
-    initialCluster: flags[INITIAL_CLUSTER] ?? '',
-  };
-}
-
-/** Derived from the etcd authority. A placeholder while there is none. */
-export function tokenOf(spec: ClusterSpec, observed: Observed): string {
-  const path = certificatePath('etcd/ca');
-  const pems = etcdMachines(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[path]);
-  const pem = pems.find((candidate) => candidate !== undefined);
-  return pem === undefined ? `${spec.name}-new` : etcdClusterToken(pem, spec.name);
 }

@@ -1,6 +1,6 @@
 // Picks a healthy voter to send etcd membership changes to, and removes members.
 
-import { isMemberAt } from '../../cluster/etcd/members.ts';
+import { isMemberAt, memberOf } from '../../cluster/etcd/members.ts';
 import { removeMember } from '../../cluster/etcd/membership.ts';
 import type { ObservedEtcd, ObservedMember } from '../../cluster/etcd/types.ts';
 import type { Context } from '../../core/context.ts';
@@ -23,7 +23,7 @@ interface LivingEtcd {
 /** Waits until etcd answers. Throws WAIT_TIMED_OUT, ETCD_UNAVAILABLE. */
 export async function livingEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<LivingEtcd> {
   const { members } = await awaitEtcd(ctx, tools);
-  const own = members.find((member) => isMemberAt(member, machine.address));
+  const own = memberOf(members, machine);
   const via = voterAmong(tools, members, own?.id, machine.name);
   if (via === undefined)
     throw new QuorateError('ETCD_UNAVAILABLE', `no other member than ${machine.name}'s answers and votes`);

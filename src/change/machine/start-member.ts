@@ -4,7 +4,6 @@ import { filesOf } from '../../node/component.ts';
 import { etcdService } from '../../node/components/etcd-service.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
-import type { EtcdBootstrap } from '../../node/etcd.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { carryOutWork, groupWork } from '../files/managed-files.ts';
 import { type GroupInput, groupOf } from '../files/node-groups.ts';
@@ -12,13 +11,7 @@ import { writeManaged } from '../files/written.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 /** Returns once it has been started, not when it serves. */
-export async function startMemberAlone(
-  ctx: Context,
-  tools: Pick<Toolbox, 'fleet'>,
-  planned: GroupInput,
-  bootstrap: EtcdBootstrap,
-): Promise<void> {
-  const input = { ...planned, bootstrap: () => bootstrap };
+export async function startMemberAlone(ctx: Context, tools: Pick<Toolbox, 'fleet'>, input: GroupInput): Promise<void> {
   const remote = tools.fleet.machine(input.machine.name);
   if (input.machine.role === 'etcd') {
     const work = groupWork(input.facts, groupOf(etcdService, input));

@@ -8,13 +8,14 @@ import { messageOf, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
-import { type EtcdBootstrap, peerURL } from '../../node/etcd.ts';
+import { peerURL } from '../../node/etcd.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { carryOutWork, groupWork } from '../files/managed-files.ts';
-import { type GroupInput, groupInput, startGroup, tokenOf } from '../files/node-groups.ts';
+import { type GroupInput, groupInput, startGroup } from '../files/node-groups.ts';
 import { awaitGood } from '../machine/await-node.ts';
 import { endMember } from '../machine/end-member.ts';
+import { allowFirstStart, listOf } from '../machine/first-start.ts';
 import { livingEtcd } from '../machine/living-member.ts';
 import { startMemberAlone } from '../machine/start-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
@@ -76,8 +77,10 @@ function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
 async function join(ctx: Context, tools: Toolbox, input: GroupInput): Promise<void> {
   const { machine } = input;
   const via = (await livingEtcd(ctx, tools, machine)).via;
-  const admission = await admit(ctx, tools, via, input);
-  await startMember(ctx, tools, input, admission);
+  const initialCluster = await admit(ctx, tools, via, input);
+  if (initialCluster !== undefined)
+    await allowFirstStart(ctx, tools.fleet, input, { initialClusterState: 'existing', initialCluster });
+  await startMemberAlone(ctx, tools, input);
   try {
     await catchUp(ctx, via, machine);
   } catch (error) {
@@ -91,36 +94,20 @@ async function join(ctx: Context, tools: Toolbox, input: GroupInput): Promise<vo
   }
 }
 
-/** Adds it as a learner, unless an interrupted run has. One that has lost its data is removed first. */
-async function admit(ctx: Context, tools: Toolbox, via: Machine, input: GroupInput): Promise<Admission> {
-  const { spec, observed, machine, facts } = input;
-  const base = { etcdToken: tokenOf(spec, observed), initialClusterState: 'existing' } as const;
+/**
+ * Adds it as a learner, unless an interrupted run has. One that has lost its data is removed first. Returns the members
+ * for its first start; undefined if it has data from that start.
+ */
+async function admit(ctx: Context, tools: Toolbox, via: Machine, input: GroupInput): Promise<string | undefined> {
+  const { spec, machine, facts } = input;
   const { members } = await readEtcd(ctx, [via]);
   const known = members.find((member) => isMemberAt(member, machine.address));
   const hasLostData = known?.isLearner === true && known.clientURLs.length > 0 && !facts.hasEtcdData;
-  if (known !== undefined && !hasLostData) {
-    const entries = members.flatMap(({ name, id, peerURLs }) =>
-      peerURLs.map((url) => `${id === known.id ? machine.name : name}=${url}`),
-    );
-    return { bootstrap: { ...base, initialCluster: entries.join(',') }, isContinued: true };
-  }
+  if (known !== undefined && !hasLostData) return facts.hasEtcdData ? undefined : listOf(members, spec.machines);
   if (known !== undefined) await removeMember(ctx, via, known.id);
   // etcd does not start with the data of a removed member, and would trust a part of it.
   await endMember(ctx, tools.fleet.machine(machine.name), 'set-aside');
-  const initialCluster = await addLearner(ctx, via, machine.name, peerURL(machine));
-  return { bootstrap: { ...base, initialCluster }, isContinued: false };
-}
-
-interface Admission {
-  readonly bootstrap: EtcdBootstrap;
-  /** An interrupted run has added it. */
-  readonly isContinued: boolean;
-}
-
-async function startMember(ctx: Context, tools: Toolbox, input: GroupInput, admission: Admission): Promise<void> {
-  const { bootstrap, isContinued } = admission;
-  if (isContinued && input.facts.hasEtcdData && input.facts.etcdFlags['initial-cluster'] !== undefined) return;
-  await startMemberAlone(ctx, tools, input, bootstrap);
+  return addLearner(ctx, via, machine.name, peerURL(machine));
 }
 
 async function catchUp(ctx: Context, via: Machine, machine: MachineSpec): Promise<void> {

@@ -101,7 +101,6 @@ export function withoutMember(spec: ClusterSpec, observed: Observed, name: strin
     files: Object.fromEntries(files),
     hasEtcdData: false,
     running: facts.running.filter((program) => program !== 'etcd' && !(isStacked && program === 'kube-apiserver')),
-    etcdFlags: isStacked ? {} : facts.etcdFlags,
   };
   return {
     ...observed,

@@ -10,6 +10,7 @@ export function retireMachine(name: string, title: string, why: string): Phase {
   return {
     id: 'retire-machine',
     title,
+    retires: name,
     plan: (spec, observed) => {
       const machine = spec.machines.find((candidate) => candidate.name === name);
       return machine ? retireSteps(spec, observed, machine, why) : [];

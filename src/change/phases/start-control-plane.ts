@@ -1,10 +1,11 @@
 import { refuseLostMembers } from '../../cluster/health/await-healthy.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { carriesEtcd, clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
-import { groupInput, startGroup } from '../files/node-groups.ts';
+import { type GroupInput, groupInput, startGroup } from '../files/node-groups.ts';
+import { firstStartStep } from '../machine/first-start.ts';
 import type { Phase, Step } from '../step.ts';
 import { balancerSteps, isBalancing } from '../steps/load-balancers.ts';
 
@@ -51,7 +52,13 @@ function refuseTotalLoss(spec: ClusterSpec, observed: Observed): void {
 function memberSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const input = groupInput(spec, observed, machine);
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'start') return [];
-  return [...managedFilesStep(machine, input.facts, startGroup(input))];
+  return startSteps(input);
+}
+
+function startSteps(input: GroupInput): Step[] {
+  const { spec, machine, facts } = input;
+  const isFirst = carriesEtcd(spec, machine) && !facts.hasEtcdData;
+  return [...(isFirst ? [firstStartStep(input)] : []), ...managedFilesStep(machine, facts, startGroup(input))];
 }
 
 function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {
@@ -70,6 +77,6 @@ function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
   return [
     // Before the kubelet, because then etcd and the API servers use all cores.
     ...newBalancerSteps(spec, observed, machine),
-    ...managedFilesStep(machine, input.facts, startGroup(input)),
+    ...startSteps(input),
   ];
 }

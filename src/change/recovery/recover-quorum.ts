@@ -69,8 +69,8 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
   const survivor = find(options.survivor);
   const lost = options.lost.map(find);
   if (lost.includes(survivor)) throw new QuorateError('USAGE', `${survivor.name} cannot be the survivor and lost`);
-  const { answers, hasLeader } = await readSurvivor(ctx, fleet.machine(survivor.name));
-  if (!answers) {
+  const { members, hasLeader } = await readSurvivor(ctx, fleet.machine(survivor.name));
+  if (members.length === 0) {
     throw new QuorateError('ETCD_UNAVAILABLE', `the etcd member of ${survivor.name} does not answer`, {
       hint: `see why: quorate machine logs ${survivor.name} --component etcd; or choose another survivor: quorate recover`,
     });
@@ -101,7 +101,7 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
 /** A member that answers may have the better data. Throws ETCD_QUORUM_AT_RISK. */
 async function refuseAnswering(ctx: Context, fleet: Fleet, lost: readonly string[]): Promise<void> {
   const seen = await Promise.all(lost.map((name) => readSurvivor(ctx, fleet.machine(name))));
-  const alive = seen.filter(({ answers }) => answers).map(({ machine }) => machine);
+  const alive = seen.filter(({ members }) => members.length > 0).map(({ machine }) => machine);
   if (alive.length === 0) return;
   throw new QuorateError('ETCD_QUORUM_AT_RISK', `${alive.join(', ')}: named as lost, but its etcd member answers`, {
     hint: 'remove it from --lost; to give it up anyway, stop the machine first',

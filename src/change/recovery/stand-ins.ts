@@ -42,8 +42,8 @@ export async function recoverWithStandIns(
   survivors: readonly MachineSpec[],
 ): Promise<void> {
   const remote = tools.fleet.machine(survivor.name);
-  const { members, answers } = await readSurvivor(ctx, remote);
-  if (!answers) throw new QuorateError('ETCD_UNAVAILABLE', `the member of ${survivor.name} does not answer`);
+  const { members } = await readSurvivor(ctx, remote);
+  if (members.length === 0) throw new QuorateError('ETCD_UNAVAILABLE', `the etcd member of ${survivor.name} is down`);
   const addresses = survivors.map(({ address }) => address);
   const lost = members.filter((member) => !addresses.includes(peerAddress(member)));
   const standIns = standInsFor(members, lost);

@@ -82,6 +82,11 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
           summary: 'recover a permanently lost quorum from a member that is left',
           load: () => import('./recover/quorum.ts'),
         },
+        {
+          name: 'split',
+          summary: 'give up one side of an etcd cluster that has split',
+          load: () => import('./recover/split.ts'),
+        },
       ],
     },
     {

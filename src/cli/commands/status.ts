@@ -3,7 +3,7 @@ import type { LonelyKey } from '../../backup/archive/keys.ts';
 import { uncopiedKey } from '../../backup/sealing-key.ts';
 import { RENEW_BELOW_DAYS } from '../../certificates/pki/problems.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
-import { type Situation, situationsOf } from '../../cluster/health/situations.ts';
+import type { Situation } from '../../cluster/health/situations.ts';
 import { inspect } from '../../cluster/observe/closer-look.ts';
 import { offWords } from '../../cluster/off.ts';
 import { type EtcdRow, type StatusReport, statusReport } from '../../cluster/status.ts';
@@ -13,6 +13,7 @@ import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
+import { examine } from '../../doctor/examine.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
 import { watchFirst } from '../first-look.ts';
@@ -50,9 +51,10 @@ export interface ClusterStatus extends StatusReport {
 
 /** Looks at everything, and changes nothing. */
 export async function status(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<ClusterStatus> {
-  const observed = await inspect(ctx, openFleet(ctx, spec, options));
+  const fleet = openFleet(ctx, spec, options);
+  const observed = await inspect(ctx, fleet);
   const key = await uncopiedKey(spec, observed);
-  const situations = situationsOf(spec, observed);
+  const { situations } = await examine(ctx, fleet, observed);
   return { ...statusReport(spec, observed), situations, ...(key === undefined ? {} : { backupKey: key }) };
 }
 

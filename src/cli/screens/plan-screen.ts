@@ -19,14 +19,17 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
   const problems = renderProblems(report, theme);
   const warnings = planWarnings(report).map((text) => `${style.yellow(theme.glyphs.warning)} ${text}`);
   const above = [head, ...skipped, ...problems, ...warnings, ...noteLines(report.notes ?? [], theme)];
-  if (report.changes === 0) return [...above, 'nothing to change: the cluster matches cluster.yaml'].join('\n');
-  const phases = report.phases.map((phase) => renderPhase(phase, theme));
   const failures = (report.checks ?? []).filter(({ state }) => state === 'failed').length;
-  const refusal =
-    failures === 0
-      ? ''
-      : `; quorate up refuses them until ${count(failures, 'problem')} above ${failures === 1 ? 'is' : 'are'} solved`;
+  const until = `until ${count(failures, 'problem')} above ${failures === 1 ? 'is' : 'are'} solved`;
+  if (report.changes === 0) return [...above, withoutSteps(report, failures > 0 ? until : undefined)].join('\n');
+  const phases = report.phases.map((phase) => renderPhase(phase, theme));
+  const refusal = failures === 0 ? '' : `; quorate up refuses them ${until}`;
   return [...above, '', ...phases, '', `${count(report.changes, 'step')}${refusal}`].join('\n');
+}
+
+function withoutSteps({ skipped }: PlanReport, refusedUntil: string | undefined): string {
+  if (refusedUntil !== undefined) return `no steps; quorate up refuses to run ${refusedUntil}`;
+  return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }
 
 /** What people should know before they agree: changes by hand that are lost, and what the plan would break. */

@@ -6,6 +6,14 @@ export function isMemberAt({ peerURLs }: Pick<ObservedMember, 'peerURLs'>, addre
   return peerURLs.some((url) => url.includes(`//${address}:`));
 }
 
+/** The member of a machine. By name too, because the machine may have another address by now. */
+export function memberOf<M extends Pick<ObservedMember, 'name' | 'peerURLs'>>(
+  members: readonly M[],
+  { name, address }: { readonly name: string; readonly address: string },
+): M | undefined {
+  return members.find((member) => isMemberAt(member, address)) ?? members.find((member) => member.name === name);
+}
+
 export function peerAddress({ peerURLs: [url = ''] }: Pick<ObservedMember, 'peerURLs'>): string {
   return URL.canParse(url) ? new URL(url).hostname : url;
 }

@@ -1,7 +1,10 @@
 // Members asked one by one, when there is no quorum.
+import { certificatePath, keyPath } from '../../certificates/pki/names.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
+import { scaled } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { peerURL } from '../../node/etcd.ts';
 import { type EndpointStatus, etcdctl, parseJson, toHex, toStatus } from './etcdctl.ts';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 
@@ -18,7 +21,7 @@ export interface Survivor {
   readonly raftTerm: number;
   /** The last log entry that it has applied. */
   readonly raftIndex: number;
-  /** Members that it knows; empty when it does not answer. */
+  /** Members that it knows; empty when it does not run. */
   readonly members: readonly SurvivingMember[];
   readonly status?: ObservedMember['status'];
 }
@@ -30,6 +33,7 @@ export interface SurvivingMember {
   readonly isLearner: boolean;
 }
 
+const PEER_TIMEOUT_S = 3;
 const TIMEOUT = { timeoutMs: 15_000, allowFailure: true } as const;
 
 /** Asks only the member of this machine. One that does not answer is a value, not an exception. */
@@ -48,19 +52,12 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
       machine.exec(ctx, etcdctl('endpoint', 'status', '-w', 'json'), TIMEOUT),
       machine.exec(ctx, etcdctl('member', 'list', '--consistency=s', '-w', 'json'), TIMEOUT),
     ]);
-    if (status.exitCode !== 0 || list.exitCode !== 0) return silent;
+    if (status.exitCode !== 0 || list.exitCode !== 0) return { ...silent, members: await askPeerPort(ctx, machine) };
     const [entry] = parseJson<EndpointStatus[]>(status.stdout);
-    const { members = [] } = parseJson<{
-      members?: { ID: string; name?: string; peerURLs?: string[]; isLearner?: boolean }[];
-    }>(list.stdout);
+    const { members = [] } = parseJson<{ members?: (ListedMember & { ID: string })[] }>(list.stdout);
     const own = entry?.Status;
     const leaderId = toHex(own?.leader ?? '0');
-    const known = members.map(({ ID, name = '', peerURLs = [], isLearner = false }) => ({
-      id: toHex(ID),
-      name,
-      peerURLs,
-      isLearner,
-    }));
+    const known = members.map((member) => toSurviving(member.ID, member));
     const leader = known.find(({ id }) => id === leaderId);
     return {
       machine: machine.name,
@@ -79,6 +76,24 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
   }
 }
 
+/** A member that has restarted serves no client until it has a quorum, but it tells its peers who the members are. */
+async function askPeerPort(ctx: Context, machine: Machine): Promise<readonly SurvivingMember[]> {
+  const argv = [
+    ...['curl', '--silent', '--fail', '--noproxy', '*', '--max-time', String(scaled(PEER_TIMEOUT_S))],
+    ...['--cacert', certificatePath('etcd/ca'), '--cert', certificatePath('etcd/peer'), '--key', keyPath('etcd/peer')],
+    `${peerURL(machine)}/members`,
+  ];
+  const { exitCode, stdout } = await machine.exec(ctx, argv, TIMEOUT);
+  if (exitCode !== 0 || !stdout.startsWith('[')) return [];
+  return parseJson<(ListedMember & { id: string })[]>(stdout).map((member) => toSurviving(member.id, member));
+}
+
+type ListedMember = Partial<Omit<SurvivingMember, 'id'>>;
+
+function toSurviving(id: string, { name = '', peerURLs = [], isLearner = false }: ListedMember): SurvivingMember {
+  return { id: toHex(id), name, peerURLs, isLearner };
+}
+
 /**
  * What the members that still answer know of each other, when there is no quorum to ask. Alarms are not known then.
  * undefined: none answers.
@@ -86,7 +101,7 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
 export async function readSurvivors(ctx: Context, machines: readonly Machine[]): Promise<ObservedEtcd | undefined> {
   const survivors = await Promise.all(machines.map((machine) => readSurvivor(ctx, machine)));
   const [best] = survivors
-    .filter(({ members }) => members.length > 0)
+    .filter(({ answers }) => answers)
     .sort((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex);
   if (best === undefined) return undefined;
   const members = best.members.map((member): ObservedMember => {

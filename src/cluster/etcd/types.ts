@@ -30,4 +30,18 @@ export interface ObservedMember {
 export interface ObservedEtcd {
   readonly members: readonly ObservedMember[];
   readonly alarms: readonly { readonly memberId: string; readonly alarm: string }[];
+  /** Present when members disagree about who is in the cluster. `members` is then the word of one side only. */
+  readonly split?: readonly Side[];
+}
+
+/** Machines whose etcd data belongs together. */
+export interface Side {
+  readonly machines: readonly string[];
+  /** Names of the members that they list; empty if none of them responds. */
+  readonly members: readonly string[];
+  /** Present if they have a leader, and so accept writes. */
+  readonly leaderId?: string;
+  readonly revision?: number;
+  /** Addresses in the cluster record of their data; empty if it has none, absent if it could not be read. */
+  readonly recorded?: readonly string[];
 }

@@ -25,6 +25,7 @@ import {
   skipped,
 } from './condition.ts';
 import { disksHaveRoom } from './disks.ts';
+import { oneHistory } from './history.ts';
 import { objectsThere, podsAdmitted } from './objects.ts';
 import { kubeletsReached, podsReached } from './paths.ts';
 import { servicesUsable } from './service-access.ts';
@@ -344,6 +345,7 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   disksHaveRoom,
   unitsRun,
   rulesLoaded,
+  oneHistory,
   etcdQuorum,
   etcdMembers,
   etcdLeader,

@@ -1,10 +1,13 @@
 // What has happened to a cluster, and the one command that fixes it.
 import { findByName } from '../../core/per-object.ts';
-import { STAND_IN_DIR } from '../../node/paths.ts';
+import { scaled } from '../../core/time-factor.ts';
+import { idleUnitsOn } from '../../node/catalogue.ts';
+import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { Observed } from '../observe/observed.ts';
-import { quorum } from '../quorum.ts';
-import { clusterView, type MemberView, standInHolder } from '../view.ts';
+import { clusterView } from '../view.ts';
+import { changedAddresses } from './address.ts';
+import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import {
   brokenAddons,
   closedProbes,
@@ -27,11 +30,15 @@ export interface Situation {
   readonly does: string;
   /** With the names of this cluster. */
   readonly command: string;
+  /** The one machine that it is about. */
+  readonly machine?: string;
 }
 
 /** Every situation there is, the gravest first. */
 export type SituationId =
   | 'quorum-recovery-unfinished'
+  | 'etcd-split'
+  | 'no-cluster'
   | 'all-control-planes-lost'
   | 'quorum-lost-machines-down'
   | 'quorum-lost-for-good'
@@ -41,6 +48,8 @@ export type SituationId =
   | 'etcd-nospace'
   | 'control-plane-lost'
   | 'machine-down'
+  | 'up-refused'
+  | 'address-changed'
   | 'certificates-expired'
   | 'disk-nearly-full'
   | 'pods-refused'
@@ -51,19 +60,24 @@ export type SituationId =
   | 'api-server-trouble'
   | 'no-leader-elected';
 
-type Rule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
+export type Rule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
 
-/** Everything that has happened and has a fix, the gravest first. */
-export function situationsOf(spec: ClusterSpec, observed: Observed): readonly Situation[] {
-  const { life, leader, machine } = clusterView(spec, observed);
+/**
+ * Everything that has happened and has a fix, the gravest first. `known`: causes that other checks have found. A cause
+ * on a machine hides its symptoms there, whose fixes would not help.
+ */
+export function situationsOf(
+  spec: ClusterSpec,
+  observed: Observed,
+  known: readonly Situation[] = [],
+): readonly Situation[] {
+  const { life, leader } = clusterView(spec, observed);
   if (life === 'new') return [];
-  const grave = unfinishedRecovery(spec, observed);
-  if (grave.length > 0) return grave;
-  const causes = [expiredCertificates, fullMachines].flatMap((rule) => rule(spec, observed));
+  const apply = (rules: readonly Rule[]) => rules.flatMap((rule) => rule(spec, observed));
+  const grave = apply([unfinishedRecovery, splitEtcd]);
+  if (grave.length > 0) return grave.slice(0, 1);
+  const causes = [...apply([changedAddresses, expiredCertificates, fullMachines]), ...known];
   if (leader === undefined) {
-    // While a machine boots its disk is unknown, and its data must not be called lost.
-    const seen = etcdMachines(spec).map(({ name }) => machine(name));
-    if (seen.some(({ state, facts }) => state === 'running' && facts === undefined)) return causes;
     const lost = lostQuorum(spec, observed);
     // Starting members does not help when the reason for their silence is known.
     return causes.length > 0 && lost.every(({ id }) => id === 'etcd-silent') ? causes : [...lost, ...causes];
@@ -83,122 +97,13 @@ export function situationsOf(spec: ClusterSpec, observed: Observed): readonly Si
     drift,
     brokenAddons,
   ];
-  return [...causes, ...rules.flatMap((rule) => rule(spec, observed))];
+  const isExplained = ({ machine }: Situation) =>
+    machine !== undefined && causes.some((one) => one.machine === machine);
+  return [...causes, ...apply(rules).filter((situation) => !isExplained(situation))];
 }
 
-const unfinishedRecovery: Rule = (spec, observed) => {
-  const name = standInHolder(observed);
-  if (name === undefined) return [];
-  // A machine with data is not lost.
-  const isLost = (machine: MachineSpec) => observed.machines[machine.name]?.facts?.hasEtcdData !== true;
-  const lost = etcdMachines(spec).flatMap((machine) =>
-    machine.name === name || !isLost(machine) ? [] : [machine.name],
-  );
-  return [
-    {
-      id: 'quorum-recovery-unfinished',
-      title: 'a recovery of the quorum was ended half-way',
-      found: [`${name} has stand-ins of etcd members in ${STAND_IN_DIR}`],
-      does: 'continues where it ended',
-      command: `quorate recover quorum --survivor ${name} --lost ${lost.join(',')}`,
-    },
-  ];
-};
-
-/** No member leads: are machines off, is their data gone, or do too few have any? */
-const lostQuorum: Rule = (spec, observed) => {
-  const carriers = etcdMachines(spec);
-  const needed = quorum(carriers.length);
-  const survivors = clusterView(spec, observed)
-    .members.flatMap(({ status, machine }) => (status && machine ? [{ ...status, name: machine.name }] : []))
-    .sort((a, b) => b.raftTerm - a.raftTerm || indexOf(b) - indexOf(a));
-  const answering = survivors.map(({ name }) => name);
-  const off = carriers.filter(({ name }) => observed.machines[name]?.state === 'stopped');
-  const holding = carriers.filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
-  const silent = carriers.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
-  const found = carriers.map((machine) => `${machine.name}: ${stateOf(observed, machine, answering)}`);
-  const names = (machines: readonly MachineSpec[]) => machines.map(({ name }) => name);
-  if (spec.machines.every(({ name }) => observed.machines[name]?.state === 'stopped')) return [allOff(found)];
-  if (holding.length + off.length >= needed && off.length > 0) {
-    return [
-      {
-        id: 'quorum-lost-machines-down',
-        title: `the quorum is lost because ${off.length === 1 ? 'a machine is' : 'machines are'} switched off`,
-        found,
-        does: 'boots them; etcd goes on by itself as soon as a majority is back, and nothing is lost',
-        command: `quorate machine start ${names(off).join(' ')}`,
-      },
-    ];
-  }
-  const [best] = answering;
-  const lost = names(carriers).filter((name) => !answering.includes(name));
-  if (best !== undefined && holding.length < needed) return [forGood(best, lost, found, silent)];
-  if (holding.length + silent.length + off.length === 0) return [totalLoss(found)];
-  return [
-    {
-      id: 'etcd-silent',
-      title: 'etcd does not answer, although its machines have data',
-      found,
-      does: 'starts what does not run, and says what keeps it from running',
-      command: 'quorate up',
-    },
-  ];
-};
-
-/** The last entry of the log that a member has applied. */
-function indexOf({ raftAppliedIndex, raftIndex }: NonNullable<MemberView['status']>): number {
-  return raftAppliedIndex ?? raftIndex;
-}
-
-/** For example after the host of local machines has rebooted. */
-function allOff(found: readonly string[]): Situation {
-  return {
-    id: 'quorum-lost-machines-down',
-    title: 'all machines are switched off',
-    found,
-    does: 'boots all of them, with the data that they had',
-    command: 'quorate machine start',
-  };
-}
-
-function forGood(
-  survivor: string,
-  lost: readonly string[],
-  found: readonly string[],
-  silent: readonly MachineSpec[],
-): Situation {
-  const wait =
-    silent.length === 0
-      ? ''
-      : ` As long as ${silent.map(({ name }) => name).join(' or ')} may come back with its data, bring it back instead: then nothing has to be done.`;
-  return {
-    id: 'quorum-lost-for-good',
-    title: 'the quorum is lost, and what is left is no majority',
-    found,
-    does: `ONLY if ${lost.join(' and ')} will never come back: ends what is left of them, makes the survivor a cluster of its own with every write on its disk, and lets new members join.${wait}`,
-    command: `quorate recover quorum --survivor ${survivor} --lost ${lost.join(',')}`,
-  };
-}
-
-/** Only backups are left. */
-export function totalLoss(found: readonly string[]): Situation {
-  return {
-    id: 'all-control-planes-lost',
-    title: 'no machine has any data of etcd left',
-    found,
-    does: 'restores the newest backup on the machines of cluster.yaml, new or old; what was written after it is gone',
-    command: 'quorate restore latest',
-  };
-}
-
-function stateOf(observed: Observed, { name }: MachineSpec, answering: readonly string[]): string {
-  const seen = observed.machines[name];
-  if (seen?.state === 'absent') return 'does not exist';
-  if (seen?.state === 'stopped') return 'is switched off';
-  if (seen?.facts === undefined) return 'does not answer';
-  if (!seen.facts.hasEtcdData) return 'has no data of etcd';
-  return answering.includes(name) ? 'its member answers, without a leader' : 'has data; its member does not answer';
-}
+/** After a boot, a member with data gets this long to start before it counts as lost. */
+const START_MS = 45_000;
 
 /** A member that is down while its machine is up, or whose data differs from the others. */
 const lostMembers: Rule = (spec, observed) =>
@@ -208,6 +113,14 @@ const lostMembers: Rule = (spec, observed) =>
     const isCorrupt = member.alarms.includes('CORRUPT');
     const isEmpty = !facts.hasEtcdData && member.clientURLs.length > 0;
     if (!isCorrupt && !isEmpty && member.status !== undefined) return [];
+    const isStopped =
+      idleUnitsOn(spec, machine, facts).length > 0 ||
+      (machine.role === 'control-plane' && facts.files[ETCD_MANIFEST] === undefined);
+    // `up` starts it with the data that it has, or for the first time.
+    if (!isCorrupt && !isEmpty && (isStopped || !facts.hasEtcdData)) return [stoppedMember(machine.name)];
+    const sinceMs =
+      facts.units[machine.role === 'etcd' ? 'quorate-network.service' : 'kubelet.service']?.activeSinceMs ?? 0;
+    if (!isCorrupt && !isEmpty && observed.takenAtMs - sinceMs < scaled(START_MS)) return [];
     const why = isCorrupt
       ? 'has other data than the others (alarm CORRUPT)'
       : isEmpty
@@ -218,11 +131,23 @@ const lostMembers: Rule = (spec, observed) =>
         id: 'etcd-member-lost',
         title: `the etcd member of ${machine.name} is lost`,
         found: [`member ${member.id} of ${machine.name} ${why}`],
-        does: 'takes it out of etcd if the others keep their quorum, and lets a new one join on the same machine',
+        does: `takes it out of etcd if the others keep their quorum, and lets a new one join on the same machine${isEmpty ? '. If its disk is only not mounted, mount it instead' : ''}`,
         command: `quorate etcd member replace ${machine.name}`,
+        machine: machine.name,
       },
     ];
   });
+
+function stoppedMember(name: string): Situation {
+  return {
+    id: 'etcd-member-lost',
+    title: `the etcd member of ${name} is stopped`,
+    found: [`nothing on ${name} starts it`],
+    does: 'starts it',
+    command: 'quorate up',
+    machine: name,
+  };
+}
 
 /** A member that was removed by hand. Its machine no longer serves. */
 const removedMembers: Rule = (spec, observed) =>
@@ -270,6 +195,8 @@ const noSpace: Rule = (spec, observed) => {
   ];
 };
 
+const UNLESS = 'if it is only switched off, switch it on instead; if its address changed, edit cluster.yaml first';
+
 /** A missing machine of the control plane, while the others serve. */
 const lostPlanes: Rule = (spec, observed) =>
   unique([...controlPlanes(spec), ...etcdMachines(spec)]).flatMap(({ name, role }) => {
@@ -288,7 +215,7 @@ const lostPlanes: Rule = (spec, observed) =>
         found,
         does: isOff
           ? `boots it; should its disk be lost: quorate machine replace ${name}`
-          : 'takes it out of the cluster and makes a new one under its name; should it only be switched off, switch it on instead',
+          : `takes it out of the cluster and makes a new one under its name; ${UNLESS}`,
         command: isOff ? `quorate machine start ${name}` : `quorate machine replace ${name}`,
       },
     ];
@@ -312,7 +239,7 @@ const lostOthers: Rule = (spec, observed) => {
         ];
       if (state === 'absent')
         return [{ ...about, found: [`${name} does not exist`], does: 'makes it again', command: 'quorate up' }];
-      const does = 'makes a new one under its name; should it only be switched off, switch it on instead';
+      const does = `makes a new one under its name; ${UNLESS}`;
       return [{ ...about, found: [`${name} does not answer`], does, command: `quorate machine replace ${name}` }];
     });
 };

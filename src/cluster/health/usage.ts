@@ -56,7 +56,7 @@ function more(count: number): string {
 
 export const fullMachines: Rule = (_spec, observed) =>
   fullDisks(observed).map(({ machine, cause, found, directory }) => {
-    const [about, exec] = [{ id: 'disk-nearly-full', found } as const, `quorate machine exec ${machine} --`];
+    const [about, exec] = [{ id: 'disk-nearly-full', found, machine } as const, `quorate machine exec ${machine} --`];
     if (cause === 'read-only') {
       const does = "shows the disk's errors; the runbook says how to go on";
       return {
@@ -128,6 +128,7 @@ export const cutOffNodes: Rule = (spec, { closer }) =>
           ? `${machine} is cut off from other nodes`
           : `${machine} and ${other} are cut off from each other`,
       found: silent.map(pathWords),
+      machine,
       does,
       command,
     };

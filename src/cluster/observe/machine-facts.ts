@@ -141,13 +141,12 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
       ? {}
       : { foreign: of('foreign').map(([name = '', place = '']) => ({ name, place })) }),
     hasEtcdData: facts['etcd-data'] === 'yes',
-    etcdHadData: facts['etcd-had-data'] === 'yes',
+    isEtcdDiskAway: facts['etcd-disk'] === 'away' || undefined,
     ...renewalOf(of('renewal')[0]?.[0]),
     running: [...new Set(of('running').map(([name = '']) => name))],
     ...parseStarts(of('started'), number('now') / 1e6),
     ...(facts.envoy === undefined ? {} : { hasEnvoy: facts.envoy === 'yes' }),
     ...parseBackup(of('backup')),
-    etcdFlags: Object.fromEntries(of('etcd').map(([name = '', value = '']) => [name, value])),
   };
 }
 

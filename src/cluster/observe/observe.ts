@@ -16,6 +16,7 @@ import { API_SERVER_MANIFEST, CLUSTER_PATH, FORMED_PATH, WRITTEN_DIR } from '../
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
+import { withSplit } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type ApiProbe, probeApiServer } from '../kube/probe.ts';
@@ -191,13 +192,15 @@ async function observeEtcd(
   fleet: Fleet,
   machines: Record<string, ObservedMachine>,
 ): Promise<ObservedEtcd | undefined> {
-  const carriers = etcdMachines(withLeaving(fleet.spec, fleet.leaving))
-    .filter(({ name }) => machines[name]?.facts?.hasEtcdData)
-    .map(({ name }) => fleet.machine(name));
-  if (carriers.length === 0) return undefined;
-  const isUp = carriers.some(({ name }) => machines[name]?.facts?.running.includes('etcd'));
+  const holders = etcdMachines(withLeaving(fleet.spec, fleet.leaving)).flatMap(({ name }) => {
+    const facts = machines[name]?.facts;
+    return facts?.hasEtcdData ? [{ machine: fleet.machine(name), facts }] : [];
+  });
+  if (holders.length === 0) return undefined;
+  const carriers = holders.map(({ machine }) => machine);
+  const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
   for (let attempt = 1; ; attempt++) {
-    const etcd = await unlessAborted(readEtcd(ctx, carriers));
+    const etcd = await unlessAborted(readEtcd(ctx, carriers).then((first) => withSplit(ctx, first, holders)));
     // Its processes run, so it may be electing a leader. Decisions that rest on its silence have to be sure.
     if (etcd !== undefined || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
     await sleep(ETCD_PAUSE_MS, ctx);

@@ -1,4 +1,5 @@
 // Each machine must be another host, with its own address.
+import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import { type MachineCheck, type MachineProblem, type SeenMachine, seenMachines } from './types.ts';
 
@@ -43,17 +44,17 @@ export const addressCheck: MachineCheck = {
   id: 'machine-address',
   title: 'every machine has its address on an interface',
   find: (question) =>
-    seenMachines(question).flatMap(({ machine, facts }) => {
-      // Without iproute2, which quorate installs, addresses are unknown.
-      if (facts.interface !== '' || facts.addresses.length === 0) return [];
-      const { vip } = question.spec.endpoint;
-      const own = facts.addresses.filter((address) => address !== vip);
+    seenMachines(question).flatMap(({ machine, facts, isNew }) => {
+      const others = otherAddresses(question.spec, facts);
+      if (others === undefined) return [];
       return [
         {
           machine: machine.name,
           state: 'failed',
-          what: `has no interface with ${machine.address}; it has ${own.join(', ') || 'none but the virtual IP'}`,
-          fix: `write the address for the other machines: { name: ${machine.name}, address: ${own[0] ?? 'ADDRESS'}, … }`,
+          what: `has no interface with ${machine.address}; it has ${others.join(', ') || 'none but the virtual IP'}`,
+          fix: isNew
+            ? `write the address for the other machines: { name: ${machine.name}, address: ${others[0] ?? 'ADDRESS'}, … }`
+            : addressFix(question.spec, machine, others),
         },
       ];
     }),

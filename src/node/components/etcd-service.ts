@@ -35,8 +35,8 @@ function unitWord(text: string): string {
  * With `notify`, the unit counts as started once the member has joined. It never gives up, because a member may have
  * to wait for its peers.
  */
-function etcdUnit({ spec, machine, facts, bootstrap }: NodeInput): string {
-  const flags = flagArguments(etcdFlags(spec, machine, bootstrap(), ETCD_KEYS_DIR))
+function etcdUnit({ spec, machine, facts }: NodeInput): string {
+  const flags = flagArguments(etcdFlags(spec, machine, ETCD_KEYS_DIR))
     .map(unitWord)
     .join(' \\\n  ');
   return `[Unit]

@@ -19,8 +19,7 @@ import {
 import { podDigest } from '../static-pod.ts';
 
 const PODS: Readonly<Record<ControlPlaneComponent, (input: NodeInput) => KubeObject | undefined>> = {
-  etcd: ({ spec, machine, facts, bootstrap }) =>
-    spec.etcd.topology === 'stacked' ? etcdPod(spec, machine, facts, bootstrap()) : undefined,
+  etcd: ({ spec, machine, facts }) => (spec.etcd.topology === 'stacked' ? etcdPod(spec, machine, facts) : undefined),
   'kube-apiserver': ({ spec, machine, facts }) => apiServerPod(spec, machine, facts),
   'kube-controller-manager': ({ spec, facts }) => controllerManagerPod(spec, facts),
   'kube-scheduler': ({ spec, facts }) => schedulerPod(spec, facts),

@@ -3,6 +3,7 @@
 # paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
 # LOOK (look.pl) and NEXT_BOOT (next-boot.sh).
 # Each command looks at each machine, so it starts few programs: the shell reads what it can.
+. lib/etcd-disk.sh
 . lib/foreign.sh
 . lib/programs.sh
 
@@ -55,7 +56,7 @@ for wal in /var/lib/etcd/member/wal/*.wal; do
   fact etcd-data yes
   break
 done
-[ -e "$ETCD_MEMBER_MARK" ] && fact etcd-had-data yes
+is_etcd_disk_away && fact etcd-disk away
 for file in /proc/[0-9]*/comm; do
   read -r program < "$file"
   case $program in
@@ -71,9 +72,6 @@ for file in /proc/[0-9]*/comm; do
       if [ -e "$image/cilium-envoy" ]; then fact envoy yes; elif [ -e "$image/cilium-agent" ]; then fact envoy no; fi ;;
   esac
 done 2>/dev/null
-for path in /etc/kubernetes/manifests/etcd.yaml "$UNITS_DIR/etcd.service"; do
-  [ -f "$path" ] && sed -n 's/^[- ]*--\(initial-[a-z-]*\)=\([^ \\]*\).*/etcd\t\1\t\2/p' "$path"
-done
 # shellcheck source=/dev/null
 ( . /etc/os-release; fact os-id "$ID"; fact os-version "$VERSION_ID"; fact os-name "$PRETTY_NAME" )
 

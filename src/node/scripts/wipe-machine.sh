@@ -9,6 +9,7 @@ backups=$3
 # Docker and others have containers in namespaces of their own, in the same containerd.
 others=
 . lib/cluster-paths.sh
+. lib/etcd-disk.sh
 . lib/flannel-address.sh
 . lib/foreign.sh
 . lib/kernel.sh
@@ -79,12 +80,6 @@ still_running() {
   done
   grep -ls '^[^:]*:[^:]*:/kubepods' /proc/[0-9]*/cgroup | awk -F / '{ print "process " $(NF - 1) " of a pod" }'
 }
-# The data of a disk that is not mounted would outlive the wipe, and return with the disk.
-is_etcd_disk_away() {
-  [ -e "$ETCD_MEMBER_MARK" ] && [ ! -e "$ETCD_DATA_DIR/member" ] || return 1
-  if [ -L "$ETCD_DATA_DIR" ]; then [ ! -e "$ETCD_DATA_DIR" ]; return; fi
-  grep -Eqs "^[^#]\S*\s+$ETCD_DATA_DIR/?\s" /etc/fstab && ! mountpoint -q "$ETCD_DATA_DIR"
-}
 
 cluster=
 [ ! -f "$CLUSTER_PATH" ] || read -r cluster < "$CLUSTER_PATH"
@@ -97,7 +92,8 @@ elif [ -n "$(foreign)" ]; then
   remove_foreign
 fi
 
-if is_etcd_disk_away; then
+# The data of a disk that is not mounted would outlive the wipe, and return with the disk.
+if [ -e "$FORMED_PATH" ] && is_etcd_disk_away; then
   refuse "the disk of $ETCD_DATA_DIR is not mounted; if it is lost, remove its line from /etc/fstab, or the link to it"
 fi
 end_stand_ins || refuse

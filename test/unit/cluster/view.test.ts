@@ -1,12 +1,11 @@
 // Where a machine stands, for every combination that an observation can show.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { groupInput } from '../../../src/change/files/node-groups.ts';
 import { startControlPlane } from '../../../src/change/phases/start-control-plane.ts';
 import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { type ClusterLife, clusterView, type Stage } from '../../../src/cluster/view.ts';
 import { FORMED_PATH } from '../../../src/node/paths.ts';
-import { type ClusterSpec, controlPlanes } from '../../../src/spec/types.ts';
+import { controlPlanes } from '../../../src/spec/types.ts';
 import { absentCluster, healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { ledBy, withFacts, withMembers } from '../change/phases/scenario.ts';
@@ -158,40 +157,5 @@ describe('members and machines', () => {
     expect(names(healthy)).toEqual(['cp2', 'cp3', 'cp1']);
     expect(names(ledBy(healthy, 'cp3'))).toEqual(['cp1', 'cp2', 'cp3']);
     expect(names(absentCluster(spec))).toEqual(['cp1', 'cp2', 'cp3']);
-  });
-});
-
-describe('how a member begins', () => {
-  const five: ClusterSpec = makeSpec({ controlPlanes: 5, workers: 0 });
-  const bootstrap = (of: ClusterSpec, observed: Observed, name: string) => {
-    const machine = of.machines.find((candidate) => candidate.name === name) ?? expect.fail(name);
-    return (groupInput(of, observed, machine) ?? expect.fail(name)).bootstrap();
-  };
-
-  it('keeps the words that it began with, however the cluster has grown', () => {
-    expect(bootstrap(five, healthy, 'cp1')).toEqual(bootstrap(spec, healthy, 'cp1'));
-    const joined = { 'initial-cluster': 'cp1=https://10.88.0.11:2380', 'initial-cluster-state': 'existing' };
-    const observed = withFacts(healthy, 'cp2', () => ({ etcdFlags: joined }));
-    expect(bootstrap(five, observed, 'cp2')).toEqual({
-      etcdToken: '',
-      initialClusterState: 'existing',
-      initialCluster: 'cp1=https://10.88.0.11:2380',
-    });
-  });
-
-  it('goes on with the words of the others when the first start was interrupted', () => {
-    const observed = withFacts(seen('new', 'empty', 'none'), 'cp2', () => ({ etcdFlags: {} }));
-    expect(bootstrap(spec, observed, 'cp2')).toEqual(bootstrap(spec, healthy, 'cp1'));
-  });
-
-  it('names every machine that carries etcd when it is the first', () => {
-    const observed = ['cp1', 'cp2', 'cp3'].reduce(
-      (before, name) => withFacts(before, name, () => ({ etcdFlags: {} })),
-      seen('new', 'empty', 'none'),
-    );
-    expect(bootstrap(spec, observed, 'cp2')).toMatchObject({
-      initialClusterState: 'new',
-      initialCluster: 'cp1=https://10.88.0.11:2380,cp2=https://10.88.0.12:2380,cp3=https://10.88.0.13:2380',
-    });
   });
 });

@@ -94,8 +94,7 @@ describe('when certificates change', () => {
 
 describe('etcd as a static pod', () => {
   const spec = makeSpec();
-  const bootstrap = { etcdToken: 'demo-1', initialClusterState: 'new' } as const;
-  const podOf = (facts = makeFacts()) => parse(toYaml(etcdPod(spec, machineOf(spec, 'cp1'), facts, bootstrap))).spec;
+  const podOf = (facts = makeFacts()) => parse(toYaml(etcdPod(spec, machineOf(spec, 'cp1'), facts))).spec;
 
   it('runs as the machine’s user `etcd`, whatever its number, without capabilities', () => {
     const pod = podOf(makeFacts({ etcdUser: { uid: 998, gid: 997 } }));
@@ -122,14 +121,13 @@ describe('etcd as a static pod', () => {
   });
 
   it('is prepared with programs of the machine, which it cannot change', () => {
-    const mounts = (arch: string) =>
-      podOf(makeFacts({ arch })).initContainers[0].volumeMounts.filter(({ name }: { name: string }) =>
-        /^(usr|lib|lib64)$/.test(name),
+    const paths = (arch: string) =>
+      podOf(makeFacts({ arch })).initContainers[0].volumeMounts.flatMap(
+        ({ mountPath, readOnly }: { mountPath: string; readOnly?: true }) => (readOnly ? mountPath : []),
       );
-    expect(mounts('amd64')).toEqual(
-      ['usr', 'lib', 'lib64'].map((name) => ({ name, mountPath: `/${name}`, readOnly: true })),
-    );
-    expect(mounts('arm64')).toHaveLength(2);
+    const shared = ['/etc/kubernetes/pki/etcd', '/usr/local/lib/quorate', '/usr/bin', '/usr/lib', '/lib'];
+    expect(paths('amd64')).toEqual([...shared, '/lib64']);
+    expect(paths('arm64')).toEqual(shared);
   });
 });
 

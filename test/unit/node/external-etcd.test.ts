@@ -13,7 +13,6 @@ import { fileOf, filesOn, machineOf, makeFacts, RESTRICTED_HOST } from './helper
 import { fileDifferences } from './reference-cluster.ts';
 
 const spec = makeSpec({ etcdMachines: 3, workers: 1, driver: 'ssh' });
-const BOOTSTRAP = { etcdToken: 'demo-1', initialClusterState: 'new' } as const;
 const etcd1 = machineOf(spec, 'etcd1');
 const cp1 = machineOf(spec, 'cp1');
 const unit = (facts = makeFacts()) =>
@@ -31,7 +30,7 @@ describe('an etcd machine', () => {
   });
 
   it('runs its member with the very flags of the static pod', () => {
-    const pod = etcdPod(spec, etcd1, makeFacts(), BOOTSTRAP) as unknown as {
+    const pod = etcdPod(spec, etcd1, makeFacts()) as unknown as {
       spec: { containers: [{ command: string[] }] };
     };
     const inPod = pod.spec.containers[0].command.slice(1);
@@ -43,7 +42,7 @@ describe('an etcd machine', () => {
     expect(flags(mounted)).toEqual(flags(inPod));
     expect(flags(inUnit)).toMatchObject({ 'key-file': '/run/quorate/etcd/server.key' });
     expect(flags(inUnit)).toMatchObject({
-      'initial-cluster': 'etcd1=https://10.88.0.31:2380,etcd2=https://10.88.0.32:2380,etcd3=https://10.88.0.33:2380',
+      'initial-cluster': 'etcd1=https://10.88.0.31:2380',
       'listen-client-urls': 'https://127.0.0.1:2379,https://10.88.0.31:2379',
     });
   });

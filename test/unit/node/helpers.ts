@@ -48,10 +48,8 @@ export function makeFacts(fields: Partial<MachineFacts> = {}): MachineFacts {
     binaries: {},
     backends: {},
     running: [],
-    etcdFlags: {},
     packages: [],
     hasEtcdData: false,
-    etcdHadData: false,
     ...fields,
   };
 }

@@ -2,14 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { staticPods } from '../../../src/node/components/static-pods.ts';
-import { initialCluster } from '../../../src/node/etcd.ts';
 import { goMemoryLimit, memoryLimit } from '../../../src/node/memory-limits.ts';
 import { MANIFESTS_DIR } from '../../../src/node/paths.ts';
 import { POD_DIGEST_ANNOTATION } from '../../../src/node/static-pod.ts';
 import { type ClusterSpec, controlPlanes } from '../../../src/spec/types.ts';
-import { filesFrom, nodeInput } from '../../helpers/files.ts';
 import { makeSpec } from '../../helpers/spec.ts';
-import { fileOf, filesOn, machineOf, makeFacts } from './helpers.ts';
+import { fileOf, filesOn, machineOf } from './helpers.ts';
 
 interface Pod {
   readonly apiVersion: string;
@@ -128,26 +126,23 @@ describe('static pods', () => {
 });
 
 describe('etcd', () => {
-  it('starts every member from the same list', () => {
-    const lists = ['cp1', 'cp2', 'cp3'].map((name) => flagsOf(podsOf(makeSpec(), name).etcd)['initial-cluster']);
-    expect(new Set(lists)).toEqual(
-      new Set(['cp1=https://10.88.0.11:2380,cp2=https://10.88.0.12:2380,cp3=https://10.88.0.13:2380']),
-    );
+  it('can neither found nor join a cluster with the flags of its manifest', () => {
+    for (const spec of [makeSpec(), makeSpec({ controlPlanes: 1, workers: 0 })]) {
+      expect(flagsOf(podsOf(spec, 'cp1').etcd)).toMatchObject({
+        'initial-cluster': 'cp1=https://10.88.0.11:2380',
+        'initial-cluster-state': 'existing',
+      });
+    }
   });
 
-  it('takes membership, state and token of a joining member from the caller', () => {
-    const spec = makeSpec();
-    const input = nodeInput(spec, machineOf(spec, 'cp2'), makeFacts(), {
-      etcdToken: 'later',
-      initialClusterState: 'existing',
-      initialCluster: initialCluster(spec.machines.slice(0, 2)),
-    });
-    const files = filesFrom([staticPods], input);
-    const flags = flagsOf(parse(fileOf(files, `${MANIFESTS_DIR}/etcd.yaml`)) as Pod);
-    expect(flags).toMatchObject({
-      'initial-cluster': 'cp1=https://10.88.0.11:2380,cp2=https://10.88.0.12:2380',
-      'initial-cluster-state': 'existing',
-      'initial-cluster-token': 'later',
+  it('keeps its manifest when the cluster grows', () => {
+    expect(podsOf(makeSpec({ controlPlanes: 5 })).etcd).toEqual(podsOf(makeSpec()).etcd);
+  });
+
+  it('does not make the kubelet restart API servers while it is down', () => {
+    expect(podsOf()['kube-apiserver']?.spec.containers[0]).toMatchObject({
+      livenessProbe: { httpGet: { path: '/livez?exclude=etcd' } },
+      readinessProbe: { httpGet: { path: '/readyz' } },
     });
   });
 

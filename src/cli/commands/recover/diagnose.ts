@@ -2,16 +2,22 @@ import { BUCKET, listArchives } from '../../../backup/archive/store.ts';
 import { type DriverOptions, openFleet } from '../../../change/open-cluster.ts';
 import { type CheckedCondition, evaluate } from '../../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../cluster/health/health.ts';
-import { type Situation, situationsOf, totalLoss } from '../../../cluster/health/situations.ts';
+import { healthNotes } from '../../../cluster/health/notes.ts';
+import { totalLoss } from '../../../cluster/health/quorum-situations.ts';
+import type { Situation } from '../../../cluster/health/situations.ts';
 import { inspect } from '../../../cluster/observe/closer-look.ts';
+import type { Note } from '../../../cluster/policies/notes.ts';
+import { clusterView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
+import { type Examination, examine } from '../../../doctor/examine.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
+import { noteLines } from '../../render/notes.ts';
 
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
@@ -25,41 +31,50 @@ export const command: CommandDefinition = {
   takes: ['cluster'],
 };
 
-export interface Diagnosis {
+export interface Diagnosis extends Examination {
   readonly cluster: string;
-  /** The most serious first. */
-  readonly situations: readonly Situation[];
   /** Failed health conditions, whether a situation explains them or not. */
   readonly problems: readonly CheckedCondition[];
+  /** As in `quorate health`. */
+  readonly notes?: readonly Note[];
 }
 
 /** Throws STORE_UNREACHABLE for bare machines whose bucket cannot be read. */
 export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<Diagnosis> {
   const fleet = openFleet(ctx, spec, options);
   const observed = await inspect(ctx, fleet);
-  const situations = situationsOf(spec, observed);
-  const isBare = situations.length === 0 && observed.etcd === undefined;
-  if (isBare) return { cluster: spec.name, situations: await lostCluster(ctx, fleet), problems: [] };
+  if (clusterView(spec, observed).life === 'new')
+    return { cluster: spec.name, situations: [await lostCluster(ctx, fleet)], checks: [], problems: [] };
   const problems = evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
-  return { cluster: spec.name, situations, problems };
+  return { cluster: spec.name, ...(await examine(ctx, fleet, observed)), problems, notes: healthNotes(spec, observed) };
 }
 
 /** Backups in the bucket show that bare machines had a cluster. */
-async function lostCluster(ctx: Context, fleet: Fleet): Promise<readonly Situation[]> {
-  if (fleet.spec.etcd.snapshots.s3 === undefined) return [];
+async function lostCluster(ctx: Context, fleet: Fleet): Promise<Situation> {
+  if (fleet.spec.etcd.snapshots.s3 === undefined) return noCluster(fleet.spec);
   const { archives, problems } = await listArchives(ctx, fleet);
   const [newest] = archives;
   if (newest !== undefined) {
     const backups = `the bucket has ${count(archives.length, 'backup')}, the newest of ${newest.label.takenAt}`;
-    return [totalLoss(['no machine is part of a cluster', backups])];
+    return totalLoss(['no machine is part of a cluster', backups]);
   }
   const unread = problems.find(({ place }) => place === BUCKET);
-  if (unread === undefined) return [];
+  if (unread === undefined) return noCluster(fleet.spec);
   throw new QuorateError(
     'STORE_UNREACHABLE',
     `no machine is part of a cluster, and the bucket, which may have backups of one, cannot be read: ${unread.problem}`,
     unread.hint === undefined ? {} : { hint: unread.hint },
   );
+}
+
+function noCluster({ name }: ClusterSpec): Situation {
+  return {
+    id: 'no-cluster',
+    title: `cluster ${name} does not exist`,
+    found: ['no machine is part of a cluster'],
+    does: 'creates a new, empty cluster; to bring back one that existed: quorate restore FILE',
+    command: 'quorate up',
+  };
 }
 
 export async function run(session: Session): Promise<Result> {
@@ -69,13 +84,18 @@ export async function run(session: Session): Promise<Result> {
   return { data: diagnosis, text: (theme) => renderDiagnosis(diagnosis, theme), exitCode };
 }
 
-export function renderDiagnosis({ cluster, situations, problems }: Diagnosis, theme: Theme): string {
+export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
+  return [renderVerdict(diagnosis, theme), ...noteLines(diagnosis.notes ?? [], theme)].join('\n');
+}
+
+function renderVerdict({ cluster, situations, checks, problems }: Diagnosis, theme: Theme): string {
   const { style, glyphs } = theme;
   if (situations.length > 0) return situations.map((situation) => renderSituation(situation, theme)).join('\n\n');
   if (problems.length === 0) return `${style.green(glyphs.ok)} cluster ${cluster} needs no recovery`;
   return [
     `${style.red(glyphs.failed)} cluster ${cluster} is unhealthy, and no repair is known for it: ${count(problems.length, 'problem')}`,
     ...problems.map(({ title, detail }) => `  ${glyphs.bullet} failed: ${title}: ${detail}`),
+    ...checks.map(({ evidence, fix }) => `  ${glyphs.bullet} possible cause: ${evidence}; ${fix}`),
     `  wait whether it recovers: ${style.cyan('quorate health --wait')}`,
     `  bring the cluster in line with its file: ${style.cyan('quorate up')}`,
   ].join('\n');

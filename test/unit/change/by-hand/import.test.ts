@@ -34,8 +34,7 @@ const names = spec.machines.map(({ name }) => name);
 /** A file of a machine, after sed-like changes. */
 function edited(name: string, path: string, ...changes: readonly (readonly [RegExp, string])[]): HandChange {
   const machine = spec.machines.find((candidate) => candidate.name === name) ?? expect.fail(name);
-  const bootstrap = { etcdToken: 't', initialClusterState: 'new' } as const;
-  const input = nodeInput(spec, machine, makeFacts(), bootstrap);
+  const input = nodeInput(spec, machine, makeFacts());
   const files = [staticPods, kubelet, etcdService].flatMap((component) => filesOf(component, input));
   const written = String((files.find((file) => file.path === path) ?? expect.fail(path)).content);
   const current = changes.reduce((text, [pattern, by]) => text.replace(pattern, by), written);

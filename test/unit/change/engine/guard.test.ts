@@ -69,7 +69,7 @@ describe('what a living cluster cannot change', () => {
     [
       'the address of a machine',
       onlyOf('w2', { address: '10.88.0.99' }),
-      'address of w2: 10.88.0.22 to 10.88.0.99: remove the machine (apply the file without it), then add it again',
+      'address of w2: 10.88.0.22 to 10.88.0.99: certificates, firewalls and etcd members contain it',
     ],
     [
       "whether programs have Go's validated module",
@@ -84,7 +84,7 @@ describe('what a living cluster cannot change', () => {
   ])('%s', (_what, change, line) => {
     const { code, message } = refusal(change);
     expect(code).toBe('IMMUTABLE_CHANGE');
-    expect(message?.split('\n')[0]).toBe('a living cluster cannot change');
+    expect(message?.split('\n')[0]).toBe('these fields cannot change in a running cluster');
     expect(message?.split('\n')).toContain(`  ${line}`);
   });
 

@@ -4,14 +4,14 @@ import { wipeMachine } from '../../../../src/change/machine/wipe-machine.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { deleteCommand } from '../../../../src/node/delete.ts';
-import { ETCD_MEMBER_MARK } from '../../../../src/node/paths.ts';
+import { FORMED_PATH } from '../../../../src/node/paths.ts';
 import { ChrootMachine, canChroot } from '../../../helpers/chroot-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec({ workers: 1 });
 const ORDERS = '/data/orders/orders.db';
 const DATABASE = '/var/lib/etcd/member/snap/db';
-const CLUSTER = ['/etc/quorate/cluster', '/etc/kubernetes/pki/ca.key', ETCD_MEMBER_MARK];
+const CLUSTER = ['/etc/quorate/cluster', '/etc/kubernetes/pki/ca.key', FORMED_PATH];
 const isPossible = canChroot();
 
 let host: ChrootMachine;
@@ -85,7 +85,7 @@ describe.skipIf(!isPossible)('a wipe (needs user namespaces)', () => {
   it('deletes the keys behind a link at /etc/kubernetes', async () => {
     host.boot = 'mv /etc/kubernetes/* /data; rmdir /etc/kubernetes; ln -s /data /etc/kubernetes';
     await wipe();
-    expect(host.existing([ORDERS, '/data/pki', '/data/etcd-member'])).toEqual([ORDERS]);
+    expect(host.existing([ORDERS, '/data/pki'])).toEqual([ORDERS]);
   });
 
   it.each(['/var/lib/etcd/backups', '/var/lib/quorate/own/backups', '/var/lib/quorate'])(

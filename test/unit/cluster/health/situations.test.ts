@@ -87,6 +87,23 @@ describe('situations', () => {
     expect(commands(silent())).toEqual([['etcd-silent', 'quorate up']]);
   });
 
+  it('a survivor that has restarted serves no client, and is the survivor all the same', () => {
+    expect(commands(silent(emptied('cp1'), emptied('cp3')))).toEqual([
+      ['quorum-lost-for-good', 'quorate recover quorum --survivor cp2 --lost cp1,cp3'],
+    ]);
+  });
+
+  it('no advice gives up data that could not be inspected', () => {
+    const unreachable = ['cp1', 'cp2', 'cp3'].map((name) => bare(name, 'unreachable'));
+    expect(commands(silent(...unreachable))).toEqual([['quorum-lost-machines-down', 'quorate doctor']]);
+    expect(commands(silent(emptied('cp1'), emptied('cp2'), bare('cp3', 'unreachable')))).toEqual([
+      ['quorum-lost-machines-down', 'quorate doctor'],
+    ]);
+    expect(commands(silent(emptied('cp1'), emptied('cp2'), bare('cp3', 'stopped')))).toEqual([
+      ['quorum-lost-machines-down', 'quorate machine start cp3'],
+    ]);
+  });
+
   it('a member that lost its data', () => {
     const members = healthy.etcd?.members.map((member) => {
       const { status: _status, ...rest } = member;

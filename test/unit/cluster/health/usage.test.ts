@@ -11,7 +11,7 @@ import type { CloserLook } from '../../../../src/cluster/observe/closer-look.ts'
 import type { DialledPath } from '../../../../src/cluster/observe/network.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, withoutFormedMark } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { planned, withFacts, withMembers, withNode } from '../../change/phases/scenario.ts';
 
@@ -74,7 +74,9 @@ describe('what `quorate up` puts back', () => {
 
   it('is not looked for while a cluster is being made', () => {
     const { record: _none, ...kube } = kubeOf(healthy);
-    expect(commands({ ...healthy, kube: { ...kube, nodes: [], addons: {} } })).toEqual([]);
+    expect(
+      commands({ ...healthy, machines: withoutFormedMark(healthy), kube: { ...kube, nodes: [], addons: {} } }),
+    ).toEqual([]);
   });
 });
 
@@ -269,10 +271,10 @@ describe('what `quorate recover` prints', () => {
     const problems = evaluate(HEALTH_CONDITIONS, spec, { ...observed, vipHolders: [] }).filter(
       ({ state }) => state === 'failed',
     );
-    const text = renderDiagnosis({ cluster: 'demo', situations: [], problems }, PLAIN_THEME);
+    const text = renderDiagnosis({ cluster: 'demo', situations: [], checks: [], problems }, PLAIN_THEME);
     expect(text).not.toContain('needs no recovery');
     expect(text).toContain('failed: exactly one machine holds the virtual IP: no machine holds 10.88.0.10');
-    expect(renderDiagnosis({ cluster: 'demo', situations: [], problems: [] }, PLAIN_THEME)).toContain(
+    expect(renderDiagnosis({ cluster: 'demo', situations: [], checks: [], problems: [] }, PLAIN_THEME)).toContain(
       'needs no recovery',
     );
   });

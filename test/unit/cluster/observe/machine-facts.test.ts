@@ -106,9 +106,9 @@ describe('machine facts', () => {
     });
   });
 
-  it('knows whether the etcd member once had data', () => {
-    const marked = parseMachineFacts(`${RECORDS}\nfact\tetcd-had-data\tyes`, '', { fromMs: 0, toMs: 0 });
-    expect([facts.etcdHadData, marked.etcdHadData]).toEqual([false, true]);
+  it("knows whether etcd's disk is not mounted", () => {
+    const away = parseMachineFacts(`${RECORDS}\nfact\tetcd-disk\taway`, '', { fromMs: 0, toMs: 0 });
+    expect([facts.isEtcdDiskAway, away.isEtcdDiskAway]).toEqual([undefined, true]);
   });
 
   it('finds the interface of the address and the virtual IP beside it', () => {

@@ -1,0 +1,77 @@
+// The first start of an etcd member: the only time at which it may found or join a cluster (ADR 0021).
+import { certificatePath } from '../../certificates/pki/names.ts';
+import { etcdClusterToken } from '../../certificates/pki/shared.ts';
+import { isMemberAt } from '../../cluster/etcd/members.ts';
+import type { ObservedMember } from '../../cluster/etcd/types.ts';
+import { clusterView } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { type EtcdBootstrap, firstStartFlags, initialCluster } from '../../node/etcd.ts';
+import { FIRST_START_DONE_PATH } from '../../node/paths.ts';
+import { renderScript } from '../../node/script.ts';
+import allowScript from '../../node/scripts/allow-first-start.sh';
+import { flagArguments } from '../../node/static-pod.ts';
+import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import type { GroupInput } from '../files/node-groups.ts';
+import type { Step } from '../step.ts';
+
+const ALLOW_SCRIPT = renderScript(allowScript);
+
+/** Takes effect when the member's pod or unit starts next. */
+export async function allowFirstStart(
+  ctx: Context,
+  fleet: Fleet,
+  input: GroupInput,
+  how: Omit<EtcdBootstrap, 'etcdToken'>,
+): Promise<void> {
+  const { spec, machine } = input;
+  const flags = flagArguments(firstStartFlags(spec, machine, { ...how, etcdToken: tokenOf(input) }));
+  await fleet.machine(machine.name).exec(ctx, ['sh', '-c', ALLOW_SCRIPT, 'first-start', machine.name, ...flags]);
+}
+
+/** For a member that is about to start and has never had data. */
+export function firstStartStep(input: GroupInput): Step {
+  const { spec, observed, machine } = input;
+  const members = observed.etcd?.members;
+  return {
+    id: `${machine.name}/first-start`,
+    lane: machine.name,
+    machine: machine.name,
+    title: `let its etcd member ${members === undefined ? 'found' : 'join'} the cluster, once`,
+    why: 'a member without data does not start otherwise',
+    run: async (ctx, { fleet }) => {
+      const how =
+        members === undefined
+          ? ({ initialClusterState: 'new', initialCluster: await founders(ctx, fleet, input) } as const)
+          : ({ initialClusterState: 'existing', initialCluster: listOf(members, spec.machines) } as const);
+      await allowFirstStart(ctx, fleet, input, how);
+    },
+  };
+}
+
+/** The value of --initial-cluster for a member that is in the list already. One that has never started has no name. */
+export function listOf(members: readonly ObservedMember[], machines: readonly MachineSpec[]): string {
+  const nameOf = (member: ObservedMember) => machines.find(({ address }) => isMemberAt(member, address))?.name;
+  return members
+    .flatMap((member) => member.peerURLs.map((url) => `${member.name || (nameOf(member) ?? member.id)}=${url}`))
+    .join(',');
+}
+
+/** All founders need the same list. After an interrupted run, those that have begun keep theirs. */
+async function founders(ctx: Context, fleet: Fleet, { spec, observed, machine }: GroupInput): Promise<string> {
+  const view = clusterView(spec, observed);
+  for (const { name } of etcdMachines(spec).filter(({ name }) => view.machine(name).facts?.hasEtcdData)) {
+    const flags = Buffer.from((await fleet.machine(name).readFile(ctx, FIRST_START_DONE_PATH)) ?? '').toString();
+    const list = /^--initial-cluster=(.*)$/m.exec(flags)?.[1];
+    if (list?.split(',').includes(initialCluster([machine]))) return list;
+  }
+  return initialCluster(etcdMachines(spec));
+}
+
+/** Derived from etcd's CA, which the machines have before any member starts. */
+function tokenOf({ spec, observed }: GroupInput): string {
+  const path = certificatePath('etcd/ca');
+  const pems = etcdMachines(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[path]);
+  const pem = pems.find((candidate) => candidate !== undefined);
+  return pem === undefined ? spec.name : etcdClusterToken(pem, spec.name);
+}

@@ -1,0 +1,65 @@
+// `quorate recover split`: stops one side of a split etcd and sets its data aside.
+import { describeSide, isRefounded, splitOf } from '../../cluster/etcd/split.ts';
+import type { Side } from '../../cluster/etcd/types.ts';
+import { observe } from '../../cluster/observe/observe.ts';
+import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { API_SERVER_MANIFEST } from '../../node/paths.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
+import { endNow } from '../machine/apply-change.ts';
+import { endMember } from '../machine/end-member.ts';
+import { openFleet } from '../open-cluster.ts';
+import type { Phase } from '../step.ts';
+
+export interface SplitOptions extends ChangeOptions {
+  /** Machines whose etcd data is given up. */
+  readonly discard: readonly string[];
+}
+
+/** Throws USAGE unless `discard` is one side of a split, and as changeCluster. */
+export function recoverSplit(ctx: Context, spec: ClusterSpec, options: SplitOptions): Promise<ChangeReport> {
+  return changeCluster(ctx, spec, { ...options, verb: 'recover split' }, async ({ apply }) => {
+    const fleet = openFleet(ctx, spec, options);
+    const side = chosenSide(splitOf(await observe(ctx, fleet)), options.discard);
+    const observed = await observe(ctx, fleet, MACHINES_ONLY);
+    return (await apply({ fleet, observed }, { phases: [discardPhase(side)], ignoresApi: true })).report;
+  });
+}
+
+/** Throws USAGE. */
+export function chosenSide(sides: readonly Side[] | undefined, discard: readonly string[]): Side {
+  const hint = 'see what has failed: quorate recover';
+  if (sides === undefined) throw new QuorateError('USAGE', 'etcd is not split', { hint });
+  const side = sides.find(({ machines }) => machines.toSorted().join() === discard.toSorted().join());
+  if (side === undefined) {
+    const lines = sides.map((one) => `  ${describeSide(one)}`);
+    throw new QuorateError('USAGE', [`--discard takes all machines of one side:`, ...lines].join('\n'), { hint });
+  }
+  const others = sides.filter((other) => other !== side);
+  if (isRefounded(side) || !others.every(isRefounded)) return side;
+  throw new QuorateError('USAGE', `${side.machines.join(', ')}: no other side has the cluster's data`, { hint });
+}
+
+function discardPhase(side: Side): Phase {
+  return {
+    id: 'discard-side',
+    title: 'Stop one side of the split',
+    plan: (spec) =>
+      spec.machines
+        .filter(({ name }) => side.machines.includes(name))
+        .map(({ name, role }) => ({
+          id: `${name}/set-aside`,
+          lane: name,
+          machine: name,
+          title: `stop its ${role === 'etcd' ? '' : 'API server and '}etcd member, and move the data aside`,
+          why: describeSide(side),
+          run: async (ctx, { fleet }) => {
+            const host = fleet.machine(name);
+            await host.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);
+            await endNow(ctx, host, 'kube-apiserver');
+            await endMember(ctx, host, 'set-aside');
+          },
+        })),
+  };
+}

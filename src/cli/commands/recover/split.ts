@@ -1,0 +1,44 @@
+import { Option } from 'commander';
+import { recoverSplit } from '../../../change/recovery/recover-split.ts';
+import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { renderPlan } from '../../screens/plan-screen.ts';
+
+export const command: CommandDefinition = {
+  kind: 'SplitRecovery',
+  description:
+    'For etcd members that disagree about who is in the cluster. Stops the API servers and etcd members of one side, and moves their data to /var/lib/etcd/removed-…. Writes that only this side accepted are not in the cluster afterwards. Asks for the name of the cluster first.',
+  examples: [
+    ['quorate recover split --discard cp1', ''],
+    ['quorate recover split --discard cp1 --confirm demo', 'without asking'],
+  ],
+  takes: ['cluster', 'act'],
+  options: [
+    new Option('--discard <machines>', 'all machines of the side to give up: cp1')
+      .argParser((text: string) => text.split(',').filter(Boolean))
+      .makeOptionMandatory(),
+    new Option('--confirm <name>', 'the name of the cluster, instead of typing it'),
+  ],
+};
+
+interface SplitFlags {
+  readonly discard: readonly string[];
+  readonly confirm?: string;
+}
+
+export async function run(session: Session, { options }: Call<SplitFlags>): Promise<Result> {
+  const spec = await session.spec();
+  const names = options.discard.join(', ');
+  const report = await recoverSplit(session.ctx, spec, {
+    discard: options.discard,
+    confirm: async (plan) => {
+      session.show((theme) => renderPlan(plan, theme));
+      const question = `Writes that only ${names} accepted will be lost. Type the name of the cluster to continue:`;
+      await session.confirmName(question, spec.name, options.confirm);
+    },
+  });
+  return {
+    data: report,
+    text: ({ style, glyphs }) =>
+      `${style.green(glyphs.ok)} etcd is stopped on ${names}, and its data is set aside\nnext: ${style.cyan('quorate recover')}`,
+  };
+}

@@ -1,0 +1,142 @@
+// Whether etcd has more than one history. Cluster IDs do not show it: a cluster that is founded again has the old ID.
+import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { sleep } from '../../core/wait.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { RECORD_NAME } from '../../node/cluster-record.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { FORMED_PATH } from '../../node/paths.ts';
+import type { Observed } from '../observe/observed.ts';
+import { etcdctl } from './etcdctl.ts';
+import { isMemberAt } from './members.ts';
+import { readSurvivor, type Survivor } from './survivors.ts';
+import type { ObservedEtcd, Side } from './types.ts';
+
+/** A machine with etcd data. */
+export interface Holder {
+  readonly machine: Machine;
+  readonly facts: MachineFacts;
+}
+
+/** Longer than an election timeout: a member that was just removed has noticed by then that it has no leader. */
+const CONFIRM_AFTER_MS = 2_000;
+
+/** Adds `split`. Each member is asked for its own list only if the first answer leaves a doubt. */
+export async function withSplit(ctx: Context, etcd: ObservedEtcd, holders: readonly Holder[]): Promise<ObservedEtcd> {
+  const served = holders.filter(({ facts }) => facts.files[FORMED_PATH] !== undefined);
+  if (!isInDoubt(etcd, served)) return etcd;
+  const named = served.map(({ machine: { name, address } }) => ({ name, address }));
+  const read = async () => splitAmong(await readSides(ctx, holders), named);
+  if ((await read()) === undefined) return etcd;
+  await sleep(CONFIRM_AFTER_MS, ctx);
+  const split = await read();
+  return split === undefined ? etcd : { ...etcd, split };
+}
+
+function isInDoubt({ members }: ObservedEtcd, served: readonly Holder[]): boolean {
+  const leaders = new Set(members.flatMap(({ status }) => (status && status.leaderId !== '0' ? status.leaderId : [])));
+  const isUnaccounted = ({ machine, facts }: Holder) => {
+    const member = members.find((one) => isMemberAt(one, machine.address));
+    return member === undefined || (member.status === undefined && facts.running.includes('etcd'));
+  };
+  return leaders.size > 1 || served.some(isUnaccounted);
+}
+
+async function readSides(ctx: Context, holders: readonly Holder[]): Promise<readonly Side[]> {
+  const running = holders.filter(({ facts }) => facts.running.includes('etcd'));
+  const groups = new Map<string, (Survivor & { readonly host: Machine })[]>();
+  const seen = await Promise.all(
+    running.map(async ({ machine: host }) => ({ ...(await readSurvivor(ctx, host)), host })),
+  );
+  for (const one of seen.filter(({ members }) => members.length > 0)) {
+    const ids = one.members.map(({ id }) => id).sort();
+    groups.set(ids.join(), [...(groups.get(ids.join()) ?? []), one]);
+  }
+  return Promise.all(
+    [...groups.values()].map(async (group): Promise<Side> => {
+      const serving = group.find(({ hasLeader }) => hasLeader) ?? group.find(({ answers }) => answers);
+      return {
+        machines: group.map(({ machine }) => machine),
+        members: (group[0]?.members ?? []).map(({ name, id }) => name || id).sort(),
+        leaderId: serving?.hasLeader ? serving.status?.leaderId : undefined,
+        revision: serving?.status?.revision,
+        recorded: serving && (await readRecorded(ctx, serving.host)),
+      };
+    }),
+  );
+}
+
+/** From the member's own data, because the endpoint may lead to either side. */
+async function readRecorded(ctx: Context, machine: Machine): Promise<Side['recorded']> {
+  const argv = etcdctl(
+    'get',
+    `/registry/configmaps/kube-system/${RECORD_NAME}`,
+    '--consistency=s',
+    '--print-value-only',
+  );
+  const { exitCode, stdout } = await machine.exec(ctx, argv, { allowFailure: true, timeoutMs: 15_000 });
+  const addresses = [...stdout.matchAll(/"address":"([^"]+)"/g)].map(([, address = '']) => address);
+  const isUnreadable = exitCode !== 0 || (addresses.length === 0 && stdout.trim() !== '');
+  return isUnreadable ? undefined : addresses;
+}
+
+/**
+ * The sides, if two of them lead, or if one leads alone that cannot show that it ever knew the others. A member that
+ * was removed, or is behind, is no split. `served`: machines with data that have been part of the cluster. Pure.
+ */
+export function splitAmong(
+  sides: readonly Side[],
+  served: readonly { readonly name: string; readonly address: string }[],
+): readonly Side[] | undefined {
+  const led = sides.filter(({ leaderId }) => leaderId !== undefined);
+  const disowns = ({ members, recorded = [] }: Side) => {
+    const outside = served.filter(({ name }) => !members.includes(name));
+    return 2 * outside.length >= served.length && outside.some(({ address }) => !recorded.includes(address));
+  };
+  if (new Set(led.map(({ leaderId }) => leaderId)).size < 2 && !led.some(disowns)) return undefined;
+  const isPlaced = (name: string) => sides.some(({ machines }) => machines.includes(name));
+  const rest = served.map(({ name }) => name).filter((name) => !isPlaced(name));
+  return [...sides, ...(rest.length === 0 ? [] : [{ machines: rest, members: [] }])];
+}
+
+/** The sides of a split. One side alone: the cluster has served before, and etcd has started over without its data. */
+export function splitOf({ etcd, kube, machines }: Partial<Observed>): readonly Side[] | undefined {
+  if (etcd === undefined || etcd.split !== undefined) return etcd?.split;
+  const all = Object.values(machines ?? {});
+  const hasFormed = all.some(({ facts }) => facts?.files[FORMED_PATH] !== undefined);
+  const isEmpty = kube !== undefined && kube.record === undefined && Object.keys(kube.addons).length === 0;
+  if (!hasFormed || !isEmpty) return undefined;
+  const members = etcd.members.map(({ name, id }) => name || id).sort();
+  const status = etcd.members.find((member) => member.status !== undefined)?.status;
+  const holders = all.flatMap(({ name, facts }) => (facts?.hasEtcdData && members.includes(name) ? name : []));
+  return [{ machines: holders, members, leaderId: status?.leaderId, revision: status?.revision, recorded: [] }];
+}
+
+/** It was founded after the cluster, and has none of its objects. */
+export function isRefounded({ recorded }: Side): boolean {
+  return recorded?.length === 0;
+}
+
+/** `cp1: members cp1; accepts writes at revision 212; has none of the cluster's data` */
+export function describeSide(side: Side): string {
+  const { machines, members, leaderId, revision } = side;
+  if (members.length === 0) return `${machines.join(', ')}: etcd data, and no member responds`;
+  const serves = leaderId === undefined ? 'no leader' : 'accepts writes';
+  return [
+    `${machines.join(', ')}: members ${members.join(', ')}`,
+    revision === undefined ? serves : `${serves}, revision ${revision}`,
+    ...(isRefounded(side) ? ["started without the cluster's data"] : []),
+  ].join('; ');
+}
+
+export function splitTitle(sides: readonly Side[]): string {
+  return sides.length > 1 ? 'etcd members disagree about who is in the cluster' : 'etcd has started over without data';
+}
+
+/** Any change would act on the word of one side, and could discard the other. Throws ETCD_SPLIT. */
+export function refuseSplit(observed: Partial<Observed>): void {
+  const sides = splitOf(observed);
+  if (sides === undefined) return;
+  const lines = sides.map((side) => `  ${describeSide(side)}`);
+  throw new QuorateError('ETCD_SPLIT', [splitTitle(sides), ...lines].join('\n'), { data: { sides } });
+}

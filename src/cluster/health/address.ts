@@ -1,0 +1,58 @@
+// A machine whose address has changed. doctor, plan, up and recover give the advice that is written here.
+import { findByName } from '../../core/per-object.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
+import { differsIn } from '../../spec/local-differences.ts';
+import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import type { Rule, Situation } from './situations.ts';
+
+/** The addresses that a machine has instead of the one in cluster.yaml; undefined if it has that one. */
+export function otherAddresses({ endpoint, networking }: ClusterSpec, facts: MachineFacts): string[] | undefined {
+  // Without iproute2, which quorate installs, addresses are unknown.
+  if (facts.interface !== '' || (facts.addresses.length === 0 && facts.cluster === undefined)) return undefined;
+  const pods = parseCidr(networking.podSubnet);
+  const isOfPods = (address: string) => pods !== undefined && cidrContains(pods, parseIPv4(address) ?? 0);
+  return facts.addresses.filter((address) => address !== endpoint.vip && !isOfPods(address));
+}
+
+/** How a machine of the cluster gets in with the new address that cluster.yaml has for it. */
+export function rejoin(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation, 'command' | 'does'> {
+  const isLast = [controlPlanes(spec), etcdMachines(spec)].some((all) => all.length === 1 && all[0]?.name === name);
+  return isLast
+    ? {
+        command: 'quorate restore latest',
+        does: 'restores the newest backup at the new address; later writes are lost',
+      }
+    : { command: `quorate machine replace ${name}`, does: 'removes it from the cluster, and joins it again' };
+}
+
+/** For a machine of the cluster that has lost the address in cluster.yaml. */
+export function addressFix(spec: ClusterSpec, machine: MachineSpec, [other = 'the new address']: string[]): string {
+  const { name, address } = machine;
+  return `give ${name} the address ${address} again; or write ${other} into cluster.yaml, then: ${rejoin(spec, machine).command}`;
+}
+
+export const changedAddresses: Rule = (spec, { machines, kube }) =>
+  spec.machines.flatMap((machine): Situation[] => {
+    const { name, address } = machine;
+    const about = { id: 'address-changed', machine: name } as const;
+    const former = findByName(kube?.record?.machines, name)?.address ?? address;
+    if (former !== address && findByName(kube?.nodes, name) !== undefined) {
+      const found = [`the cluster knows ${name} at ${former}, and cluster.yaml has ${address}`];
+      return [{ ...about, title: `${name} has another address`, found, ...rejoin(spec, machine) }];
+    }
+    const facts = machines[name]?.facts;
+    const others = facts?.cluster === undefined ? undefined : otherAddresses(spec, facts);
+    if (others === undefined) return [];
+    const found = [`no interface has ${address}; it has ${others.join(', ') || 'none'}`];
+    const repair = differsIn('power', machine)
+      ? {
+          command: `quorate machine stop ${name} && quorate machine start ${name}`,
+          does: `boots it with its address; or write the new one into cluster.yaml, then: ${rejoin(spec, machine).command}`,
+        }
+      : {
+          command: `quorate machine exec ${name} -- ip -brief address`,
+          does: `shows its interfaces; ${addressFix(spec, machine, others)}`,
+        };
+    return [{ ...about, title: `${name} has lost its address`, found, ...repair }];
+  });

@@ -1,0 +1,153 @@
+// Situations in which etcd has no leader, or more than one history.
+import { STAND_IN_DIR } from '../../node/paths.ts';
+import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { describeSide, isRefounded, splitOf, splitTitle } from '../etcd/split.ts';
+import type { Observed } from '../observe/observed.ts';
+import { quorum } from '../quorum.ts';
+import { clusterView, type MemberView, standInHolder } from '../view.ts';
+import type { Rule, Situation } from './situations.ts';
+
+/** Gives up a side only if that side provably has none of the cluster's data. */
+export const splitEtcd: Rule = (_spec, observed) => {
+  const sides = splitOf(observed);
+  if (sides === undefined) return [];
+  const empty = sides.find(isRefounded)?.machines;
+  const does =
+    empty === undefined
+      ? 'stops the side that you name and moves its data aside; both sides may have writes that the other lacks, so compare them first'
+      : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is only not mounted, mount it and reboot instead`;
+  const command = `quorate recover split --discard ${empty?.join(',') ?? 'MACHINES'}`;
+  return [{ id: 'etcd-split', title: splitTitle(sides), found: sides.map(describeSide), does, command }];
+};
+
+export const unfinishedRecovery: Rule = (spec, observed) => {
+  const name = standInHolder(observed);
+  if (name === undefined) return [];
+  // A machine with data is not lost.
+  const isLost = (machine: MachineSpec) => observed.machines[machine.name]?.facts?.hasEtcdData !== true;
+  const lost = etcdMachines(spec).flatMap((machine) =>
+    machine.name === name || !isLost(machine) ? [] : [machine.name],
+  );
+  return [
+    {
+      id: 'quorum-recovery-unfinished',
+      title: 'a recovery of the quorum was ended half-way',
+      found: [`${name} has stand-ins of etcd members in ${STAND_IN_DIR}`],
+      does: 'continues where it ended',
+      command: `quorate recover quorum --survivor ${name} --lost ${lost.join(',')}`,
+    },
+  ];
+};
+
+/** No member leads: are machines off, is their data gone, or do too few have any? */
+export const lostQuorum: Rule = (spec, observed) => {
+  const carriers = etcdMachines(spec);
+  const needed = quorum(carriers.length);
+  const survivors = clusterView(spec, observed)
+    .members.flatMap(({ status, machine }) => (status && machine ? [{ ...status, name: machine.name }] : []))
+    .sort((a, b) => b.raftTerm - a.raftTerm || indexOf(b) - indexOf(a));
+  const answering = survivors.map(({ name }) => name);
+  const off = carriers.filter(({ name }) => observed.machines[name]?.state === 'stopped');
+  const holding = carriers.filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
+  const silent = carriers.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
+  const found = carriers.map((machine) => `${machine.name}: ${stateOf(observed, machine, answering)}`);
+  const names = (machines: readonly MachineSpec[]) => machines.map(({ name }) => name);
+  if (spec.machines.every(({ name }) => observed.machines[name]?.state === 'stopped')) return [allOff(found)];
+  // Their disks may have the newest data.
+  if (off.length > 0) return [someOff(names(off), found)];
+  if (holding.length + silent.length === 0) return [totalLoss(found)];
+  // A member that has restarted responds to no client until it has a quorum.
+  const [best] = [...answering, ...names(holding).filter((name) => runsEtcd(observed, name))];
+  const lost = names(carriers).filter((name) => !names(holding).includes(name));
+  if (best !== undefined && holding.length < needed) return [forGood(best, lost, found, silent)];
+  if (holding.length < needed && silent.length > 0) return [unreachable(names(silent), found)];
+  return [
+    {
+      id: 'etcd-silent',
+      title: 'etcd does not answer, although its machines have data',
+      found,
+      does: 'starts what does not run, and says what keeps it from running',
+      command: 'quorate up',
+    },
+  ];
+};
+
+function runsEtcd({ machines }: Observed, name: string): boolean {
+  return machines[name]?.facts?.running.includes('etcd') === true;
+}
+
+function someOff(names: readonly string[], found: readonly string[]): Situation {
+  return {
+    id: 'quorum-lost-machines-down',
+    title: `the quorum is lost because ${names.length === 1 ? 'a machine is' : 'machines are'} switched off`,
+    found,
+    does: 'boots them; etcd goes on by itself as soon as a majority is back, and nothing is lost',
+    command: `quorate machine start ${names.join(' ')}`,
+  };
+}
+
+/** Their disks could not be inspected, so no advice may count their data as lost. */
+function unreachable(names: readonly string[], found: readonly string[]): Situation {
+  return {
+    id: 'quorum-lost-machines-down',
+    title: `the state of etcd is unknown because ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} unreachable`,
+    found,
+    does: 'shows why; bring them back. If they are permanently lost, see docs/runbooks/quorum-lost-for-good.md',
+    command: 'quorate doctor',
+  };
+}
+
+/** The last entry of the log that a member has applied. */
+function indexOf({ raftAppliedIndex, raftIndex }: NonNullable<MemberView['status']>): number {
+  return raftAppliedIndex ?? raftIndex;
+}
+
+/** For example after the host of local machines has rebooted. */
+function allOff(found: readonly string[]): Situation {
+  return {
+    id: 'quorum-lost-machines-down',
+    title: 'all machines are switched off',
+    found,
+    does: 'boots all of them, with the data that they had',
+    command: 'quorate machine start',
+  };
+}
+
+function forGood(
+  survivor: string,
+  lost: readonly string[],
+  found: readonly string[],
+  silent: readonly MachineSpec[],
+): Situation {
+  const wait =
+    silent.length === 0
+      ? ''
+      : ` As long as ${silent.map(({ name }) => name).join(' or ')} may come back with its data, bring it back instead: then nothing has to be done.`;
+  return {
+    id: 'quorum-lost-for-good',
+    title: 'the quorum is lost, and what is left is no majority',
+    found,
+    does: `ONLY if ${lost.join(' and ')} will never come back with data: ends what is left of them, makes the survivor a cluster of its own with every write on its disk, and lets new members join.${wait}`,
+    command: `quorate recover quorum --survivor ${survivor} --lost ${lost.join(',')}`,
+  };
+}
+
+/** Only backups are left. */
+export function totalLoss(found: readonly string[]): Situation {
+  return {
+    id: 'all-control-planes-lost',
+    title: 'no machine has any data of etcd left',
+    found,
+    does: 'restores the newest backup on the machines of cluster.yaml, new or old; what was written after it is gone. If a disk for /var/lib/etcd is only not mounted, mount it instead',
+    command: 'quorate restore latest',
+  };
+}
+
+function stateOf(observed: Observed, { name }: MachineSpec, answering: readonly string[]): string {
+  const seen = observed.machines[name];
+  if (seen?.state === 'absent') return 'does not exist';
+  if (seen?.state === 'stopped') return 'is switched off';
+  if (seen?.facts === undefined) return 'is unreachable';
+  if (!seen.facts.hasEtcdData) return 'has no data of etcd';
+  return answering.includes(name) ? 'its member answers, without a leader' : 'has data; its member does not answer';
+}

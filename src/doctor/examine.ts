@@ -1,0 +1,102 @@
+// What is wrong with a cluster, including what `doctor` and `plan` know. `status` and `recover` both show it.
+import { refuseImpossibleChanges } from '../change/engine/guard.ts';
+import { type Situation, situationsOf } from '../cluster/health/situations.ts';
+import { observe } from '../cluster/observe/observe.ts';
+import type { Observed } from '../cluster/observe/observed.ts';
+import { clusterView } from '../cluster/view.ts';
+import type { Context } from '../core/context.ts';
+import { QuorateError } from '../core/errors.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import { ETCD_PEER_PORT } from '../spec/ports.ts';
+import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
+import { attemptsByMachine } from './machines/connections.ts';
+import { lookRequests, type MachineResult, machineProblems } from './machines/index.ts';
+import type { MachineQuestion } from './machines/types.ts';
+
+export interface Examination {
+  /** The most serious first. */
+  readonly situations: readonly Situation[];
+  /** Problems of machines, as in `quorate plan`. */
+  readonly checks: readonly MachineResult[];
+}
+
+/** Dials between the etcd machines too, if a member has no leader. Throws only ABORTED. */
+export async function examine(ctx: Context, fleet: Fleet, observed: Observed): Promise<Examination> {
+  const { spec } = fleet;
+  if (cutOffMembers(spec, observed).length === 0) return judge(spec, observed, observed);
+  const requests = Object.entries(lookRequests(spec, { onlyNew: false, diskMs: 0 }));
+  const looks = Object.fromEntries(requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)));
+  return judge(spec, observed, await observe(ctx, fleet, { parts: [], looks }));
+}
+
+/** `probed`: the same machines, with the results of their probes. Pure. */
+export function judge(spec: ClusterSpec, observed: Observed, probed: MachineQuestion['observed']): Examination {
+  if (clusterView(spec, observed).life === 'new') return { situations: [], checks: [] };
+  const checks = machineProblems({ spec, observed: probed });
+  const found = situationsOf(spec, observed, blockedMembers(spec, observed, probed, checks));
+  // These have situations of their own.
+  const isKnown = ({ id }: MachineResult) =>
+    id === 'machine-address' && found.some((one) => one.id === 'address-changed');
+  const unfit = checks.filter((check) => check.state === 'failed' && !isKnown(check)).map(unfitMachine);
+  const refused = found.length === 0 ? [] : refusal(spec, observed, found);
+  // The other repairs would count data as lost that is only out of reach.
+  if (refused.length > 0 && Object.values(observed.machines).some(({ facts }) => facts?.isEtcdDiskAway))
+    return { situations: refused, checks };
+  const firstUp = found.findIndex(({ command }) => command.includes('quorate up'));
+  const at = firstUp < 0 ? found.length : firstUp;
+  return { situations: [...refused, ...found.slice(0, at), ...unfit, ...found.slice(at)], checks };
+}
+
+/** Machines whose etcd member runs with its data, and follows no leader. */
+function cutOffMembers(spec: ClusterSpec, observed: Observed): readonly string[] {
+  return etcdMachines(spec).flatMap(({ name }) => {
+    const { facts, member } = clusterView(spec, observed).machine(name);
+    return facts?.hasEtcdData && facts.running.includes('etcd') && member?.follows === undefined ? [name] : [];
+  });
+}
+
+/** Replacing such a member would discard good data, and the new one could not join. */
+function blockedMembers(
+  spec: ClusterSpec,
+  observed: Observed,
+  probed: MachineQuestion['observed'],
+  checks: readonly MachineResult[],
+): readonly Situation[] {
+  const blocked = [...attemptsByMachine({ spec, observed: probed })].flatMap(([to, { silent }]) =>
+    silent.filter(({ port }) => port === ETCD_PEER_PORT).map(({ from }) => ({ from, to })),
+  );
+  return cutOffMembers(spec, observed).flatMap((name): Situation[] => {
+    const own = blocked.filter(({ from, to }) => from === name || to === name);
+    if (own.length === 0) return [];
+    const check = checks.find(({ id, machines }) => id === 'machine-reachability' && machines.includes(name));
+    return [
+      {
+        id: 'node-cut-off',
+        title: `the etcd member of ${name} is cut off from the others`,
+        found: own.map(({ from, to }) => `${from} does not reach port ${ETCD_PEER_PORT} of ${to}`),
+        does: `shows its firewall; ${check?.fix ?? 'open the port between the machines'}`,
+        command: `quorate machine exec ${name} -- nft list ruleset`,
+        machine: name,
+      },
+    ];
+  });
+}
+
+function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
+  const does = `shows every check of the machines; the fix for this one: ${fix}`;
+  return { id: 'up-refused', title: evidence, found: [`check failed: ${title}`], does, command: 'quorate doctor' };
+}
+
+/** What would make every repair stop, such as a refused SSH key or an edit that the cluster cannot follow. */
+function refusal(spec: ClusterSpec, observed: Observed, found: readonly Situation[]): readonly Situation[] {
+  try {
+    refuseImpossibleChanges(spec, observed);
+    return [];
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    if (found.some(({ id, command }) => id === 'etcd-split' || error.hint.endsWith(command))) return [];
+    const [title = '', ...lines] = error.message.split('\n').map((line) => line.trim());
+    const does = `shows whether the refusal (${error.code}) is gone; first: ${error.hint}`;
+    return [{ id: 'up-refused', title, found: lines, does, command: 'quorate plan' }];
+  }
+}

@@ -1,0 +1,14 @@
+// A released version of quorate, from this repository's history.
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { ROOT } from './cli.ts';
+
+/** Returns the directory, which the caller removes. */
+export async function checkOutRelease(commit: string): Promise<string> {
+  const checkout = await mkdtemp(join(tmpdir(), 'quorate-release-'));
+  await execa('git', ['archive', commit], { cwd: ROOT, buffer: { stdout: false } }).pipe('tar', ['-xC', checkout]);
+  await execa('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: checkout });
+  return checkout;
+}

@@ -1,0 +1,89 @@
+// When etcd counts as split, and what commands do then.
+import { describe, expect, it } from 'vitest';
+import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { chosenSide } from '../../../../src/change/recovery/recover-split.ts';
+import { splitAmong, splitOf } from '../../../../src/cluster/etcd/split.ts';
+import type { Side } from '../../../../src/cluster/etcd/types.ts';
+import { situationsOf } from '../../../../src/cluster/health/situations.ts';
+import type { Observed } from '../../../../src/cluster/observe/observed.ts';
+import { controlPlanes } from '../../../../src/spec/types.ts';
+import { healthyCluster } from '../../../helpers/observed.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
+
+const spec = makeSpec();
+const healthy = await healthyCluster(spec);
+const served = controlPlanes(spec);
+const recorded = served.map(({ address }) => address);
+const ALL = ['cp1', 'cp2', 'cp3'];
+
+const REFOUNDED: Side = { machines: ['cp1'], members: ['cp1'], leaderId: 'a0', revision: 210, recorded: [] };
+const REAL: Side = { machines: ['cp2', 'cp3'], members: ALL, leaderId: 'a1', revision: 9000, recorded };
+
+/** As cp1 tells it. */
+function splitInto(...split: readonly Side[]): Observed {
+  return { ...healthy, etcd: { members: healthy.etcd?.members.slice(0, 1) ?? [], alarms: [], split } };
+}
+
+const advice = (observed: Observed) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
+
+describe('etcd is split', () => {
+  it('if two sides have a leader', () => {
+    expect(splitAmong([REFOUNDED, REAL], served)).toEqual([REFOUNDED, REAL]);
+  });
+
+  it('if one member leads alone and has no record of the others, which are down', () => {
+    const down = { machines: ['cp2', 'cp3'], members: [] };
+    for (const addresses of [[], recorded.slice(0, 1), undefined]) {
+      const alone = { ...REFOUNDED, recorded: addresses };
+      expect(splitAmong([alone], served)).toEqual([alone, down]);
+    }
+  });
+
+  it('but not if members were removed by hand', () => {
+    const removed = { machines: ['cp2', 'cp3'], members: ALL };
+    expect(splitAmong([{ ...REFOUNDED, recorded }, removed], served)).toBeUndefined();
+  });
+
+  it('but not if a member is cut off, or has not seen the last change of members', () => {
+    const behind = { machines: ['cp1'], members: ['cp1', 'cp2'], recorded };
+    expect(splitAmong([behind, REAL], served)).toBeUndefined();
+    expect(splitAmong([{ ...behind, leaderId: REAL.leaderId }, REAL], served)).toBeUndefined();
+  });
+});
+
+describe('etcd has started over', () => {
+  const kube = healthy.kube ?? expect.fail();
+
+  it('if the cluster has served, and none of its objects is left', () => {
+    const empty = { ...healthy, kube: { ...kube, record: undefined, addons: {} } };
+    expect(advice(empty)).toEqual([['etcd-split', 'quorate recover split --discard cp1,cp2,cp3']]);
+    expect(() => makePlan(spec, empty)).toThrow('etcd has started over');
+  });
+
+  it('but not if only the cluster record was deleted', () => {
+    expect(splitOf({ ...healthy, kube: { ...kube, record: undefined } })).toBeUndefined();
+  });
+});
+
+describe('in a split cluster', () => {
+  it('no plan is made', () => {
+    expect(() => makePlan(spec, splitInto(REFOUNDED, REAL))).toThrow(expect.objectContaining({ code: 'ETCD_SPLIT' }));
+  });
+
+  it('recover gives up the side that started without data, and nothing else', () => {
+    expect(advice(splitInto(REFOUNDED, REAL))).toEqual([['etcd-split', 'quorate recover split --discard cp1']]);
+  });
+
+  it('recover leaves the choice to the operator if both sides have data', () => {
+    const observed = splitInto({ ...REFOUNDED, recorded }, REAL);
+    expect(advice(observed)).toEqual([['etcd-split', 'quorate recover split --discard MACHINES']]);
+  });
+
+  it('recover split keeps the only side with data, and takes no part of a side', () => {
+    const sides = [REFOUNDED, REAL];
+    expect(chosenSide(sides, ['cp1'])).toBe(REFOUNDED);
+    expect(() => chosenSide(sides, ['cp3', 'cp2'])).toThrow("no other side has the cluster's data");
+    expect(() => chosenSide(sides, ['cp2'])).toThrow('all machines of one side');
+    expect(() => chosenSide(undefined, ['cp1'])).toThrow('etcd is not split');
+  });
+});
