@@ -1,0 +1,80 @@
+// An operator who runs commands, and does what `quorate recover` says afterwards.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
+import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
+import type { Situation } from '../../src/cluster/health/situations.ts';
+import { interrupt } from '../support/interrupt.ts';
+import { loseForGood } from '../support/loss.ts';
+import { DEADLINE_MS, until } from '../support/wait.ts';
+import type { Cluster } from './cluster.ts';
+import type { Ledger } from './ledger.ts';
+import type { OperationStep } from './plan.ts';
+
+export const say = (text: string): void => void process.stdout.write(`    ${text}\n`);
+
+export async function operate(cluster: Cluster, ledger: Ledger, step: OperationStep): Promise<void> {
+  const { operation, machines, shape, killedAfter } = step;
+  cluster.edit(shape);
+  if (operation === 'restore') return restore(cluster, ledger);
+  if (operation === 'recover-quorum') return loseQuorum(cluster, ledger, machines);
+  const commands = {
+    replace: ['machine', 'replace', ...machines],
+    renew: ['certs', 'renew', '--machine', ...machines],
+  };
+  const words = operation === 'replace' || operation === 'renew' ? commands[operation] : ['up'];
+  if (killedAfter === undefined) return void (await cluster.must(...words));
+  const { signal, output } = await interrupt(cluster.argv(words), { steps: killedAfter });
+  expect(signal, output.slice(-2_000)).toBe('SIGKILL');
+}
+
+/** Without writes in between, so that the backup has all that were acknowledged. */
+async function restore(cluster: Cluster, ledger: Ledger): Promise<void> {
+  await ledger.pause();
+  await cluster.must('etcd', 'snapshot', 'save');
+  await cluster.must('restore', 'latest');
+  ledger.resume();
+}
+
+/** The survivor gets every write first: those that only the others have are lost with their disks. */
+async function loseQuorum(cluster: Cluster, ledger: Ledger, lost: readonly string[]): Promise<void> {
+  await ledger.pause();
+  for (const name of cluster.shape.planes) await cluster.mustOn(name, 'etcdctl get / >/dev/null');
+  await loseForGood(lost, cluster.file, cluster.name);
+  ledger.resume();
+}
+
+async function diagnose(cluster: Cluster): Promise<Diagnosis> {
+  const { stdout, stderr, exitCode } = await cluster.run('recover', '-o', 'json');
+  expect([0, 6, 7], stderr).toContain(exitCode);
+  return JSON.parse(stdout) as Diagnosis;
+}
+
+/** Waits until `recover` knows what to do. */
+export function firstAdvice(cluster: Cluster): Promise<Situation> {
+  return until('recover names a situation', async () => (await diagnose(cluster)).situations[0], { everyMs: 3_000 });
+}
+
+/** Such a command shows something, and leaves the repair to the machine's owner. */
+export const onlyShows = ({ command }: Situation): boolean =>
+  /^quorate (machine (exec|logs)|doctor|plan|kubectl .* describe)/.test(command);
+
+/** Runs the first advice until there is none. A command that changes the cluster must not be refused. */
+export async function followAdvice(cluster: Cluster): Promise<void> {
+  let deadline = Date.now() + DEADLINE_MS;
+  for (let commands = 0; ; ) {
+    const { situations, problems } = await diagnose(cluster);
+    const [first] = situations;
+    if (first === undefined && problems.length === 0) return;
+    const state = JSON.stringify({ situations, problems }, null, 1);
+    expect(commands, `the advice goes in a circle: ${state}`).toBeLessThan(6);
+    if (Date.now() > deadline) expect.fail(`recover has no repair: ${state}`);
+    if (first === undefined || onlyShows(first)) {
+      await sleep(3_000);
+      continue;
+    }
+    say(`${first.title}: ${first.command}`);
+    for (const part of first.command.split(' && ')) await cluster.must(...part.split(' ').slice(1));
+    commands += 1;
+    deadline = Date.now() + DEADLINE_MS;
+  }
+}

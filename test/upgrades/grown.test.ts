@@ -1,0 +1,73 @@
+// quorate 0.1.0 grows a cluster from one control plane to three. Its first member can then found a second cluster.
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { Cluster } from '../histories/cluster.ts';
+import { expectMembersAgree, expectOneHistory, readOrigin } from '../histories/invariants.ts';
+import { Ledger } from '../histories/ledger.ts';
+import { MISHAPS } from '../histories/mishaps.ts';
+import { firstAdvice, followAdvice, say } from '../histories/operator.ts';
+import { mustRun } from '../support/cli.ts';
+import { checkOutRelease } from '../support/release.ts';
+import { until } from '../support/wait.ts';
+
+const RELEASE = 'c5ed887188e116ab2c83318f97e7de48717ed59c';
+
+const cluster = new Cluster(249);
+let checkout = '';
+let origin = '';
+let ledger: Ledger;
+
+async function startCp1AloneWithoutDisk(): Promise<void> {
+  await MISHAPS.partition.inject(cluster, ['cp1']);
+  await MISHAPS['missing-disk'].inject(cluster, ['cp1']);
+}
+
+async function rebootCp1(): Promise<void> {
+  await MISHAPS['missing-disk'].repair?.(cluster, 'cp1');
+}
+
+beforeAll(async () => {
+  checkout = await checkOutRelease(RELEASE);
+  const upAsReleased = () => mustRun(cluster.argv(['up']), { launcher: join(checkout, 'quorate') });
+  await cluster.must('down');
+  await upAsReleased();
+  cluster.edit({ ...cluster.shape, planes: ['cp1', 'cp2', 'cp3'] });
+  await upAsReleased();
+  origin = await readOrigin(cluster, 'cp2');
+  ledger = new Ledger(await cluster.must('kubeconfig'));
+});
+
+afterAll(async () => {
+  await ledger?.pause();
+  await cluster.must('down');
+  for (const directory of [checkout, cluster.directory]) if (directory !== '') await rm(directory, { recursive: true });
+});
+
+it('splits without an up; status and recover say so, and up changes nothing', async () => {
+  await startCp1AloneWithoutDisk();
+  await expect(expectOneHistory(cluster, origin)).rejects.toThrow('split brain');
+  await until('recover sees the split', async () => (await firstAdvice(cluster)).id === 'etcd-split' || undefined);
+  const { stdout } = await cluster.run('recover');
+  say(stdout);
+  expect(stdout).toContain('to repair it: quorate recover split --discard cp1\n');
+  expect(await cluster.must('status')).toContain('etcd members disagree about who is in the cluster');
+  for (const words of [['up'], ['etcd', 'member', 'replace', 'cp2'], ['etcd', 'snapshot', 'save']])
+    expect((await cluster.run(...words)).stderr, words.join(' ')).toContain('code: ETCD_SPLIT');
+  await rebootCp1();
+  await cluster.must('health', '--wait', '10m');
+});
+
+it('is safe after one up, and loses no acknowledged write', async () => {
+  ledger.resume();
+  await cluster.must('up');
+  await startCp1AloneWithoutDisk();
+  await ledger.grow(10);
+  await expectOneHistory(cluster, origin);
+  expect(await readOrigin(cluster, 'cp1')).toBe('');
+  await rebootCp1();
+  await followAdvice(cluster);
+  await expectMembersAgree(cluster);
+  expect(await ledger.lost()).toEqual([]);
+  say(`${ledger.size} acknowledged writes, none lost`);
+});
