@@ -2,7 +2,7 @@
 // addresses.
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { openAuthority } from '../../src/certificates/pki/certificate.ts';
+import { loadCa } from '../../src/certificates/pki/certificate.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, keyPath } from '../../src/certificates/pki/names.ts';
 import type { SharedMaterial } from '../../src/certificates/pki/shared.ts';
 import type { Observed } from '../../src/cluster/observe/observed.ts';
@@ -52,7 +52,7 @@ async function fullFacts(
 
 /** Different ones on every worker: reading the same one again and again would be too easy. */
 async function kubeletCertificates({ name }: MachineSpec, material: SharedMaterial): Promise<Record<string, string>> {
-  const issue = await openAuthority(material.authorities.ca);
+  const issue = await loadCa(material.authorities.ca);
   const subject = { commonName: `system:node:${name}`, organizations: ['system:nodes'], ttlMs: YEAR_MS };
   const request = { ...subject, sans: [], usages: ['client' as const] };
   const [client, serving] = await Promise.all([issue(request, Date.now()), issue(request, Date.now())]);

@@ -1,7 +1,7 @@
 // What the controls of `quorate security check` would see of a machine with the files that quorate renders for it.
 import { posix } from 'node:path';
 import { parse } from 'yaml';
-import { flagsOf, type Program, type ProgramName, type SeenMachine } from '../../src/security/machine.ts';
+import { flagsOf, type Program, type ProgramName, type SecurityFacts } from '../../src/security/machine.ts';
 
 export interface PlainFile {
   readonly path: string;
@@ -10,7 +10,7 @@ export interface PlainFile {
 }
 
 /** `objects`: what is applied to the API, for kube-proxy. */
-export function renderedMachine(name: string, files: readonly PlainFile[], objects: readonly object[]): SeenMachine {
+export function renderedMachine(name: string, files: readonly PlainFile[], objects: readonly object[]): SecurityFacts {
   const textOf = (path: string) => files.find((file) => file.path === path)?.content;
   const pods = files
     .filter(({ path }) => path.startsWith('/etc/kubernetes/manifests/'))

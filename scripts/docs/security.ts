@@ -4,14 +4,14 @@ import { CATALOGUE } from '../../src/node/catalogue.ts';
 import { filesOf } from '../../src/node/component.ts';
 import { BENCHMARK, type Control } from '../../src/security/control.ts';
 import { CONTROLS, SECTIONS, sectionOf } from '../../src/security/controls/index.ts';
-import type { SeenMachine } from '../../src/security/machine.ts';
+import type { SecurityFacts } from '../../src/security/machine.ts';
 import { demoSpec } from '../../src/spec/init.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { code, page, table } from './markdown.ts';
 import { renderedMachine } from './rendered-machine.ts';
 
 /** Programs and configuration of a machine of the demo cluster. */
-function seenMachine(spec: ClusterSpec, machine: MachineSpec): SeenMachine {
+function seenMachine(spec: ClusterSpec, machine: MachineSpec): SecurityFacts {
   const facts = parseMachineFacts('', machine.address, { fromMs: 0, toMs: 0 });
   const components = CATALOGUE.filter(({ id }) => id === 'static-pods' || id === 'kubelet');
   const files = components.flatMap((component) =>
@@ -26,7 +26,7 @@ function seenMachine(spec: ClusterSpec, machine: MachineSpec): SeenMachine {
 }
 
 /** What the control finds in a new cluster; for files and objects, what it expects. */
-function quorateValue(control: Control, spec: ClusterSpec, machine: SeenMachine): string {
+function quorateValue(control: Control, spec: ClusterSpec, machine: SecurityFacts): string {
   const finding = 'on' in control ? control.look(machine, spec) : undefined;
   if (finding === undefined || finding.verdict === 'unseen') return control.expects;
   if (finding.verdict === 'good' || control.owner === 'you') return finding.found;

@@ -20,9 +20,9 @@ import {
   type StoredArchive,
   type StoreProblem,
 } from './archive/store.ts';
-import { type FoundBackup, findBackup, type OpenOptions, withOpenBackup } from './open-backup.ts';
+import { type FoundBackup, findBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 
-export interface BackupOptions extends DriverOptions, OpenOptions {}
+export interface BackupOptions extends DriverOptions, OpenBackupOptions {}
 
 /** Throws ABORTED only; places that do not answer are in the list. */
 export function listBackups(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<ArchiveList> {

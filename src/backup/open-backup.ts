@@ -43,7 +43,7 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
 export type OpenBackup = Omit<OpenArchive, 'close'>;
 
 /** What the user gives to open a backup. */
-export interface OpenOptions extends KeyFiles {
+export interface OpenBackupOptions extends KeyFiles {
   /** Asked for the programs before the network. */
   readonly bundle?: BundleOpener;
 }
@@ -56,7 +56,7 @@ export async function withOpenBackup<T>(
   ctx: Context,
   fleet: Fleet,
   found: FoundBackup,
-  { bundle, ...keyFiles }: OpenOptions,
+  { bundle, ...keyFiles }: OpenBackupOptions,
   work: (backup: OpenBackup) => Promise<T>,
   cluster: string = fleet.spec.name,
 ): Promise<T> {

@@ -15,7 +15,7 @@ import type { RehearsalState } from '../node/facts.ts';
 import { BACKUP_STATE_DIR } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type Content, differences, readContentHere } from './archive/content.ts';
-import { findBackup, type OpenBackup, type OpenOptions, withOpenBackup } from './open-backup.ts';
+import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { type BackupPrograms, programsToRehearse } from './programs.ts';
 import {
   apiGet,
@@ -55,7 +55,7 @@ export async function rehearseBackup(
   ctx: Context,
   spec: ClusterSpec,
   wanted: string,
-  options: DriverOptions & OpenOptions = {},
+  options: DriverOptions & OpenBackupOptions = {},
 ): Promise<RehearsalReport> {
   const startMs = Date.now();
   const at = new Date(startMs).toISOString();

@@ -1,7 +1,7 @@
 // `quorate restore`: replaces the state of the cluster with that of a backup, whatever its machines contain now.
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
-import { createAuthority } from '../certificates/pki/certificate.ts';
+import { createCa } from '../certificates/pki/certificate.ts';
 import { certificatesIn } from '../certificates/pki/inspect.ts';
 import { AUTHORITIES, certificatePath, keyPath, SHARED_PATHS } from '../certificates/pki/names.ts';
 import { encryptionMark } from '../certificates/pki/rotation.ts';
@@ -21,13 +21,13 @@ import { QuorateError } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions.ts';
 import { type ArchiveMeta, CLUSTER_ENTRY } from './archive/format.ts';
-import { findBackup, type OpenBackup, type OpenOptions, withOpenBackup } from './open-backup.ts';
+import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
 import { proveRestore, resumeNodes, startApiServers, whenApiWasReady } from './restore/start.ts';
 
 export interface RestoreOptions extends ChangeOptions {
-  readonly keys: OpenOptions;
+  readonly keys: OpenBackupOptions;
   /** When the command began; default: now. */
   readonly startedMs?: number;
 }
@@ -145,7 +145,7 @@ async function archivedKeys(ctx: Context, { files }: OpenBackup): Promise<Shared
     found[path] = text && path.endsWith('.crt') ? certificatesIn(text)[0] : text;
   }
   if (found[keyPath('etcd/ca')] === undefined) {
-    const etcd = await createAuthority(AUTHORITIES['etcd/ca'], Date.now());
+    const etcd = await createCa(AUTHORITIES['etcd/ca'], Date.now());
     found[certificatePath('etcd/ca')] = etcd.certificate;
     found[keyPath('etcd/ca')] = etcd.privateKey;
   }
@@ -163,7 +163,7 @@ export async function writeArchivedSpec(
   ctx: Context,
   spec: ClusterSpec,
   wanted: string,
-  keys: OpenOptions,
+  keys: OpenBackupOptions,
   path: string,
 ): Promise<WrittenSpec> {
   const fleet = openFleet(ctx, spec);

@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { createAuthority, type KeyPair, openAuthority } from '../certificates/pki/certificate.ts';
+import { createCa, type KeyPair, loadCa } from '../certificates/pki/certificate.ts';
 import { databaseDeadlineMs, LARGE_REQUEST, LARGE_REQUEST_FLAG } from '../cluster/etcd/deadline.ts';
 import { type Background, startBackground } from '../core/background.ts';
 import { runCommand } from '../core/command.ts';
@@ -44,8 +44,8 @@ const UNREADABLE_MS = 20_000;
 /** Makes certificates and chooses ports. Nothing runs yet. */
 export async function prepareScratch(directory: string, programs: BackupPrograms): Promise<ScratchCluster> {
   const nowMs = Date.now();
-  const authority = await createAuthority('quorate-rehearsal-ca', nowMs);
-  const issue = await openAuthority(authority);
+  const authority = await createCa('quorate-rehearsal-ca', nowMs);
+  const issue = await loadCa(authority);
   const sans = [HOST, 'localhost'];
   const usages = ['server', 'client'] as const;
   // system:masters bypasses RBAC.

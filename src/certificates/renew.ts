@@ -19,8 +19,8 @@ import { renewingMachines } from '../node/components/renewal.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { type ClusterSpec, isNode, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { type ExpectedCertificate, leavesOf } from './pki/expected.ts';
-import { daysLeft, readable } from './pki/inspect.ts';
-import { AUTHORITY_NAMES, certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from './pki/names.ts';
+import { daysLeft, tryParseCertificate } from './pki/inspect.ts';
+import { CA_NAMES, certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from './pki/names.ts';
 import { RENEW_BELOW_DAYS } from './pki/problems.ts';
 import { type CertificateChoice, refuseUnknownChoice } from './survey.ts';
 
@@ -44,8 +44,8 @@ export function renewCertificates(
 /** What an authority has signed expires with it. */
 function refuseExpiredAuthorities({ machines, takenAtMs }: Observed): void {
   for (const { name, facts } of Object.values(machines)) {
-    for (const path of AUTHORITY_NAMES.map(certificatePath)) {
-      const notAfter = readable(facts?.certificates[path])?.notAfter;
+    for (const path of CA_NAMES.map(certificatePath)) {
+      const notAfter = tryParseCertificate(facts?.certificates[path])?.notAfter;
       if (notAfter === undefined || notAfter.getTime() > takenAtMs) continue;
       const text = `the authority ${path} of ${name} expired on ${notAfter.toISOString().slice(0, 10)}`;
       throw new QuorateError('PKI_INVALID', text, {
@@ -60,7 +60,7 @@ export function hasExpired(spec: ClusterSpec, observed: Observed): boolean {
   return renewingMachines(spec).some((machine) => {
     const certificates = observed.machines[machine.name]?.facts?.certificates ?? {};
     return leavesOf(spec, machine).some(({ path }) => {
-      const info = readable(certificates[path]);
+      const info = tryParseCertificate(certificates[path]);
       return info !== undefined && info.notAfter.getTime() <= observed.takenAtMs;
     });
   });
@@ -121,7 +121,7 @@ function renewalSteps(
 
 /** -1 for a missing or unreadable certificate. */
 function daysOf({ certificates }: MachineFacts, { path }: ExpectedCertificate, nowMs: number): number {
-  const info = readable(certificates[path]);
+  const info = tryParseCertificate(certificates[path]);
   return info === undefined ? -1 : daysLeft(info, nowMs);
 }
 

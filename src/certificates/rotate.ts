@@ -5,14 +5,15 @@ import { openCluster } from '../change/open-cluster.ts';
 import { PHASES } from '../change/phases/index.ts';
 import { refuseConflicts } from '../change/steps/certificates.ts';
 import { ROTATION_COMMANDS, rotationOf } from '../change/steps/rotation-state.ts';
+import { type BehindWorkloads, keyOf, workloadsBehind } from '../cluster/kube/ca-bundle.ts';
 import { awaitKube } from '../cluster/kube/connect.ts';
-import { type BehindWorkloads, keyOf, workloadsBehind } from '../cluster/kube/trusted-authority.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { formatDuration } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { awaitEncryptionConfig, encryptSecrets, publishCaBundle } from './activate-rotation.ts';
 import { ENCRYPTION_CONFIG_PATH } from './pki/names.ts';
 import {
   encryptionMark,
@@ -27,7 +28,6 @@ import {
 } from './pki/rotation.ts';
 import { sharingMachines } from './pki/shared.ts';
 import { afterWriting, completeStage, rotationMaterial, STAGE_TITLES, writeStage } from './rotation-files.ts';
-import { awaitEncryptionConfig, encryptSecrets, publishAuthorities } from './take-effect.ts';
 
 export interface RotateOptions extends Omit<ChangeOptions, 'confirm'> {
   readonly kind: RotationKind;
@@ -128,7 +128,7 @@ function stagePlan(
   const expected = (observed: Observed) => afterWriting(spec, observed, state, material);
   if (kind !== 'encryption') {
     const changesTrust = kind === 'authorities' && ['trust', 'distrust', 'restore'].includes(stage);
-    const publish = changesTrust ? [publishAuthorities(restartWorkloads)] : [];
+    const publish = changesTrust ? [publishCaBundle(restartWorkloads)] : [];
     return { phases: [write], expected, rest: [...PHASES, ...publish, completeStage(state)] };
   }
   const content = stageContents(state, material)[ENCRYPTION_CONFIG_PATH] ?? '';

@@ -13,10 +13,10 @@ import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { renderScript } from '../node/script.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { createAuthority, newPrivateKey, publicKeyOf } from './pki/certificate.ts';
+import { createCa, newPrivateKey, publicKeyOf } from './pki/certificate.ts';
 import {
   AUTHORITIES,
-  AUTHORITY_NAMES,
+  CA_NAMES,
   certificatePath,
   ENCRYPTION_CONFIG_PATH,
   keyPath,
@@ -92,8 +92,8 @@ async function makeNew(kind: RotationKind, before: SharedContents): Promise<Shar
     const key = { name: nextKeyName(encryptionKeys(text)), secret: randomBytes(32).toString('base64') };
     return { [ENCRYPTION_CONFIG_PATH]: withEncryptionKeys(text, [key]) };
   }
-  const pairs = AUTHORITY_NAMES.map(async (name) => {
-    const { certificate, privateKey } = await createAuthority(AUTHORITIES[name], Date.now());
+  const pairs = CA_NAMES.map(async (name) => {
+    const { certificate, privateKey } = await createCa(AUTHORITIES[name], Date.now());
     return { [certificatePath(name)]: certificate, [keyPath(name)]: privateKey };
   });
   return Object.assign({}, ...(await Promise.all(pairs)));

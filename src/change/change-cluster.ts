@@ -27,8 +27,8 @@ import {
   skippedMachines,
 } from './engine/plan.ts';
 import { createToolbox, type ToolboxOptions } from './engine/toolbox.ts';
-import { knowRelease } from './known-release.ts';
-import { type DriverOptions, type OpenCluster, observePatiently, openFleet } from './open-cluster.ts';
+import { ensureReleaseKnown } from './known-release.ts';
+import { type DriverOptions, type OpenCluster, observeWithRetries, openFleet } from './open-cluster.ts';
 import type { Phase } from './step.ts';
 
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
@@ -100,7 +100,7 @@ export function changeCluster<T>(
   };
   const run = () =>
     recorded(ctx, spec, settings.verb, async () => {
-      await knowRelease(ctx, spec, settings);
+      await ensureReleaseKnown(ctx, spec, settings);
       return await work(change);
     });
   if (settings.isMinor) return run();
@@ -203,7 +203,7 @@ function run(
   settings: ChangeSettings,
 ): Promise<ApplyResult> {
   return withOperatorLock(ctx, fleet, seen, settings.verb, async (alone) => {
-    const observed = await (plan.ignoresApi ? observe(alone, fleet, MACHINES_ONLY) : observePatiently(alone, fleet));
+    const observed = await (plan.ignoresApi ? observe(alone, fleet, MACHINES_ONLY) : observeWithRetries(alone, fleet));
     if (!plan.ignoresApi) refuseUnreadable(observed);
     const planned = planOf(fleet.spec, observed, plan);
     if (hasMore(planned, agreed)) {

@@ -9,7 +9,7 @@ import { type FleetOptions, openFleet } from './open-cluster.ts';
 const ANSWER_MS = 15_000;
 
 /** Throws as learnRelease. A machine that runs the release answers for hosts without a network. */
-export async function knowRelease(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<void> {
+export async function ensureReleaseKnown(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<void> {
   const { kubernetesVersion: version } = spec;
   if (isKnownRelease(version)) return;
   const fleet = openFleet(ctx, spec, options);

@@ -44,7 +44,7 @@ const READ_DEADLINE_MS = 60_000;
 const READ_PAUSE_MS = 2_000;
 
 /** Observes everything; tries again while an API server is ready but cannot be read. Throws only ABORTED. */
-export async function observePatiently(
+export async function observeWithRetries(
   ctx: Context,
   fleet: Fleet,
   looks: ObserveOptions['looks'] = {},
@@ -77,13 +77,13 @@ export async function openCluster(
   looks: ObserveOptions['looks'] = {},
 ): Promise<OpenCluster> {
   const fleet = openFleet(ctx, spec, options);
-  const observed = await observePatiently(ctx, fleet, looks);
+  const observed = await observeWithRetries(ctx, fleet, looks);
   const leaving = leavingMachines(spec, observed);
   const found = withFormerNetwork(spec, observed);
   if (leaving.length === 0 && found === spec) return { fleet, observed };
   const whole = openFleet(ctx, found, { ...options, leaving });
   if (leaving.length === 0) return { fleet: whole, observed };
-  return { fleet: whole, observed: await observePatiently(ctx, whole, looks) };
+  return { fleet: whole, observed: await observeWithRetries(ctx, whole, looks) };
 }
 
 /** A machine of cluster.yaml. Throws MACHINE_NOT_FOUND. */

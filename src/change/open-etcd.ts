@@ -10,7 +10,7 @@ import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
-import { isRunning } from './machine/running.ts';
+import { isRunning } from './machine/processes.ts';
 import { type FleetOptions, type OpenCluster, openCluster } from './open-cluster.ts';
 
 /** openCluster for changes of etcd itself. Throws ETCD_UNAVAILABLE, with what each machine says. */
@@ -22,7 +22,7 @@ export async function openEtcd(ctx: Context, spec: ClusterSpec, options: FleetOp
 }
 
 /** Asks etcd only. Throws ETCD_UNAVAILABLE, with what each machine says. */
-export async function lookAtEtcd(ctx: Context, fleet: Fleet): Promise<ObservedEtcd> {
+export async function inspectEtcd(ctx: Context, fleet: Fleet): Promise<ObservedEtcd> {
   try {
     return await readEtcd(ctx, machinesOf(fleet));
   } catch {

@@ -1,6 +1,6 @@
 // What the commands that change a cluster share: the plan before the question, and the result after it.
 import type { ComponentOrigins } from '../artifacts/stock.ts';
-import type { LonelyKey } from '../backup/archive/keys.ts';
+import type { UncopiedKey } from '../backup/archive/keys.ts';
 import type { ChangeReport } from '../change/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
 import { FAMILIES } from '../core/error-codes.ts';
@@ -9,9 +9,9 @@ import type { Theme } from '../core/terminal/theme.ts';
 import { formatDuration } from '../core/wait.ts';
 import type { Result } from './command.ts';
 import type { Briefing } from './confirm.ts';
-import { lonelyKeyLines } from './screens/lonely-key.ts';
 import { originsLine } from './screens/origins.ts';
 import { planWarnings, renderPlan } from './screens/plan-screen.ts';
+import { uncopiedKeyLines } from './screens/uncopied-key.ts';
 import type { Session } from './session.ts';
 
 /** Shows the plan and asks. With --yes it only shows the warnings. */
@@ -37,7 +37,7 @@ export function changeResult<R extends ChangeReport>(
 
 /** How a change ended, and the commands to type next. */
 function renderChange(
-  report: ChangeReport & { readonly backupKey?: LonelyKey; readonly components?: ComponentOrigins },
+  report: ChangeReport & { readonly backupKey?: UncopiedKey; readonly components?: ComponentOrigins },
   theme: Theme,
 ): string {
   const { style, glyphs } = theme;
@@ -65,7 +65,7 @@ function renderChange(
     `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`)),
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
-    ...(backupKey === undefined ? [] : ['', ...lonelyKeyLines(backupKey, theme)]),
+    ...(backupKey === undefined ? [] : ['', ...uncopiedKeyLines(backupKey, theme)]),
     ...(changes === 0 ? [] : next),
     ...(components === undefined ? [] : ['', originsLine(components, theme)]),
   ].join('\n');

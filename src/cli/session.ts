@@ -10,11 +10,11 @@ import { defaultTimeFactor } from '../core/time-factor.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type Audience, type Briefing, brief, confirm, confirmName } from './confirm.ts';
 import type { GlobalOptions } from './global-options.ts';
+import { watchInProgress } from './in-progress.ts';
 import type { Io } from './io.ts';
 import { makeRenderer } from './render/renderer.ts';
 import { handleSignals, leaveSignalsToChild } from './signals.ts';
 import { watchTimeouts } from './timeout-hint.ts';
-import { watchUnderWay } from './under-way.ts';
 
 export interface Session {
   readonly ctx: Context;
@@ -55,7 +55,7 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   for (const password of proxyPasswords(io.env)) redactor.add(password);
   const renderer = makeRenderer(io, options);
   const journal = createJournal(redactor);
-  const underWay = watchUnderWay();
+  const underWay = watchInProgress();
   const timeouts = watchTimeouts();
   for (const { onEvent } of [renderer, journal, underWay, timeouts]) bus.subscribe(onEvent);
   const warnings = new Set<string>();

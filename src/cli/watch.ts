@@ -5,7 +5,7 @@ import type { Theme } from '../core/terminal/theme.ts';
 import type { Picture } from '../dashboard/monitor/picture.ts';
 import type { PictureSource } from '../dashboard/monitor/source.ts';
 import { API_VERSION } from './command.ts';
-import type { renderStatus, Section } from './commands/status.ts';
+import type { renderStatus, StatusSection } from './commands/status.ts';
 import type { Io, OutStream } from './io.ts';
 import type { Session } from './session.ts';
 
@@ -79,7 +79,7 @@ function writeJson(out: OutStream, picture: Picture): void {
 /** The whole status with its time. */
 function snapshot(
   { takenAtMs, status, situations }: Picture,
-  news: readonly Section[],
+  news: readonly StatusSection[],
   theme: Theme,
   render: typeof renderStatus,
 ): string {
@@ -87,7 +87,7 @@ function snapshot(
 }
 
 /** Without monitoring, alerts are unknown. */
-function alertSection({ alerts }: Picture, { style }: Theme, most = Number.POSITIVE_INFINITY): Section {
+function alertSection({ alerts }: Picture, { style }: Theme, most = Number.POSITIVE_INFINITY): StatusSection {
   const title = 'Alerts';
   if (alerts === undefined) return { title, lines: [] };
   if (alerts.length === 0) return { title, lines: ['none'] };

@@ -16,7 +16,7 @@ interface FieldChange {
 }
 
 /** `machine` is absent for the endpoint. */
-export interface Change {
+export interface TerraformChange {
   readonly change: 'add' | 'update' | 'remove';
   readonly machine?: string;
   readonly fields: readonly FieldChange[];
@@ -24,8 +24,8 @@ export interface Change {
 
 export interface Comparison {
   /** New machines, and other values of known ones. */
-  readonly changes: readonly Change[];
-  readonly endpoint?: Change;
+  readonly changes: readonly TerraformChange[];
+  readonly endpoint?: TerraformChange;
   /** In cluster.yaml only. */
   readonly missing: readonly string[];
   /** Behind the same name is another machine. */
@@ -38,7 +38,7 @@ const MACHINES = ['spec', 'machines'] as const;
 export function compareMachines(spec: ClusterSpec, found: TerraformOutputs, kept: readonly string[]): Comparison {
   const known = new Map(spec.machines.map((machine) => [machine.name, machine]));
   const names = new Set(found.machines.map(({ name }) => name));
-  const changes = found.machines.flatMap((machine): Change[] => {
+  const changes = found.machines.flatMap((machine): TerraformChange[] => {
     const old = known.get(machine.name);
     const fields = fieldsOf(machine).filter(({ field, to }) => !isDeepStrictEqual(old && fieldOf(old, field), to));
     if (fields.length === 0) return [];
@@ -68,7 +68,7 @@ export function asFound(spec: ClusterSpec, { machines }: TerraformOutputs, missi
 }
 
 /** The text of cluster.yaml after the changes. Throws SPEC_INVALID if an entry cannot be removed. */
-export function withChanges(text: string, spec: ClusterSpec, changes: readonly Change[]): string {
+export function withChanges(text: string, spec: ClusterSpec, changes: readonly TerraformChange[]): string {
   const indexOf = (name?: string) => spec.machines.findIndex((machine) => machine.name === name);
   const updates = changes.filter(({ change }) => change === 'update');
   const edits = updates.flatMap(({ machine, fields }): Edit[] =>
@@ -87,7 +87,7 @@ export function withChanges(text: string, spec: ClusterSpec, changes: readonly C
 }
 
 /** Below the last machine of its role. It takes the same key for SSH. */
-function withMachine(text: string, spec: ClusterSpec, { machine: name, fields }: Change): string {
+function withMachine(text: string, spec: ClusterSpec, { machine: name, fields }: TerraformChange): string {
   const value = new Map(fields.map(({ field, to }) => [field, to]));
   const role = value.get('role');
   const listed = valueAt(text, MACHINES) as readonly { readonly role?: unknown }[];

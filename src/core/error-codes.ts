@@ -21,11 +21,11 @@ export const FAMILIES = {
 } as const;
 
 /** Errors of one exit code: what a script can tell apart without reading the text. */
-export type Family = keyof typeof FAMILIES;
+export type ErrorFamily = keyof typeof FAMILIES;
 
 /** What is said of each code. */
 export type ErrorTable = Readonly<
-  Record<string, { readonly family: Family; readonly meaning: string; readonly hint: string }>
+  Record<string, { readonly family: ErrorFamily; readonly meaning: string; readonly hint: string }>
 >;
 
 /**

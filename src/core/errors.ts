@@ -1,5 +1,5 @@
 // The one error class. Its codes are in error-codes.ts.
-import { ERRORS, type ErrorCode, FAMILIES, type Family } from './error-codes.ts';
+import { ERRORS, type ErrorCode, type ErrorFamily, FAMILIES } from './error-codes.ts';
 import type { ErrorData } from './events.ts';
 
 interface QuorateErrorOptions {
@@ -24,7 +24,7 @@ export class QuorateError extends Error {
     this.data = data;
   }
 
-  get family(): Family {
+  get family(): ErrorFamily {
     return ERRORS[this.code].family;
   }
 

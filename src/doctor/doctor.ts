@@ -7,7 +7,7 @@ import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, thisHost } from './host/index.ts';
 import { isLocal, warning } from './host/types.ts';
-import { judgeMachines, lookRequests, type MachineResult } from './machines/index.ts';
+import { inspectionRequests, judgeMachines, type MachineResult } from './machines/index.ts';
 import { seenMachines } from './machines/types.ts';
 
 export interface DoctorReport {
@@ -56,7 +56,7 @@ async function checkMachines(
   // Only root can enter local machines; a check of this host reports that.
   if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [] };
   const fleet = openFleet(ctx, spec, options);
-  const looks = lookRequests(spec, { onlyNew: false, diskMs: DISK_MS });
+  const looks = inspectionRequests(spec, { onlyNew: false, diskMs: DISK_MS });
   const observed = await observe(ctx, fleet, { parts: [], looks });
   const answers = answerResults(spec, observed);
   const seen = seenMachines({ spec, observed });

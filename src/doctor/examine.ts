@@ -10,7 +10,7 @@ import type { Fleet } from '../machines/fleet.ts';
 import { ETCD_PEER_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { attemptsByMachine } from './machines/connections.ts';
-import { lookRequests, type MachineResult, machineProblems } from './machines/index.ts';
+import { inspectionRequests, type MachineResult, machineProblems } from './machines/index.ts';
 import type { MachineQuestion } from './machines/types.ts';
 
 export interface Examination {
@@ -24,7 +24,7 @@ export interface Examination {
 export async function examine(ctx: Context, fleet: Fleet, observed: Observed): Promise<Examination> {
   const { spec } = fleet;
   if (cutOffMembers(spec, observed).length === 0) return judge(spec, observed, observed);
-  const requests = Object.entries(lookRequests(spec, { onlyNew: false, diskMs: 0 }));
+  const requests = Object.entries(inspectionRequests(spec, { onlyNew: false, diskMs: 0 }));
   const looks = Object.fromEntries(requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)));
   return judge(spec, observed, await observe(ctx, fleet, { parts: [], looks }));
 }

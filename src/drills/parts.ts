@@ -1,12 +1,12 @@
 // What drills are made of. Tests replace some of it.
-import { observePatiently } from '../change/open-cluster.ts';
+import { observeWithRetries } from '../change/open-cluster.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { readHistory } from './history/read-history.ts';
 import type { Judges } from './judging/assemble-report.ts';
 import { judgeRun, summarize } from './judging/judge.ts';
-import { whyNot } from './planning/why-not.ts';
+import { whyNot } from './planning/skip-reasons.ts';
 import { removeWorkload } from './probes/workload.ts';
 import { healOutstanding } from './running/healing.ts';
 import { runScenario } from './running/run-scenario.ts';
@@ -36,7 +36,7 @@ export function partsOf({ parts = {} }: PartsOptions): DrillParts {
     readHistory,
     judgeRun,
     summarize,
-    observe: observePatiently,
+    observe: observeWithRetries,
     ...parts,
   };
 }

@@ -6,7 +6,7 @@ import { messageOf, QuorateError } from '../core/errors.ts';
 import { isProcessAlive } from '../core/process.ts';
 import { parseJson } from '../core/text.ts';
 import { assembleReport, type JudgedRun, judgeAll } from './judging/assemble-report.ts';
-import type { DrillReport, RunReport } from './judging/report-model.ts';
+import type { DrillReport, DrillRunReport } from './judging/report-model.ts';
 import { type DrillParts, type PartsOptions, partsOf } from './parts.ts';
 import { renderDrillHtml } from './report/html/page.tsx';
 import { renderJUnit } from './report/junit.ts';
@@ -16,7 +16,7 @@ import { findRun, pruneRuns, RUN_FILES, type StoredRun, saveManifest, writeDurab
 export async function finishRun(
   ctx: Context,
   run: StoredRun,
-  runs: readonly RunReport[],
+  runs: readonly DrillRunReport[],
   parts: DrillParts,
 ): Promise<DrillReport> {
   const { manifest, directory } = run;

@@ -9,9 +9,9 @@ import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
 import { describeConditions, evaluate } from '../cluster/health/condition.ts';
 import { PRESENT_CONDITIONS } from '../cluster/health/health.ts';
-import { isOutside } from '../cluster/kube/way.ts';
+import { isOutside } from '../cluster/kube/api-route.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
-import { offWords } from '../cluster/off.ts';
+import { poweredOffText } from '../cluster/powered-off.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { processIdentity } from '../core/process.ts';
@@ -20,7 +20,7 @@ import { abortError, throwIfAborted } from '../core/wait.ts';
 import { type ClusterSpec, machinesOf, type Role } from '../spec/types.ts';
 import { cleanUp } from './heal.ts';
 import { judgeStored } from './judging/assemble-report.ts';
-import type { DrillReport, RunReport } from './judging/report-model.ts';
+import type { DrillReport, DrillRunReport } from './judging/report-model.ts';
 import { type DrillParts, type PartsOptions, partsOf } from './parts.ts';
 import { type BlastRadius, blastRadius, scenarioRadius } from './planning/blast-radius.ts';
 import {
@@ -58,7 +58,7 @@ export interface DrillOptions extends DriverOptions, ToolboxOptions, PartsOption
   /** Gets what the drills may take away, before anything is broken. Throws to decline. */
   readonly confirm: (radius: BlastRadius, seed: number) => Promise<void>;
   /** Gets each repetition once it is judged. */
-  readonly onRun?: (run: RunReport) => void;
+  readonly onRun?: (run: DrillRunReport) => void;
   /** How long to wait for a healthy cluster after a repetition that failed, milliseconds. */
   readonly healthDeadlineMs?: number;
 }
@@ -181,7 +181,7 @@ function refuseUnhealthy(spec: ClusterSpec, observed: Observed): void {
   throw new QuorateError('DRILL_NOT_STEADY', [`cluster ${spec.name} is not healthy:`, ...lines].join('\n'), {
     data: { conditions },
     // If all machines are off, `quorate health` would say no more.
-    ...(offWords(Object.values(observed.machines)) === undefined ? {} : { hint: 'run: quorate up' }),
+    ...(poweredOffText(Object.values(observed.machines)) === undefined ? {} : { hint: 'run: quorate up' }),
   });
 }
 
@@ -190,7 +190,7 @@ async function runRepetitions(ctx: Context, drill: Drill): Promise<DrillResult> 
   const { scenarios, repeat, seed, options, tools } = drill;
   const plan = planRepetitions(scenarios.runnable, repeat, seed);
   const total = plan.length;
-  const reports: RunReport[] = [];
+  const reports: DrillRunReport[] = [];
   let run = await createRun(await manifestOf(drill));
   const { id: runId, cluster } = run.manifest;
   ctx.emit('drill.started', { run: runId, cluster, scenarios: scenarios.runnable.length, repeat, total, seed });
@@ -231,7 +231,7 @@ async function runRepetitions(ctx: Context, drill: Drill): Promise<DrillResult> 
 
 interface Done {
   readonly run: StoredRun;
-  readonly report: RunReport;
+  readonly report: DrillRunReport;
   /** Why no other repetition may follow. */
   readonly stopped: string | undefined;
 }

@@ -161,7 +161,7 @@ export const survivesPowerCuts: Goal = {
     ),
 };
 
-export const avoidsSilentServers: Goal = {
+export const avoidsUnreachableServers: Goal = {
   id: 'silent-api-server',
   title: 'clients can write while any API server does not answer',
   isTrial: true,

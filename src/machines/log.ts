@@ -20,14 +20,14 @@ export const COMPONENTS = [
   'keepalived',
   ...NETWORK_PODS,
 ] as const;
-export type Component = (typeof COMPONENTS)[number];
+export type LogComponent = (typeof COMPONENTS)[number];
 
 export interface LogOptions {
   readonly lines: number;
   /** Continue until the context is aborted. */
   readonly follow: boolean;
   /** Absent: the whole journal. */
-  readonly component?: Component;
+  readonly component?: LogComponent;
 }
 
 const POD_LOG_SCRIPT = renderScript(podLog);
@@ -53,7 +53,7 @@ export function logArguments(
   ];
 }
 
-function isPodOf({ role }: Pick<MachineSpec, 'role'>, component: Component | undefined): boolean {
+function isPodOf({ role }: Pick<MachineSpec, 'role'>, component: LogComponent | undefined): boolean {
   const isStatic = role === 'control-plane' && STATIC_PODS.some((name) => name === component);
   return isStatic || NETWORK_PODS.some((name) => name === component);
 }

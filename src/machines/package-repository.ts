@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BundleFile, PACKAGE_INDEX, repositoryOf } from '../artifacts/bundle/format.ts';
-import { type Component, purl } from '../artifacts/bundle/sbom.ts';
+import { purl, type SbomComponent } from '../artifacts/bundle/sbom.ts';
 import { hostFile, textFile } from '../artifacts/bundle/write.ts';
 import { goArch } from '../artifacts/components.ts';
 import { downloadPackages, withSources } from '../artifacts/download/apt.ts';
@@ -17,7 +17,7 @@ import { HOST_PACKAGES } from './packages.ts';
 
 export interface PackageRepository {
   readonly files: readonly BundleFile[];
-  readonly components: readonly Component[];
+  readonly components: readonly SbomComponent[];
 }
 
 /**
@@ -56,7 +56,7 @@ async function describe(ctx: Context, system: string, path: string, downloaded: 
   const { stdout: control } = await runCommand(ctx, ['dpkg-deb', '--field', path]);
   const fieldOf = (field: string) => new RegExp(`^${field}: (.*)$`, 'm').exec(control)?.[1] ?? '';
   const [distribution = ''] = system.split('-');
-  const component: Component = {
+  const component: SbomComponent = {
     type: 'library',
     name: fieldOf('Package'),
     version: fieldOf('Version'),

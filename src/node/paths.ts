@@ -77,7 +77,7 @@ export const RECIPIENTS_PATH = `${BACKUP_CONFIG_DIR}/recipients`;
 export const LOCKED_IDENTITY_PATH = `${BACKUP_CONFIG_DIR}/identity.age`;
 export const S3_CREDENTIALS_PATH = `${BACKUP_CONFIG_DIR}/s3-credentials`;
 /** The private authority of the bucket's certificate, if there is one. */
-export const S3_AUTHORITY_PATH = `${BACKUP_CONFIG_DIR}/s3-ca.crt`;
+export const S3_CA_PATH = `${BACKUP_CONFIG_DIR}/s3-ca.crt`;
 /** state.json (BackupState) and rehearsal.json (RehearsalState). */
 export const BACKUP_STATE_DIR = '/var/lib/quorate/backup';
 /** Snapshots of etcd that are not encrypted: of upgrades by earlier releases, and of a restore that was killed. */

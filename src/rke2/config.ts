@@ -13,7 +13,7 @@ const SUPERVISOR_PORT = 9345;
 
 /** Hardening that RKE2 knows by name. */
 export const PROFILES = ['cis'] as const;
-export type Profile = (typeof PROFILES)[number];
+export type Rke2Profile = (typeof PROFILES)[number];
 
 /** Canal is flannel with network policies, and RKE2's default. */
 const POD_NETWORKS: Readonly<Record<Networking['cni'], string>> = {
@@ -55,7 +55,7 @@ export function rke2Machines(spec: ClusterSpec, names: readonly string[]): reado
 }
 
 /** The text of config.yaml. It has no secret: the token is in a file of its own. */
-export function rke2Config(spec: ClusterSpec, machine: MachineSpec, profile?: Profile): string {
+export function rke2Config(spec: ClusterSpec, machine: MachineSpec, profile?: Rke2Profile): string {
   const service = serviceOf(machine);
   const labels = Object.entries(kubeletLabels(machine)).map(([key, value]) => `${key}=${value}`);
   const fields = {

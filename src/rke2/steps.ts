@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { shellQuote } from '../core/text.ts';
 import { kubeletLabels, nodeLabels } from '../node/node-labels.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
-import { CONFIG_DIRECTORY, joinUrl, type Profile, type Service, serviceOf } from './config.ts';
+import { CONFIG_DIRECTORY, joinUrl, type Rke2Profile, type Service, serviceOf } from './config.ts';
 
-export interface Step {
+export interface Rke2Step {
   readonly title: string;
   /** Empty if there is nothing to type. */
   readonly commands: readonly string[];
@@ -16,14 +16,14 @@ export interface StepOptions {
   readonly directory: string;
   /** True for a cluster that does not exist yet. Otherwise all machines only join. */
   readonly isNew: boolean;
-  readonly profile?: Profile | undefined;
+  readonly profile?: Rke2Profile | undefined;
 }
 
 export function installSteps(
   spec: ClusterSpec,
   machines: readonly MachineSpec[],
   options: StepOptions,
-): readonly Step[] {
+): readonly Rke2Step[] {
   const servers = machines.filter((machine) => serviceOf(machine) === 'server');
   const agents = machines.filter((machine) => serviceOf(machine) === 'agent');
   const [first] = options.isNew ? servers : [];
@@ -46,7 +46,7 @@ function preparingSteps(
   spec: ClusterSpec,
   servers: readonly MachineSpec[],
   { directory }: StepOptions,
-): readonly Step[] {
+): readonly Rke2Step[] {
   const token = shellQuote(join(directory, 'token'));
   return [
     {
@@ -61,7 +61,7 @@ function preparingSteps(
 }
 
 /** No commands to paste here: deleting several servers at once loses the quorum. */
-function rejoiningSteps({ directory }: StepOptions): readonly Step[] {
+function rejoiningSteps({ directory }: StepOptions): readonly Rke2Step[] {
   return [
     {
       title: 'For a replaced machine, delete the old node first, one server at a time: kubectl delete node NAME',
@@ -97,7 +97,7 @@ function quotePath(path: string): string {
  * An empty `server` in a second file makes RKE2 start a new cluster. The file exists only during the first start, and
  * not at all if a server answers already.
  */
-function startingStep(spec: ClusterSpec, first: MachineSpec, options: StepOptions): Step {
+function startingStep(spec: ClusterSpec, first: MachineSpec, options: StepOptions): Rke2Step {
   const directory = `${CONFIG_DIRECTORY}/config.yaml.d`;
   const file = `${directory}/new-cluster.yaml`;
   return {
@@ -117,7 +117,7 @@ function joiningSteps(
   service: Service,
   machines: readonly MachineSpec[],
   options: StepOptions,
-): readonly Step[] {
+): readonly Rke2Step[] {
   if (machines.length === 0) return [];
   const order = service === 'server' && machines.length > 1 ? ', one after the other' : '';
   return [
@@ -148,7 +148,7 @@ function hardeningCommands(service: Service): readonly string[] {
 }
 
 /** Kubelets may not set these labels themselves. */
-function labelingStep(machines: readonly MachineSpec[]): Step {
+function labelingStep(machines: readonly MachineSpec[]): Rke2Step {
   const nodes = new Map<string, string[]>();
   for (const machine of machines) {
     const own = kubeletLabels(machine);

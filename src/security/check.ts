@@ -7,11 +7,11 @@ import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { BENCHMARK, type Control, type Finding, type SeenCluster, someOf, unseen } from './control.ts';
+import { BENCHMARK, type Control, type ControlFinding, type SeenCluster, someOf, unseen } from './control.ts';
 import { PLACES, unreadable } from './controls/flags.ts';
 import { IN_FORCE_CONTROLS } from './controls/in-force.ts';
 import { CONTROLS, isIn, SECTIONS, sectionOf } from './controls/index.ts';
-import { lookAtSecurity, type ProgramName, type SeenMachine } from './machine.ts';
+import { collectSecurityFacts, type ProgramName, type SecurityFacts } from './machine.ts';
 import { readObjects, type SeenObjects } from './objects.ts';
 
 /** Each machine costs this host a process. */
@@ -40,7 +40,7 @@ export interface CheckedControl {
   readonly fixes: readonly string[];
 }
 
-export interface Silent {
+export interface Unresponsive {
   /** A machine, or `API`. */
   readonly name: string;
   readonly reason: string;
@@ -53,7 +53,7 @@ export interface SecurityReport {
   readonly controls: readonly CheckedControl[];
   /** Checks that the benchmark lacks. `counts` leaves them out. */
   readonly inForce: readonly CheckedControl[];
-  readonly silent: readonly Silent[];
+  readonly silent: readonly Unresponsive[];
 }
 
 export interface SecurityChoice {
@@ -66,7 +66,7 @@ export interface SecurityChoice {
 /** What was seen. Without objects, the API did not answer or was not asked. */
 export interface Seen extends Omit<SeenCluster, 'objects'> {
   readonly objects?: SeenObjects;
-  readonly silent: readonly Silent[];
+  readonly silent: readonly Unresponsive[];
 }
 
 /** Throws USAGE, MACHINE_NOT_FOUND. */
@@ -100,7 +100,7 @@ export function chosenControls({ machines = [], sections = [] }: SecurityChoice)
 }
 
 async function look(ctx: Context, fleet: Fleet, names: readonly string[], asksApi: boolean): Promise<Seen> {
-  const silent: Silent[] = [];
+  const silent: Unresponsive[] = [];
   const unlessSilent = async <T>(name: string, work: Promise<T>): Promise<T | undefined> => {
     try {
       return await work;
@@ -111,12 +111,12 @@ async function look(ctx: Context, fleet: Fleet, names: readonly string[], asksAp
     }
   };
   const [machines, objects] = await Promise.all([
-    mapLimit(names, MACHINES_AT_ONCE, (name) => unlessSilent(name, lookAtSecurity(ctx, fleet.machine(name)))),
+    mapLimit(names, MACHINES_AT_ONCE, (name) => unlessSilent(name, collectSecurityFacts(ctx, fleet.machine(name)))),
     asksApi ? unlessSilent('API', connectKube(ctx, fleet).then(readObjects)) : undefined,
   ]);
   return {
     spec: fleet.spec,
-    machines: machines.filter((machine): machine is SeenMachine => machine !== undefined),
+    machines: machines.filter((machine): machine is SecurityFacts => machine !== undefined),
     ...(objects === undefined ? {} : { objects }),
     silent: silent.sort((a, b) => a.name.localeCompare(b.name)),
   };
@@ -141,7 +141,7 @@ export function judge(
   };
 }
 
-type PlacedFinding = Finding & { readonly machine?: string };
+type PlacedFinding = ControlFinding & { readonly machine?: string };
 
 function judgeControl(control: Control, seen: Seen, names: readonly string[]): CheckedControl {
   const findings = 'on' in control ? findOnMachines(control, seen, names) : [findInCluster(control, seen)];
@@ -178,7 +178,7 @@ function findOnMachines(
   });
 }
 
-function findInCluster(control: Exclude<Control, { on: unknown }>, seen: Seen): Finding {
+function findInCluster(control: Exclude<Control, { on: unknown }>, seen: Seen): ControlFinding {
   const { objects } = seen;
   if (objects === undefined) return unseen('the API did not answer');
   const empty = NEVER_EMPTY.filter((kind) => objects[kind].length === 0);
@@ -203,8 +203,8 @@ function unreadOn({ spec, machines }: Seen, name: ProgramName, flag: string): re
     });
 }
 
-function stateOf(findings: readonly Finding[], owner: Control['owner']): State {
-  const has = (verdict: Finding['verdict']) => findings.some((finding) => finding.verdict === verdict);
+function stateOf(findings: readonly ControlFinding[], owner: Control['owner']): State {
+  const has = (verdict: ControlFinding['verdict']) => findings.some((finding) => finding.verdict === verdict);
   if (has('bad')) return owner === 'you' ? 'yours' : 'failed';
   if (has('unseen')) return 'unknown';
   return has('good') ? 'passed' : 'not-applicable';

@@ -1,14 +1,14 @@
 // What a control is. One list of them (controls/index.ts) feeds `quorate security check`, its JSON and the reference
 // page docs/reference/security.md.
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
-import type { ProgramName, SeenMachine } from './machine.ts';
+import type { ProgramName, SecurityFacts } from './machine.ts';
 import type { SeenObjects } from './objects.ts';
 
 /** The benchmark whose numbers the controls have. */
 export const BENCHMARK = 'CIS Kubernetes Benchmark 1.12';
 
 /** What was seen of one machine, or of the whole cluster. */
-export interface Finding {
+export interface ControlFinding {
   /** unseen: it could not be looked at. */
   readonly verdict: 'good' | 'bad' | 'unseen';
   readonly found: string;
@@ -30,43 +30,44 @@ interface Described {
 }
 
 /** Machines that a control is about. */
-export type Place = (machine: MachineSpec, spec: ClusterSpec) => boolean;
+export type ControlPlace = (machine: MachineSpec, spec: ClusterSpec) => boolean;
 
 export interface MachineControl extends Described {
-  readonly on: Place;
+  readonly on: ControlPlace;
   /** Undefined: the machine has nothing that the control is about. */
-  look(machine: SeenMachine, spec: ClusterSpec): Finding | undefined;
+  look(machine: SecurityFacts, spec: ClusterSpec): ControlFinding | undefined;
 }
 
 /** All that was seen. Machines that did not answer are missing. */
 export interface SeenCluster {
   readonly spec: ClusterSpec;
-  readonly machines: readonly SeenMachine[];
+  readonly machines: readonly SecurityFacts[];
   readonly objects: SeenObjects;
 }
 
 export interface ClusterControl extends Described {
   /** It also goes by the configuration file of a component, which a flag names. */
   readonly reads?: readonly [program: ProgramName, flag: string];
-  look(cluster: SeenCluster): Finding;
+  look(cluster: SeenCluster): ControlFinding;
 }
 
 export type Control = MachineControl | ClusterControl;
 
-export const CONTROL_PLANES: Place = ({ role }) => role === 'control-plane';
-export const ETCD_MACHINES: Place = ({ name }, spec) => etcdMachines(spec).some((member) => member.name === name);
-export const NODES: Place = (machine) => isNode(machine);
-export const PROXIED_NODES: Place = (machine, { networking }) =>
+export const CONTROL_PLANES: ControlPlace = ({ role }) => role === 'control-plane';
+export const ETCD_MACHINES: ControlPlace = ({ name }, spec) =>
+  etcdMachines(spec).some((member) => member.name === name);
+export const NODES: ControlPlace = (machine) => isNode(machine);
+export const PROXIED_NODES: ControlPlace = (machine, { networking }) =>
   isNode(machine) && networking.cilium?.kubeProxyReplacement !== true;
 
 /** For controls of quorate's own values. */
 export const UP = 'quorate up';
 
-export function judged(isGood: boolean, found: string, fix?: string): Finding {
+export function judged(isGood: boolean, found: string, fix?: string): ControlFinding {
   return { verdict: isGood ? 'good' : 'bad', found, ...(isGood || fix === undefined ? {} : { fix }) };
 }
 
-export function unseen(found: string): Finding {
+export function unseen(found: string): ControlFinding {
   return { verdict: 'unseen', found };
 }
 

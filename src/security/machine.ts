@@ -39,7 +39,7 @@ export interface Program {
   readonly files: Readonly<Record<string, ConfigFile>>;
 }
 
-export interface SeenMachine {
+export interface SecurityFacts {
   readonly name: string;
   readonly hostname: string;
   readonly files: readonly SeenFile[];
@@ -68,13 +68,13 @@ const PATHS = [
 export const SECURITY_SCRIPT: string = renderScript(script);
 
 /** Throws MACHINE_UNREACHABLE and what a command can throw. */
-export async function lookAtSecurity(ctx: Context, machine: Machine): Promise<SeenMachine> {
+export async function collectSecurityFacts(ctx: Context, machine: Machine): Promise<SecurityFacts> {
   const argv = ['sh', '-c', SECURITY_SCRIPT, 'security', ...PATHS];
   return parseSecurity(machine.name, (await machine.exec(ctx, argv, { timeoutMs: 60_000 })).stdout);
 }
 
 /** Parses what the script prints. */
-export function parseSecurity(name: string, text: string): SeenMachine {
+export function parseSecurity(name: string, text: string): SecurityFacts {
   const records = text.split('\n').map((line) => line.split('\t'));
   const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
   const [firewall] = of('firewall').map(([data = '']) => fromBase64(data));
@@ -98,7 +98,7 @@ export function parseSecurity(name: string, text: string): SeenMachine {
 }
 
 /** Of two with the same name, one replaces the other, and the newer one counts. */
-function programsOf(words: readonly string[][], configs: readonly string[][]): SeenMachine['programs'] {
+function programsOf(words: readonly string[][], configs: readonly string[][]): SecurityFacts['programs'] {
   const pids = [...new Set(words.map(([pid = '']) => pid))].sort((a, b) => Number(a) - Number(b));
   return Object.fromEntries(
     pids.map((pid) => {

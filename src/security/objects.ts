@@ -18,14 +18,14 @@ import type { ClusterSpec } from '../spec/types.ts';
 export type { RbacV1Subject as Subject, V1Pod as Pod };
 
 /** With the name of the namespace, if it has one. */
-export type Role = V1ClusterRole | V1Role;
+export type RbacRole = V1ClusterRole | V1Role;
 export type Binding = V1ClusterRoleBinding | V1RoleBinding;
 
 export interface SeenObjects {
   readonly namespaces: readonly V1Namespace[];
   readonly pods: readonly V1Pod[];
   readonly accounts: readonly V1ServiceAccount[];
-  readonly roles: readonly Role[];
+  readonly roles: readonly RbacRole[];
   readonly bindings: readonly Binding[];
   /** Namespaces that a network policy covers. */
   readonly isolated: readonly string[];

@@ -13,7 +13,7 @@ export interface Version {
   readonly prerelease?: string;
 }
 
-export interface Verdict {
+export interface VersionVerdict {
   readonly ok: boolean;
   readonly reason: string;
 }
@@ -74,7 +74,7 @@ function compareIdentifier(a: string, b: string): number {
 }
 
 /** kubernetes.io/releases/version-skew-policy */
-export function kubeletSkew(kubelet: Version, apiServer: Version): Verdict {
+export function kubeletSkew(kubelet: Version, apiServer: Version): VersionVerdict {
   const pair = `kubelet ${formatVersion(kubelet)} with API server ${formatVersion(apiServer)}`;
   if (kubelet.major !== apiServer.major) return no(`${pair}: different major versions`);
   const distance = apiServer.minor - kubelet.minor;
@@ -85,7 +85,7 @@ export function kubeletSkew(kubelet: Version, apiServer: Version): Verdict {
 }
 
 /** Allows only upgrades, one minor version at a time. */
-export function controlPlaneUpgrade(from: Version, to: Version): Verdict {
+export function controlPlaneUpgrade(from: Version, to: Version): VersionVerdict {
   const step = `${formatVersion(from)} to ${formatVersion(to)}`;
   if (compareVersions(to, from) === 0) return yes(`${formatVersion(to)} is already running`);
   if (compareVersions(to, from) < 0) {
@@ -97,10 +97,10 @@ export function controlPlaneUpgrade(from: Version, to: Version): Verdict {
   return no(`${step} skips ${count(distance - 1, 'minor version')}: upgrade to v${from.major}.${from.minor + 1} first`);
 }
 
-function yes(reason: string): Verdict {
+function yes(reason: string): VersionVerdict {
   return { ok: true, reason };
 }
 
-function no(reason: string): Verdict {
+function no(reason: string): VersionVerdict {
   return { ok: false, reason };
 }

@@ -13,7 +13,7 @@ import {
   SNAPSHOT_ENTRY,
 } from '../../src/backup/archive/format.ts';
 import { packFiles } from '../../src/core/tar.ts';
-import { SEAL_FORMATS } from '../../src/spec/seals.ts';
+import { CIPHER_FORMATS } from '../../src/spec/backup-ciphers.ts';
 
 export const sha256 = (content: string | Uint8Array): string => createHash('sha256').update(content).digest('hex');
 
@@ -88,7 +88,7 @@ export function labelOf(meta: ArchiveMeta, name: string, sealed: Uint8Array, rec
   const { files: _files, ...facts } = meta;
   return {
     ...facts,
-    archive: name + SEAL_FORMATS.age.suffix,
+    archive: name + CIPHER_FORMATS.age.suffix,
     sizeBytes: sealed.length,
     sha256: sha256(sealed),
     recipients: [recipient],
@@ -103,7 +103,7 @@ export async function sealArchive(
   options: { readonly name?: string; readonly label?: boolean } = {},
 ): Promise<string> {
   const name = options.name ?? 'demo-20261121T114500Z-cp1';
-  const path = join(directory, name + SEAL_FORMATS.age.suffix);
+  const path = join(directory, name + CIPHER_FORMATS.age.suffix);
   const sealed = await seal(what instanceof Uint8Array ? what : await tarOf(what), recipient);
   await writeFile(path, sealed);
   if (options.label !== false && !(what instanceof Uint8Array)) {

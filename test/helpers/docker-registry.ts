@@ -5,7 +5,7 @@ import { randomUUID, sign, X509Certificate } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createAuthority } from '../../src/certificates/pki/certificate.ts';
+import { createCa } from '../../src/certificates/pki/certificate.ts';
 import { digestOf, type RemoteImage } from './registry.ts';
 
 const SERVICE = 'registry.test';
@@ -38,7 +38,7 @@ export function unpackDockerRegistry(dir: string): void {
 
 /** Starts the registry that was unpacked into `dir`; it says that tokens are given at `realm`. */
 export async function startDockerRegistry(dir: string, port: number, realm: string): Promise<DockerRegistry> {
-  const { certificate, privateKey } = await createAuthority(ISSUER, Date.now());
+  const { certificate, privateKey } = await createCa(ISSUER, Date.now());
   const bundle = join(dir, 'tokens.pem');
   writeFileSync(bundle, certificate);
   const config = join(dir, 'registry.json');

@@ -5,7 +5,7 @@ import http, { type RequestListener, type Server } from 'node:http';
 import https from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { createAuthority, openAuthority } from '../../src/certificates/pki/certificate.ts';
+import { createCa, loadCa } from '../../src/certificates/pki/certificate.ts';
 
 /** Something that listens, and how it ends. */
 export interface Place {
@@ -37,8 +37,8 @@ export async function startTlsServer(
   listener: RequestListener,
   port = 0,
 ): Promise<Place & { readonly authorityFile: string }> {
-  const authority = await createAuthority('test authority', Date.now());
-  const issue = await openAuthority(authority);
+  const authority = await createCa('test authority', Date.now());
+  const issue = await loadCa(authority);
   const request = { commonName: 'test', organizations: [], sans: names, usages: ['server'] } as const;
   const { certificate, privateKey } = await issue(request, Date.now());
   const authorityFile = join(dir, 'authority.pem');

@@ -1,5 +1,5 @@
 // Scenarios and repetitions made by hand, for tests of what is around them.
-import type { RunReport, ScenarioReport } from '../../src/drills/judging/report-model.ts';
+import type { DrillRunReport, ScenarioReport } from '../../src/drills/judging/report-model.ts';
 import { type Verdict, worst } from '../../src/drills/judging/report-model.ts';
 import type { Scenario } from '../../src/drills/scenarios/scenario.ts';
 
@@ -34,7 +34,7 @@ export function makeScenario(fields: Partial<Scenario> & { readonly name: string
 }
 
 /** A repetition with a verdict, and `acknowledged` and `lost` writes. */
-export function makeRun(fields: Partial<RunReport> & { readonly scenario: string }, lost = 0): RunReport {
+export function makeRun(fields: Partial<DrillRunReport> & { readonly scenario: string }, lost = 0): DrillRunReport {
   const verdict: Verdict = lost > 0 ? 'fail' : 'pass';
   return {
     run: 'r',
@@ -56,7 +56,7 @@ export function makeRun(fields: Partial<RunReport> & { readonly scenario: string
 }
 
 /** Repetitions of a scenario as one, without the arithmetic of the real judge. */
-export function sumUp(scenario: Scenario, runs: readonly RunReport[]): ScenarioReport {
+export function sumUp(scenario: Scenario, runs: readonly DrillRunReport[]): ScenarioReport {
   const { name, title, family, description, proves } = scenario;
   return {
     scenario: name,

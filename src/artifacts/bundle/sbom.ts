@@ -5,7 +5,7 @@ import { goArch } from '../components.ts';
 import { recipeOfBinary, recipesOfImage } from '../recipes.ts';
 import type { Artifact } from '../types.ts';
 
-export interface Component {
+export interface SbomComponent {
   readonly type: 'application' | 'container' | 'library' | 'platform';
   readonly name: string;
   readonly version: string;
@@ -20,7 +20,7 @@ export interface Component {
   readonly source?: string;
   /** Its file in the bundle. */
   readonly path?: string;
-  readonly parts?: readonly Component[];
+  readonly parts?: readonly SbomComponent[];
 }
 
 /** All projects of the catalogue have this licence. */
@@ -30,7 +30,7 @@ const UPSTREAM_LICENCE = 'Apache-2.0';
 export function componentOf(
   artifact: Artifact,
   found: { readonly sha256: string; readonly source?: Origin; readonly digest?: string; readonly path?: string },
-): Component {
+): SbomComponent {
   const { name, version } = artifact;
   const { digest, ...file } = found;
   const url = upstreamOf(artifact, found.source);
@@ -69,7 +69,7 @@ export function purl(
 export function renderSbom(
   subject: { readonly name: string; readonly version: string },
   tool: { readonly version: string },
-  components: readonly Component[],
+  components: readonly SbomComponent[],
   now = new Date(),
 ): string {
   const document = {
@@ -88,7 +88,7 @@ export function renderSbom(
   return `${JSON.stringify(document, null, 1)}\n`;
 }
 
-function render({ type, name, version, licence, purl: id, sha256, url, source, path, parts }: Component): object {
+function render({ type, name, version, licence, purl: id, sha256, url, source, path, parts }: SbomComponent): object {
   const properties = Object.entries({ 'quorate:path': path, 'quorate:source': source }).flatMap(([key, value]) =>
     value === undefined ? [] : [{ name: key, value }],
   );

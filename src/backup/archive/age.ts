@@ -3,12 +3,12 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { decodeText } from '../../core/user-text.ts';
-import { damagedArchive, lockedArchive, runOpener, type Seal, type Unsealing } from './seal.ts';
+import { type Cipher, type Decryption, damagedArchive, lockedArchive, runDecryptor } from './cipher.ts';
 
 /** The first line of every binary age file (C2SP age.md). */
 const INTRO = 'age-encryption.org/v1\n';
 
-export const age: Seal = {
+export const age: Cipher = {
   intro: INTRO,
   keyFileSuffix: '.agekey',
   newIdentity: async () => (await import('age-encryption')).generateX25519Identity(),
@@ -44,11 +44,11 @@ async function unlock(content: Uint8Array, passphrase: string): Promise<string> 
 }
 
 /** age authenticates every 64 KiB and the end. */
-async function unseal(ctx: Context, unsealing: Unsealing): Promise<void> {
+async function unseal(ctx: Context, unsealing: Decryption): Promise<void> {
   const { from, to, identities, directory } = unsealing;
   const keys = join(directory, 'identities');
   await writeFile(keys, `${identities.join('\n')}\n`, { mode: 0o600 });
-  const { exitCode, stderr } = await runOpener(ctx, unsealing, ['age', '--decrypt', '--identity', keys], {
+  const { exitCode, stderr } = await runDecryptor(ctx, unsealing, ['age', '--decrypt', '--identity', keys], {
     stdin: { file: from },
     stdoutFile: to,
   }).finally(() => rm(keys));

@@ -1,7 +1,7 @@
 // Archives in an S3 bucket, through rclone on this host.
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readAuthority, readCredentials } from '../../cluster/observe/bucket-credentials.ts';
+import { readCa, readCredentials } from '../../cluster/observe/bucket-credentials.ts';
 import { type ExecOptions, type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
@@ -9,7 +9,7 @@ import { expandHome, workDir } from '../../core/paths.ts';
 import { openScratch } from '../../core/scratch.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaledFlags } from '../../core/time-factor.ts';
-import { ARCHIVE_SUFFIXES } from '../../spec/seals.ts';
+import { ARCHIVE_SUFFIXES } from '../../spec/backup-ciphers.ts';
 import type { S3Spec } from '../../spec/types.ts';
 import { LABEL_SUFFIX, withoutSuffix } from './format.ts';
 
@@ -98,7 +98,7 @@ async function rclone(
 /** The same bucket with copies of the user's files that rclone can read, whatever program wrote them. */
 async function plainFiles(ctx: Context, s3: S3Spec, directory: string): Promise<S3Spec> {
   const credentials = await readCredentials(s3, ctx);
-  const authority = await readAuthority(s3);
+  const authority = await readCa(s3);
   const credentialsFile = join(directory, 'credentials');
   const caFile = join(directory, 'authority');
   await writeFile(credentialsFile, credentials, { mode: 0o600 });

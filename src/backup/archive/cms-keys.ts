@@ -3,8 +3,8 @@ import { createCipheriv, createPrivateKey, createPublicKey, generateKeyPair, pbk
 import { promisify } from 'node:util';
 import { QuorateError } from '../../core/errors.ts';
 import { decodeText } from '../../core/user-text.ts';
+import type { CipherKeys } from './cipher.ts';
 import { integer, NULL, objectId, octets, sequence } from './der.ts';
-import type { SealKeys } from './seal.ts';
 
 const PEM = { type: 'pkcs8', format: 'pem' } as const;
 const LOCKED = 'ENCRYPTED PRIVATE KEY';
@@ -19,7 +19,7 @@ const PBKDF2 = objectId('2a864886f70d01050c');
 const HMAC_SHA256 = objectId('2a864886f70d0209');
 const AES_256_CBC = objectId('60864801650304012a');
 
-export const cmsKeys: SealKeys = {
+export const cmsKeys: CipherKeys = {
   keyFileSuffix: '.pem',
   newIdentity,
   identitiesIn: (text) => text.match(/-----BEGIN (EC |)PRIVATE KEY-----[^-]+-----END \1PRIVATE KEY-----/g) ?? [],

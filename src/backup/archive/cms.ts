@@ -3,10 +3,10 @@ import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { Context } from '../../core/context.ts';
+import { type Cipher, type Decryption, damagedArchive, diskFull, lockedArchive, runDecryptor } from './cipher.ts';
 import { cmsKeys } from './cms-keys.ts';
 import { valuesIn } from './der.ts';
 import { readTar } from './read-tar.ts';
-import { damagedArchive, diskFull, lockedArchive, runOpener, type Seal, type Unsealing } from './seal.ts';
 
 /** A part is held in memory. Machines write much smaller ones. */
 const MAX_PART_BYTES = 64 * 1024 * 1024;
@@ -18,10 +18,10 @@ const TAG_BYTES = 16;
 
 const partName = (index: number): string => `part-${String(index).padStart(6, '0')}.cms`;
 
-export const cms: Seal = { ...cmsKeys, intro: `${partName(0)}\0`, unseal };
+export const cms: Cipher = { ...cmsKeys, intro: `${partName(0)}\0`, unseal };
 
 /** GCM authenticates each part. The digests in meta.json prove that the parts belong together (open.ts). */
-async function unseal(ctx: Context, unsealing: Unsealing): Promise<void> {
+async function unseal(ctx: Context, unsealing: Decryption): Promise<void> {
   let index = 0;
   // Two empty blocks end a tar.
   let blocks = 2;
@@ -44,7 +44,7 @@ async function unseal(ctx: Context, unsealing: Unsealing): Promise<void> {
 }
 
 /** undefined: no identity fits. */
-async function openPart(ctx: Context, unsealing: Unsealing, name: string, part: Buffer): Promise<Buffer | undefined> {
+async function openPart(ctx: Context, unsealing: Decryption, name: string, part: Buffer): Promise<Buffer | undefined> {
   const expectedBytes = authenticatedBytes(part);
   if (expectedBytes === undefined) throw damagedArchive(unsealing, `${name} is not a CMS message with AES-256-GCM`);
   const [key, output] = [join(unsealing.directory, 'identity'), join(unsealing.directory, 'part')];
@@ -52,7 +52,7 @@ async function openPart(ctx: Context, unsealing: Unsealing, name: string, part: 
   try {
     for (const identity of unsealing.identities) {
       await writeFile(key, `${identity}\n`, { mode: 0o600 });
-      const { exitCode, stderr } = await runOpener(ctx, unsealing, argv, { stdin: part, stdoutFile: output });
+      const { exitCode, stderr } = await runDecryptor(ctx, unsealing, argv, { stdin: part, stdoutFile: output });
       if (exitCode === 0) {
         const plain = await readFile(output);
         // openssl does not notice when its last write fails.

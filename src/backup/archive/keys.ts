@@ -6,39 +6,39 @@ import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { stateDir } from '../../core/paths.ts';
 import { decodeText } from '../../core/user-text.ts';
-import type { SealName } from '../../spec/seals.ts';
-import { ALL_SEALS, SEALS, sealOfIdentity } from './seals.ts';
+import type { CipherName } from '../../spec/backup-ciphers.ts';
+import { ALL_CIPHERS, CIPHERS, cipherOfIdentity } from './ciphers.ts';
 
 type Secrets = Pick<Context, 'redactor'>;
 
 /** A cluster's identities on this host. Each seal has a file of its own, so that age and openssl can read theirs. */
-export function identityPath(cluster: string, seal: SealName): string {
-  return join(stateDir(), 'keys', cluster + SEALS[seal].keyFileSuffix);
+export function identityPath(cluster: string, seal: CipherName): string {
+  return join(stateDir(), 'keys', cluster + CIPHERS[seal].keyFileSuffix);
 }
 
 /** None without a file. */
-export async function findIdentities(cluster: string, seal: SealName, ctx?: Secrets): Promise<readonly string[]> {
+export async function findIdentities(cluster: string, seal: CipherName, ctx?: Secrets): Promise<readonly string[]> {
   const bytes = await readFile(identityPath(cluster, seal)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return Buffer.alloc(0);
     throw error;
   });
-  const identities = SEALS[seal].identitiesIn(decodeText(bytes).text);
+  const identities = CIPHERS[seal].identitiesIn(decodeText(bytes).text);
   for (const identity of identities) ctx?.redactor.add(identity);
   return identities;
 }
 
 /** Older backups of a cluster may have another seal than its new ones. */
 export async function findAllIdentities(cluster: string, ctx?: Secrets): Promise<readonly string[]> {
-  const seals = Object.keys(SEALS) as SealName[];
+  const seals = Object.keys(CIPHERS) as CipherName[];
   return (await Promise.all(seals.map((seal) => findIdentities(cluster, seal, ctx)))).flat();
 }
 
 /** The public half of an identity. */
 export async function recipientOf(identity: string): Promise<string> {
-  return sealOfIdentity(identity).recipientOf(identity);
+  return cipherOfIdentity(identity).recipientOf(identity);
 }
 
-export interface SealingIdentity {
+export interface BackupIdentity {
   readonly identity: string;
   readonly recipient: string;
   readonly isNew: boolean;
@@ -48,10 +48,10 @@ export interface SealingIdentity {
  * The cluster's identity on this host; a new one if there is none. It is on disk before it is used: backups sealed to a
  * lost key are lost. Two processes that make one at once get the same.
  */
-export async function makeIdentity(cluster: string, seal: SealName, ctx?: Secrets): Promise<SealingIdentity> {
+export async function makeIdentity(cluster: string, seal: CipherName, ctx?: Secrets): Promise<BackupIdentity> {
   const [known] = await findIdentities(cluster, seal, ctx);
   if (known !== undefined) return { identity: known, recipient: await recipientOf(known), isNew: false };
-  const identity = await SEALS[seal].newIdentity();
+  const identity = await CIPHERS[seal].newIdentity();
   ctx?.redactor.add(identity);
   const recipient = await recipientOf(identity);
   const text = `# Opens the backups of the cluster ${cluster}; made ${new Date().toISOString()}. Keep it safe.\n# public key: ${recipient}\n${identity}\n`;
@@ -84,7 +84,7 @@ async function writeOnce(path: string, text: string): Promise<boolean> {
 
 /** Text that `age -d` or `openssl pkey` opens too. */
 export async function lockIdentity(identity: string, passphrase: string): Promise<string> {
-  return sealOfIdentity(identity).lock(identity, passphrase);
+  return cipherOfIdentity(identity).lock(identity, passphrase);
 }
 
 /** Opens a locked key file with the first passphrase that fits. Throws SEALING_KEY_UNUSABLE. */
@@ -94,7 +94,7 @@ export async function unlockIdentity(
   passphrases: readonly string[],
 ): Promise<string> {
   const content = typeof locked === 'string' ? Buffer.from(locked) : locked;
-  const seal = ALL_SEALS.find(({ isLocked }) => isLocked(content));
+  const seal = ALL_CIPHERS.find(({ isLocked }) => isLocked(content));
   let cause: unknown;
   for (const passphrase of passphrases) {
     ctx.redactor.add(passphrase);
@@ -116,16 +116,16 @@ export async function unlockIdentity(
 
 /** The identities in the text of a key file. */
 export function identitiesIn(text: string): readonly string[] {
-  return ALL_SEALS.flatMap((seal) => seal.identitiesIn(text));
+  return ALL_CIPHERS.flatMap((seal) => seal.identitiesIn(text));
 }
 
 /** Whether a key file is itself encrypted, as text or binary. */
 export function isLockedFile(content: Uint8Array): boolean {
-  return ALL_SEALS.some(({ isLocked }) => isLocked(content));
+  return ALL_CIPHERS.some(({ isLocked }) => isLocked(content));
 }
 
 /** A key that exists only on this host, which `up` and `status` mention until its owner has a copy. */
-export interface LonelyKey {
+export interface UncopiedKey {
   readonly path: string;
   /** The command that copies it. */
   readonly export: string;
@@ -134,11 +134,11 @@ export interface LonelyKey {
 }
 
 /** Beside the key. It names the copied keys by their recipients, so that a newer key counts as not copied. */
-function copiedMark(cluster: string, seal: SealName): string {
+function copiedMark(cluster: string, seal: CipherName): string {
   return `${identityPath(cluster, seal)}.copied`;
 }
 
-export async function lonelyKey(cluster: string, seal: SealName): Promise<LonelyKey | undefined> {
+export async function findUncopiedKey(cluster: string, seal: CipherName): Promise<UncopiedKey | undefined> {
   const [identity] = await findIdentities(cluster, seal).catch(() => []);
   if (identity === undefined) return undefined;
   const mark = await readFile(copiedMark(cluster, seal), 'utf8').catch(() => '');
@@ -148,14 +148,14 @@ export async function lonelyKey(cluster: string, seal: SealName): Promise<Lonely
 }
 
 /** Records that copies of the keys are kept elsewhere. Throws SEALING_KEY_UNUSABLE without a key on this host. */
-export async function confirmKeyCopy(cluster: string, seal: SealName): Promise<void> {
+export async function confirmKeyCopy(cluster: string, seal: CipherName): Promise<void> {
   const recipients = await Promise.all((await requireIdentities(cluster, seal)).map(recipientOf));
   const text = `# Copies of these keys are kept elsewhere, says their owner (${new Date().toISOString()}).\n`;
   await writeFile(copiedMark(cluster, seal), `${text}${recipients.join('\n')}\n`, { mode: 0o600 });
 }
 
 /** Copies the keys to a new private file. Returns its absolute path. Throws FILE_EXISTS, SEALING_KEY_UNUSABLE. */
-export async function exportKey(cluster: string, seal: SealName, file: string, ctx?: Secrets): Promise<string> {
+export async function exportKey(cluster: string, seal: CipherName, file: string, ctx?: Secrets): Promise<string> {
   await requireIdentities(cluster, seal, ctx);
   const target = resolve(file);
   const content = await readFile(identityPath(cluster, seal));
@@ -174,7 +174,7 @@ export async function exportKey(cluster: string, seal: SealName, file: string, c
   return target;
 }
 
-async function requireIdentities(cluster: string, seal: SealName, ctx?: Secrets): Promise<readonly string[]> {
+async function requireIdentities(cluster: string, seal: CipherName, ctx?: Secrets): Promise<readonly string[]> {
   const identities = await findIdentities(cluster, seal, ctx);
   if (identities.length > 0) return identities;
   throw new QuorateError(

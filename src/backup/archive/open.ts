@@ -12,6 +12,7 @@ import { sha256File } from '../../core/file.ts';
 import { openScratch } from '../../core/scratch.ts';
 import { lastLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
+import { cipherOfArchive, decryptArchive } from './ciphers.ts';
 import {
   type ArchiveLabel,
   type ArchiveMeta,
@@ -28,7 +29,6 @@ import {
 } from './format.ts';
 import { unlockIdentity } from './keys.ts';
 import { readTar, type TarMember } from './read-tar.ts';
-import { sealOfArchive, unseal } from './seals.ts';
 
 /** Everything but the snapshot is small: certificates, keys and manifests of some kilobytes, some dozens of them. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
@@ -46,7 +46,7 @@ export interface OpenArchive {
   close(): Promise<void>;
 }
 
-export interface OpenOptions {
+export interface OpenArchiveOptions {
   /** Any of them may fit. */
   readonly identities: readonly string[];
   /** One of them may open the identity in the label. */
@@ -62,9 +62,9 @@ export interface OpenOptions {
  * Throws ARCHIVE_DAMAGED, ARCHIVE_LOCKED, ARCHIVE_VERSION, WRONG_CLUSTER, ARCHIVE_NOT_FOUND, HOST_TOOL_MISSING,
  * DISK_FULL, ABORTED.
  */
-export async function openArchive(ctx: Context, path: string, options: OpenOptions): Promise<OpenArchive> {
+export async function openArchive(ctx: Context, path: string, options: OpenArchiveOptions): Promise<OpenArchive> {
   const sizeBytes = await sizeOf(path);
-  const seal = await sealOfArchive(path);
+  const seal = await cipherOfArchive(path);
   const label = await readLabelBeside(path);
   if (label !== undefined) await requireAsLabelled(ctx, path, sizeBytes, label);
   const identities = await identitiesFor(ctx, label, options);
@@ -73,7 +73,14 @@ export async function openArchive(ctx: Context, path: string, options: OpenOptio
     await requireSpace(scratch.path, 2 * sizeBytes);
     const tar = join(scratch.path, 'archive.tar');
     const recipients = label?.recipients ?? [];
-    await unseal(ctx, seal, { from: path, to: tar, identities, directory: scratch.path, sizeBytes, recipients });
+    await decryptArchive(ctx, seal, {
+      from: path,
+      to: tar,
+      identities,
+      directory: scratch.path,
+      sizeBytes,
+      recipients,
+    });
     const snapshotPath = join(scratch.path, SNAPSHOT_ENTRY);
     const { meta, files } = await unpack(ctx, tar, snapshotPath, label, options.expected ?? {});
     await rm(tar);
@@ -125,7 +132,7 @@ export async function requireAsLabelled(
 async function identitiesFor(
   ctx: Context,
   label: ArchiveLabel | undefined,
-  { identities, passphrases = [] }: OpenOptions,
+  { identities, passphrases = [] }: OpenArchiveOptions,
 ): Promise<readonly string[]> {
   if (passphrases.length === 0) return identities;
   const locked = label?.lockedIdentity;

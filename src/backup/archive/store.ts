@@ -11,7 +11,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import listBackups from '../../node/scripts/list-backups.sh';
-import { ARCHIVE_SUFFIXES } from '../../spec/seals.ts';
+import { ARCHIVE_SUFFIXES } from '../../spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type Listed, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
 import { type ArchiveLabel, LABEL_SUFFIX, parseLabel, withoutSuffix } from './format.ts';

@@ -48,7 +48,7 @@ export interface LeafRequest {
 export type Issuer = (request: LeafRequest, nowMs: number) => Promise<KeyPair>;
 
 /** Makes a self-signed authority. Like kubeadm's, its common name is also a DNS name. */
-export async function createAuthority(commonName: string, nowMs: number): Promise<KeyPair> {
+export async function createCa(commonName: string, nowMs: number): Promise<KeyPair> {
   const x509 = await import('./x509.ts');
   const privateKey = await newPrivateKey();
   const publicKey = publicKeyDer(privateKey);
@@ -70,7 +70,7 @@ export async function createAuthority(commonName: string, nowMs: number): Promis
 }
 
 /** Throws PKI_INVALID for a key that cannot sign. */
-export async function openAuthority(authority: KeyPair): Promise<Issuer> {
+export async function loadCa(authority: KeyPair): Promise<Issuer> {
   const x509 = await import('./x509.ts');
   const certificate = new x509.X509Certificate(authority.certificate);
   const signingKey = await importSigningKey(authority.privateKey);

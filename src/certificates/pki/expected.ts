@@ -4,7 +4,7 @@ import { API_SERVER_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Usage } from './certificate.ts';
 import {
-  type AuthorityName,
+  type CaName,
   CLUSTER_ADMINS,
   certificatePath,
   KUBELET_CLIENT_LINK,
@@ -21,7 +21,7 @@ export interface ExpectedCertificate {
   readonly path: string;
   /** pair: .crt and .key below pki/. kubeconfig: embedded in a .conf. kubelet: one .pem that the kubelet rotates. */
   readonly kind: 'pair' | 'kubeconfig' | 'kubelet';
-  readonly issuer: AuthorityName;
+  readonly issuer: CaName;
   readonly commonName: string;
   readonly organizations: readonly string[];
   readonly sans: readonly string[];
@@ -84,7 +84,7 @@ function apiServerSans(spec: ClusterSpec, machine: MachineSpec): readonly string
 
 function pair(
   file: string,
-  issuer: AuthorityName,
+  issuer: CaName,
   commonName: string,
   usages: readonly Usage[],
   sans: readonly string[] = [],

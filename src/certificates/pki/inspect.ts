@@ -42,7 +42,7 @@ export function inspectCertificate(pem: string): CertificateInfo {
 }
 
 /** The same; undefined for a missing or damaged certificate. */
-export function readable(pem: string | undefined): CertificateInfo | undefined {
+export function tryParseCertificate(pem: string | undefined): CertificateInfo | undefined {
   if (pem === undefined || pem === '') return undefined;
   try {
     return inspectCertificate(pem);

@@ -3,8 +3,8 @@
 import { X509Certificate } from 'node:crypto';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type ExpectedCertificate, leavesOf } from './expected.ts';
-import { type CertificateInfo, certificatesIn, daysLeft, readable } from './inspect.ts';
-import { AUTHORITY_NAMES, certificatePath, PKI_DIR } from './names.ts';
+import { type CertificateInfo, certificatesIn, daysLeft, tryParseCertificate } from './inspect.ts';
+import { CA_NAMES, certificatePath, PKI_DIR } from './names.ts';
 import { type CertificateProblem, certificateProblems } from './problems.ts';
 import type { ServingPort } from './serving.ts';
 
@@ -23,12 +23,12 @@ export function servedPort(
   presented: string | undefined,
   onDisk: Readonly<Record<string, string>>,
 ): ServedPort {
-  const info = readable(presented);
+  const info = tryParseCertificate(presented);
   if (info === undefined) return { ...port, state: 'silent' };
   const { fingerprint, notAfter } = info;
   const seen = { ...port, fingerprint, ends: notAfter.toISOString() };
   if (port.path === undefined) return { ...seen, state: 'in-memory' };
-  return { ...seen, state: readable(onDisk[port.path])?.fingerprint === fingerprint ? 'same' : 'other' };
+  return { ...seen, state: tryParseCertificate(onDisk[port.path])?.fingerprint === fingerprint ? 'same' : 'other' };
 }
 
 /** A certificate on a machine, as `quorate certs list` shows it. */
@@ -88,7 +88,7 @@ export function inventory(
   const rows: CertificateRow[] = [];
   const missing: MissingCertificate[] = [];
   for (const path of paths) {
-    const info = readable(certificates[path]);
+    const info = tryParseCertificate(certificates[path]);
     const about = { machine: machine.name, name: nameOf(path), path, problems: problemsOf(path) };
     if (info === undefined) {
       missing.push({ ...about, problems: about.problems.length > 0 ? about.problems : UNREADABLE });
@@ -113,7 +113,7 @@ export function inventory(
 }
 
 const UNREADABLE: readonly CertificateProblem[] = [{ kind: 'unreadable', detail: 'not a certificate' }];
-const AUTHORITY_PATHS = AUTHORITY_NAMES.map(certificatePath);
+const AUTHORITY_PATHS = CA_NAMES.map(certificatePath);
 const KUBELET_PKI = '/var/lib/kubelet/pki/';
 
 function kindOf(path: string, expected: ExpectedCertificate | undefined): CertificateRow['kind'] {
@@ -141,7 +141,7 @@ function authorityOf(certificates: Readonly<Record<string, string>>, path: strin
     }
   };
   if (info.subject === info.issuer && signedBy(certificates[path] ?? '')) return 'self';
-  const found = AUTHORITY_NAMES.find((name) =>
+  const found = CA_NAMES.find((name) =>
     certificatesIn(certificates[certificatePath(name)] ?? '').some((pem) => signedBy(pem)),
   );
   return found?.replace('/', '-') ?? `unknown (${info.issuer})`;

@@ -2,10 +2,10 @@
 import type { FileContent } from '../../core/file.ts';
 import type { Redactor } from '../../core/redact.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { type Issuer, type KeyPair, openAuthority } from './certificate.ts';
+import { type Issuer, type KeyPair, loadCa } from './certificate.ts';
 import { type ExpectedCertificate, localServer } from './expected.ts';
 import { kubeletConf, renderKubeconfig } from './kubeconfig.ts';
-import { type AuthorityName, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK, PKI_DIR } from './names.ts';
+import { type CaName, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK, PKI_DIR } from './names.ts';
 import { pairFiles, type SharedMaterial } from './shared.ts';
 
 interface IssueOptions {
@@ -41,8 +41,8 @@ export async function issueCertificates(
 ): Promise<FileContent[]> {
   const nowMs = options.nowMs ?? Date.now();
   const names = [...new Set(wanted.map(({ issuer }) => issuer))];
-  const issuers = new Map<AuthorityName, Issuer>(
-    await Promise.all(names.map(async (name) => [name, await openAuthority(material.authorities[name])] as const)),
+  const issuers = new Map<CaName, Issuer>(
+    await Promise.all(names.map(async (name) => [name, await loadCa(material.authorities[name])] as const)),
   );
   const files = wanted.map(async (expected) => {
     const issue = issuers.get(expected.issuer);

@@ -38,16 +38,16 @@ export const CLUSTER_ADMINS = 'kubeadm:cluster-admins';
 export const SYSTEM_MASTERS = 'system:masters';
 
 /** The certificate authorities, by their file name below pki/. */
-export type AuthorityName = 'ca' | 'etcd/ca' | 'front-proxy-ca';
+export type CaName = 'ca' | 'etcd/ca' | 'front-proxy-ca';
 
 /** Common name of each authority. */
-export const AUTHORITIES: Readonly<Record<AuthorityName, string>> = {
+export const AUTHORITIES: Readonly<Record<CaName, string>> = {
   ca: 'kubernetes',
   'etcd/ca': 'etcd-ca',
   'front-proxy-ca': 'front-proxy-ca',
 };
 
-export const AUTHORITY_NAMES = Object.keys(AUTHORITIES) as readonly AuthorityName[];
+export const CA_NAMES = Object.keys(AUTHORITIES) as readonly CaName[];
 
 /** Absolute path of a certificate below pki/. */
 export function certificatePath(name: string): string {
@@ -61,7 +61,7 @@ export function keyPath(name: string): string {
 
 /** Files that machines share: authorities, the service account key, the encryption configuration. */
 export const SHARED_PATHS: readonly string[] = [
-  ...AUTHORITY_NAMES.flatMap((name) => [certificatePath(name), keyPath(name)]),
+  ...CA_NAMES.flatMap((name) => [certificatePath(name), keyPath(name)]),
   SA_KEY_PATH,
   SA_PUB_PATH,
   ENCRYPTION_CONFIG_PATH,

@@ -7,7 +7,7 @@ import type { FileContent } from '../../core/file.ts';
 import { writeYaml } from '../../core/yaml.ts';
 import { certificatesIn } from './inspect.ts';
 import {
-  AUTHORITY_NAMES,
+  CA_NAMES,
   certificatePath,
   ENCRYPTION_CONFIG_PATH,
   keyPath,
@@ -109,7 +109,7 @@ function backward(kind: RotationKind, stage: RotationStage | undefined): readonl
 
 /** The shared files that a kind of rotation replaces. Keys come before their certificates. */
 export function rotatedPaths(kind: RotationKind): readonly string[] {
-  if (kind === 'authorities') return AUTHORITY_NAMES.flatMap((name) => [keyPath(name), certificatePath(name)]);
+  if (kind === 'authorities') return CA_NAMES.flatMap((name) => [keyPath(name), certificatePath(name)]);
   return kind === 'service-account' ? [SA_KEY_PATH, SA_PUB_PATH] : [ENCRYPTION_CONFIG_PATH];
 }
 

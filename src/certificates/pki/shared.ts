@@ -6,11 +6,11 @@ import { QuorateError } from '../../core/errors.ts';
 import type { FileContent } from '../../core/file.ts';
 import { writeYaml } from '../../core/yaml.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../../spec/types.ts';
-import { createAuthority, type KeyPair, newPrivateKey, publicKeyOf } from './certificate.ts';
+import { createCa, type KeyPair, newPrivateKey, publicKeyOf } from './certificate.ts';
 import {
   AUTHORITIES,
-  AUTHORITY_NAMES,
-  type AuthorityName,
+  CA_NAMES,
+  type CaName,
   certificatePath,
   ENCRYPTION_CONFIG_PATH,
   keyPath,
@@ -23,7 +23,7 @@ import {
 export type EncryptionProvider = 'secretbox' | 'aescbc';
 
 export interface SharedMaterial {
-  readonly authorities: Readonly<Record<AuthorityName, KeyPair>>;
+  readonly authorities: Readonly<Record<CaName, KeyPair>>;
   /** Signs and verifies service account tokens, PEM. */
   readonly serviceAccount: { readonly privateKey: string; readonly publicKey: string };
   /** EncryptionConfiguration (YAML): how Secrets are encrypted in etcd. */
@@ -52,9 +52,9 @@ export async function generateSharedMaterial(
   { fips }: Pick<ClusterSpec, 'fips'> = {},
 ): Promise<SharedMaterial> {
   const [ca, etcd, frontProxy, privateKey] = await Promise.all([
-    createAuthority(AUTHORITIES.ca, nowMs),
-    createAuthority(AUTHORITIES['etcd/ca'], nowMs),
-    createAuthority(AUTHORITIES['front-proxy-ca'], nowMs),
+    createCa(AUTHORITIES.ca, nowMs),
+    createCa(AUTHORITIES['etcd/ca'], nowMs),
+    createCa(AUTHORITIES['front-proxy-ca'], nowMs),
     newPrivateKey(),
   ]);
   const material: SharedMaterial = {
@@ -82,7 +82,7 @@ function newEncryptionConfig(provider: EncryptionProvider): string {
 export function sharedFiles(material: SharedMaterial): FileContent[] {
   const { privateKey, publicKey } = material.serviceAccount;
   return [
-    ...AUTHORITY_NAMES.flatMap((name) => pairFiles(name, material.authorities[name])),
+    ...CA_NAMES.flatMap((name) => pairFiles(name, material.authorities[name])),
     { path: SA_KEY_PATH, content: privateKey, mode: 0o600 },
     { path: SA_PUB_PATH, content: publicKey, mode: 0o644 },
     { path: ENCRYPTION_CONFIG_PATH, content: material.encryptionConfig, mode: 0o600 },
@@ -112,7 +112,7 @@ export function parseSharedMaterial(
     });
   }
   const text = (path: string) => Buffer.from(files[path] ?? '').toString();
-  const pairOf = (name: AuthorityName) => checkPair(name, text(certificatePath(name)), text(keyPath(name)));
+  const pairOf = (name: CaName) => checkPair(name, text(certificatePath(name)), text(keyPath(name)));
   const material: SharedMaterial = {
     authorities: { ca: pairOf('ca'), 'etcd/ca': pairOf('etcd/ca'), 'front-proxy-ca': pairOf('front-proxy-ca') },
     serviceAccount: checkServiceAccount(text(SA_KEY_PATH), text(SA_PUB_PATH)),
@@ -122,7 +122,7 @@ export function parseSharedMaterial(
   return material;
 }
 
-function checkPair(name: AuthorityName, certificate: string, privateKey: string): KeyPair {
+function checkPair(name: CaName, certificate: string, privateKey: string): KeyPair {
   const matches = usable(certificatePath(name), keyPath(name), () =>
     new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKey)),
   );

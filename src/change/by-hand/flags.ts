@@ -2,10 +2,10 @@
 import { find, NEWEST_MINOR, UPSTREAM } from '../../spec/upstream/table.ts';
 
 /** Values by name. */
-export type Flags = ReadonlyMap<string, readonly string[]>;
+export type ParsedFlags = ReadonlyMap<string, readonly string[]>;
 
 /** `--a=b`, `--a b`, and `--a` for true. Of a flag that takes a single value, the last counts. */
-export function flagsOf(words: readonly unknown[], component: string): Flags {
+export function flagsOf(words: readonly unknown[], component: string): ParsedFlags {
   const flags = new Map<string, readonly string[]>();
   const texts = words.map(String);
   for (let index = 0; index < texts.length; index++) {

@@ -18,7 +18,7 @@ import { NEWEST_MINOR } from '../../spec/upstream/table.ts';
 import { type Fields, isMap } from '../../spec/values.ts';
 import { changedLines } from '../files/changed-lines.ts';
 import type { HandChange } from './find.ts';
-import { type Flags, flagLines, flagsOf, wordsOf } from './flags.ts';
+import { flagLines, flagsOf, type ParsedFlags, wordsOf } from './flags.ts';
 
 /** A setting that a person has made on one machine. */
 export interface Setting {
@@ -167,15 +167,15 @@ function addedVolumes(before: Pod, after: Pod) {
   });
 }
 
-const changedFlags = (before: Flags, after: Flags) =>
+const changedFlags = (before: ParsedFlags, after: ParsedFlags) =>
   [...after].filter(([name, values]) => !isDeepStrictEqual(before.get(name), values));
 
-function removedFlags(before: Flags, after: Flags): readonly Rest[] {
+function removedFlags(before: ParsedFlags, after: ParsedFlags): readonly Rest[] {
   const lines = [...before].flatMap(([name, values]) => (after.has(name) ? [] : flagLines('-', name, values)));
   return lines.length === 0 ? [] : [{ lines, reason: NOT_REMOVED }];
 }
 
-function flagChanges(before: Flags, after: Flags, path: SpecPath): Translation {
+function flagChanges(before: ParsedFlags, after: ParsedFlags, path: SpecPath): Translation {
   return {
     settings: changedFlags(before, after).map(([name, values]) => ({
       path: [...path, name],

@@ -9,7 +9,7 @@ import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import type { Phase, Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { askGate } from './gate.ts';
+import { checkQuorumGate } from './gate.ts';
 import { refuseImpossibleChanges } from './guard.ts';
 
 export interface ApplyResult {
@@ -91,7 +91,7 @@ async function runLanes(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
     if (!disruption) return step.run(ctx, tools);
     const turn = gate.then(async () => {
       if (failures.length > 0) throw new QuorateError('ABORTED', `${step.title} was not started: another step failed`);
-      await askGate(ctx, tools, step.title, disruption);
+      await checkQuorumGate(ctx, tools, step.title, disruption);
       // It returns only when its member is back, promoted or gone.
       return step.run(ctx, tools);
     });

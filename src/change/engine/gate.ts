@@ -23,7 +23,7 @@ const ETCD_PAUSE_MS = 2_000;
  * Whether a machine may be disrupted now, from a new look at etcd. Throws ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK,
  * API_SERVERS_AT_RISK. `what` names the action in errors.
  */
-export async function askGate(
+export async function checkQuorumGate(
   ctx: Context,
   tools: Pick<Toolbox, 'fleet' | 'observe'>,
   what: string,

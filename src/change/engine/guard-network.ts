@@ -4,12 +4,12 @@ import { joinedByHand } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { ClusterRecord } from '../../node/cluster-record.ts';
 import type { ClusterSpec, Networking } from '../../spec/types.ts';
-import type { Change } from './guard.ts';
+import type { FieldChange } from './guard.ts';
 
 const FIELD = 'spec.networking';
 
 /** Only flannel can be changed to Cilium, and back until the last node has changed. */
-export function networkChanges(spec: ClusterSpec, observed: Observed): Change[] {
+export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const { kube } = observed;
   if (kube?.record === undefined) return [];
   const { cni: was = 'flannel' } = kube.record;
@@ -59,7 +59,7 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): Change[] 
 }
 
 /** Settings that all agents must share. */
-function settingChanges({ cilium }: Networking, { cilium: built }: ClusterRecord): Change[] {
+function settingChanges({ cilium }: Networking, { cilium: built }: ClusterRecord): FieldChange[] {
   if (cilium === undefined || built === undefined) return [];
   return [
     ...(cilium.routing === built.routing

@@ -16,7 +16,7 @@ import type { Phase } from '../step.ts';
 import { networkChanges } from './guard-network.ts';
 import { versionChange } from './version-change.ts';
 
-export interface Change {
+export interface FieldChange {
   readonly field: string;
   readonly was: string;
   readonly is: string;
@@ -108,12 +108,12 @@ interface Built {
   readonly networking?: { readonly podSubnet?: string; readonly serviceSubnet?: string; readonly dnsDomain?: string };
 }
 
-function builtChanges(spec: ClusterSpec, observed: Observed): Change[] {
+function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const text = observed.kube?.clusterConfiguration;
   if (text === undefined) return [];
   const { clusterName, controlPlaneEndpoint, networking: built } = (parse(text) ?? {}) as Built;
   const { endpoint, networking } = spec;
-  const compare = (field: string, was: string | undefined, is: string, why: string): Change[] =>
+  const compare = (field: string, was: string | undefined, is: string, why: string): FieldChange[] =>
     was === undefined || was === is ? [] : [{ field, was, is, why }];
   return [
     ...compare('metadata.name', clusterName, spec.name, 'certificates, kubeconfigs and the etcd token contain it'),
@@ -140,7 +140,7 @@ function builtChanges(spec: ClusterSpec, observed: Observed): Change[] {
 }
 
 /** Machines keep programs and images whose version is right, however they were built. */
-function fipsChange(spec: ClusterSpec, { kube }: Observed): Change[] {
+function fipsChange(spec: ClusterSpec, { kube }: Observed): FieldChange[] {
   const [was, is] = [kube?.record?.fips === true, spec.fips === true];
   if (kube?.record === undefined || was === is) return [];
   const why = 'its programs and Secrets were made otherwise; build a new cluster';
@@ -148,11 +148,11 @@ function fipsChange(spec: ClusterSpec, { kube }: Observed): Change[] {
 }
 
 /** A machine cannot change its address, role or driver under the same name. */
-function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): Change[] {
+function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): FieldChange[] {
   const record = observed.kube?.record;
   if (record === undefined) return [];
   const why = 'remove the machine (apply the file without it), then add it again';
-  const machines = record.machines.flatMap((old): Change[] => {
+  const machines = record.machines.flatMap((old): FieldChange[] => {
     const now = findByName(spec.machines, old.name);
     if (now === undefined || hasLeft(observed, old)) return [];
     const isRetired = phases.some(({ retires }) => retires === old.name);
@@ -163,7 +163,7 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
     });
   });
   if (record.etcdTopology === spec.etcd.topology) return machines;
-  const topology: Change = {
+  const topology: FieldChange = {
     field: 'spec.etcd.topology',
     was: record.etcdTopology,
     is: spec.etcd.topology,
@@ -180,7 +180,7 @@ function hasLeft({ kube, etcd }: Observed, { name, role, address }: MachineSpec)
 }
 
 /** Members can be exchanged only while some of them stay. */
-function totalChange(spec: ClusterSpec, observed: Observed): Change[] {
+function totalChange(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const members = observed.etcd?.members ?? [];
   const machines = etcdMachines(spec);
   const stays = members.some((member) => machines.some(({ address }) => isMemberAt(member, address)));

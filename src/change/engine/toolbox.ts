@@ -19,7 +19,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { askGate } from './gate.ts';
+import { checkQuorumGate } from './gate.ts';
 
 /** etcd and three API servers need 14 s on two cores; a busy host needs many times that. */
 const API_DEADLINE_MS = 240_000;
@@ -40,7 +40,7 @@ export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolb
     kube: sharedClient((ctx) => awaitKube(ctx, fleet, API_DEADLINE_MS)),
     startingKube: sharedClient((ctx) => awaitKube(ctx, fleet, API_DEADLINE_MS, 'starting')),
     observe: look,
-    askGate: (ctx, what, disruption) => askGate(ctx, { fleet, observe: look }, what, disruption),
+    askGate: (ctx, what, disruption) => checkQuorumGate(ctx, { fleet, observe: look }, what, disruption),
     probe: async (ctx, host) => {
       const { ca } = (await shared(ctx)).authorities;
       return probeApiServer(ctx, fleet, { host, port: API_SERVER_PORT }, ca.certificate);

@@ -9,8 +9,8 @@ import {
   controlPlaneUpgrade,
   formatVersion,
   parseVersion,
-  type Verdict,
   type Version,
+  type VersionVerdict,
 } from '../../spec/versions.ts';
 
 /** The version that all machines have reached; undefined when the API cannot be read. */
@@ -27,7 +27,7 @@ export function previousOf(record: ClusterRecord | undefined): string | undefine
   return record?.upgradingTo === undefined ? record?.previousVersion : record.kubernetesVersion;
 }
 
-export interface VersionChange extends Verdict {
+export interface VersionChange extends VersionVerdict {
   /** cluster.yaml names an older version than a control plane runs. */
   readonly isBack?: boolean;
 }
@@ -54,7 +54,7 @@ function planeVersions(spec: ClusterSpec, observed: Observed): readonly Version[
  * Patch releases store objects alike. An API server of a new minor version stores what an older one cannot read as
  * soon as no older one is left.
  */
-function wayBack(newest: Version, to: Version, planes: readonly Version[]): Verdict {
+function wayBack(newest: Version, to: Version, planes: readonly Version[]): VersionVerdict {
   const step = `${formatVersion(newest)} back to ${formatVersion(to)}`;
   if (newest.major === to.major && newest.minor === to.minor)
     return { ok: true, reason: `${step} is within a minor version` };

@@ -20,7 +20,7 @@ import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { isRunning, processesOf } from './running.ts';
+import { isRunning, processesOf } from './processes.ts';
 
 /** An API server that stops serves for 5 s more, and gives open requests up to 60 s. */
 const STOP_DEADLINE_MS = 90_000;

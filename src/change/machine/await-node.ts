@@ -13,7 +13,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { isRunning } from './running.ts';
+import { isRunning } from './processes.ts';
 
 /** A full start takes half a minute on two cores. */
 const GOOD_DEADLINE_MS = 180_000;
@@ -31,7 +31,7 @@ const HOPELESS_KUBELET_RESTARTS = 10;
 const NOT_THERE_MS = 60_000;
 
 /** What a machine should run. Absent parts are not checked. */
-export interface GoodState {
+export interface HealthyState {
   readonly machine: string;
   readonly etcd?: string;
   /** Digests of its static pods by name: `kube-apiserver`. */
@@ -40,7 +40,7 @@ export interface GoodState {
 }
 
 /** Throws WAIT_TIMED_OUT, or NODE_NOT_GOOD when a component keeps crashing. */
-export async function awaitGood(ctx: Context, tools: Toolbox, wanted: GoodState): Promise<void> {
+export async function waitUntilHealthy(ctx: Context, tools: Toolbox, wanted: HealthyState): Promise<void> {
   const condition = `${wanted.machine} is good again`;
   const isFinal = (error: unknown) => hasCode(error, 'NODE_NOT_GOOD');
   const options = { condition, deadlineMs: GOOD_DEADLINE_MS, intervalMs: 1_000, successes: SUCCESSES, isFinal };
@@ -110,7 +110,11 @@ async function kubeletProblem(
   return 'its kubelet has not been heard of since its start';
 }
 
-function missing(spec: ClusterSpec, { machine, pods = {}, kubelet }: GoodState, state: KubeState): string | undefined {
+function missing(
+  spec: ClusterSpec,
+  { machine, pods = {}, kubelet }: HealthyState,
+  state: KubeState,
+): string | undefined {
   for (const [name, digest] of Object.entries(pods)) {
     const pod = state.staticPods[`${name}-${machine}`];
     if (pod === undefined) return `the API does not show ${name}-${machine}`;
@@ -126,7 +130,7 @@ function missing(spec: ClusterSpec, { machine, pods = {}, kubelet }: GoodState, 
 }
 
 /** Counts only new restarts: a leading scheduler exits whenever its API server restarts, and that adds up. */
-export function watchForCrashes({ machine, pods = {} }: GoodState): (state: Pick<KubeState, 'staticPods'>) => void {
+export function watchForCrashes({ machine, pods = {} }: HealthyState): (state: Pick<KubeState, 'staticPods'>) => void {
   const before: Record<string, number> = {};
   return ({ staticPods }) => {
     for (const [name, digest] of Object.entries(pods)) {

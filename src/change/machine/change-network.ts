@@ -22,8 +22,8 @@ import removeCilium from '../../node/scripts/remove-cilium.sh';
 import { CILIUM_HEALTH_PORT } from '../../spec/ports.ts';
 import { isNode, type MachineSpec, type OwnNetwork } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { cordonOf, emptyNode } from './empty-node.ts';
-import { outOfRotation } from './out-of-balancers.ts';
+import { outOfRotation } from './balancer-rotation.ts';
+import { cordonAndDrain, cordonOf } from './drain-node.ts';
 
 /** Pods of DaemonSets get their own grace period. */
 const PODS_DEADLINE_MS = 600_000;
@@ -39,7 +39,7 @@ export async function changeNetwork(
 ): Promise<void> {
   const { name } = machine;
   const cordon = cordonOf(await readNodes(await tools.kube(ctx)), machine);
-  await emptyNode(ctx, tools, name, cordon === 'owner');
+  await cordonAndDrain(ctx, tools, name, cordon === 'owner');
   const work = async () => {
     try {
       await moveTo(ctx, tools, name, change.to);

@@ -13,7 +13,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { handOverLeadership } from './apply-change.ts';
-import { outOfRotation } from './out-of-balancers.ts';
+import { outOfRotation } from './balancer-rotation.ts';
 
 const SPARE_DEADLINE_MS = 60_000;
 

@@ -13,9 +13,9 @@ import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts'
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { awaitStopped, endNow, handOverLeadership } from './apply-change.ts';
-import { livingEtcd, takeOut } from './living-member.ts';
+import { outOfRotation } from './balancer-rotation.ts';
+import { healthyEtcd, removeEtcdMember } from './healthy-member.ts';
 import { explainDrain } from './moving-pods.ts';
-import { outOfRotation } from './out-of-balancers.ts';
 import { wipeMachine } from './wipe-machine.ts';
 
 /** Controllers notice a removed node within a second or two. */
@@ -135,6 +135,6 @@ async function isServing(ctx: Context, tools: Toolbox, address: string): Promise
 /** The gate has been asked. Throws ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK. */
 export async function leaveEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
   await handOverLeadership(ctx, tools.fleet.machine(machine.name));
-  const { members, own, via } = await livingEtcd(ctx, tools, machine);
-  if (own !== undefined) await takeOut(ctx, tools, members, { member: own, via });
+  const { members, own, via } = await healthyEtcd(ctx, tools, machine);
+  if (own !== undefined) await removeEtcdMember(ctx, tools, members, { member: own, via });
 }

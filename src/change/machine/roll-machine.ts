@@ -15,16 +15,16 @@ import type { GroupInput } from '../files/node-groups.ts';
 import type { Detail, Disruption, Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { applyChange } from './apply-change.ts';
-import { awaitGood, type GoodState } from './await-node.ts';
-import { cordonOf, emptyNode } from './empty-node.ts';
+import { type HealthyState, waitUntilHealthy } from './await-node.ts';
+import { outOfRotation } from './balancer-rotation.ts';
+import { cordonAndDrain, cordonOf } from './drain-node.ts';
 import { admitEtcdVersion, isOtherEtcd } from './etcd-version.ts';
+import { explainFailure } from './explain-failure.ts';
 import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from './kubelet-state.ts';
-import { forgetLastGood, keepLastGood, restoreLastGood } from './last-good.ts';
-import { explainFailure } from './last-words.ts';
 import { changesNode, type MachineChange, stopsControlPlane } from './machine-change.ts';
 import { explainDrain } from './moving-pods.ts';
-import { outOfRotation } from './out-of-balancers.ts';
 import { explainRefusals } from './refused-pods.ts';
+import { discardRollbackState, restoreRollbackState, saveRollbackState } from './rollback-state.ts';
 import { tryApiServer } from './try-api-server.ts';
 
 export function rollStep(input: GroupInput, change: MachineChange, lane: string): Step {
@@ -103,20 +103,20 @@ async function roll(ctx: Context, tools: Toolbox, input: GroupInput, change: Mac
   // Its owner may have cordoned it since the plan was made.
   const nodes = isDrained ? await readNodes(await tools.kube(ctx)) : input.observed.kube?.nodes;
   const cordon = cordonOf(nodes, machine);
-  if (isDrained) await emptyNode(ctx, tools, machine.name, cordon === 'owner');
+  if (isDrained) await cordonAndDrain(ctx, tools, machine.name, cordon === 'owner');
   const disruption = disruptionOf(spec, machine, change);
   // Another member may have failed while pods moved.
   if (isDrained && disruption !== undefined) await tools.askGate(ctx, titleOf(input, change), disruption);
   // Only after the drain: until then nothing has changed, so there is nothing to continue.
   const replaced = change.binaries.map(({ installPath }) => installPath);
-  const former = await keepLastGood(ctx, remote, formerState(input), replaced);
+  const former = await saveRollbackState(ctx, remote, formerState(input), replaced);
   const isToUncordon = cordon === 'change' || (isDrained && cordon === 'none');
   const work = async () => {
     try {
       const wanted = goodState(spec, machine, input);
       await admitMember(ctx, tools, input, wanted);
       await applyChange(ctx, tools, input, change, reset.files);
-      await awaitGood(ctx, tools, wanted);
+      await waitUntilHealthy(ctx, tools, wanted);
     } catch (error) {
       const details = ctx.signal.aborted ? [] : await explainFailure(ctx, remote, machine, change);
       // A killed run may have let the kubelet write any of them.
@@ -132,7 +132,7 @@ async function roll(ctx: Context, tools: Toolbox, input: GroupInput, change: Mac
         },
       );
     }
-    await forgetLastGood(ctx, remote);
+    await discardRollbackState(ctx, remote);
   };
   const isBalanced = machine.role === 'control-plane' && stopsControlPlane(change);
   await (isBalanced ? outOfRotation(ctx, tools, machine.name, work) : work());
@@ -154,7 +154,7 @@ async function requireNewPlanes(ctx: Context, tools: Toolbox, spec: ClusterSpec)
   });
 }
 
-function goodState(spec: ClusterSpec, machine: MachineSpec, input: GroupInput): GoodState {
+function goodState(spec: ClusterSpec, machine: MachineSpec, input: GroupInput): HealthyState {
   const isPlane = machine.role === 'control-plane';
   const pods = isPlane ? staticPodDigests(input) : undefined;
   return {
@@ -165,7 +165,7 @@ function goodState(spec: ClusterSpec, machine: MachineSpec, input: GroupInput): 
   };
 }
 
-function formerState({ spec, observed, machine }: GroupInput): GoodState {
+function formerState({ spec, observed, machine }: GroupInput): HealthyState {
   const pods = Object.entries(observed.kube?.staticPods ?? {}).flatMap(([name, { digest }]): [string, string][] =>
     name.endsWith(`-${machine.name}`) ? [[name.slice(0, -machine.name.length - 1), digest]] : [],
   );
@@ -184,7 +184,7 @@ async function admitMember(
   ctx: Context,
   { fleet }: Toolbox,
   { spec, observed }: GroupInput,
-  { etcd }: GoodState,
+  { etcd }: HealthyState,
 ): Promise<void> {
   const target = componentVersions(spec.kubernetesVersion).etcd;
   if (etcd === undefined || !(isOtherEtcd(observed, etcd) || isOtherEtcd(observed, target))) return;
@@ -197,7 +197,7 @@ async function rollBack(
   ctx: Context,
   tools: Toolbox,
   input: GroupInput,
-  { former, stale }: { readonly former: GoodState; readonly stale: readonly string[] },
+  { former, stale }: { readonly former: HealthyState; readonly stale: readonly string[] },
   cause: unknown,
 ): Promise<void> {
   const { machine } = input;
@@ -211,8 +211,8 @@ async function rollBack(
     await admitMember(ctx, tools, input, former);
     // The old kubelet does not start with the state of the new one.
     await removeKubeletState(ctx, remote, stale);
-    await restoreLastGood(ctx, remote);
-    await awaitGood(ctx, tools, former);
+    await restoreRollbackState(ctx, remote);
+    await waitUntilHealthy(ctx, tools, former);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
     const text = [
@@ -229,5 +229,5 @@ async function rollBack(
       hint: `see what it says: quorate machine logs ${name} --component ${component}`,
     });
   }
-  await forgetLastGood(ctx, remote);
+  await discardRollbackState(ctx, remote);
 }

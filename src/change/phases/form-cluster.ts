@@ -6,13 +6,13 @@ import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../
 import { managedFilesStep } from '../files/managed-files.ts';
 import { groupInput } from '../files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { backupKeySteps } from '../steps/backup-key.ts';
 import { credentialSteps } from '../steps/bucket-credentials.ts';
 import { objectSteps } from '../steps/cluster-objects.ts';
 import { exporterSteps } from '../steps/exporter.ts';
 import { joinSteps } from '../steps/join-worker.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
 import { recordSteps } from '../steps/record.ts';
-import { sealingKeySteps } from '../steps/sealing-key.ts';
 import { servingSteps } from '../steps/serving-certificates.ts';
 import { settleSteps } from '../steps/settle-node.ts';
 import { isRolled } from './roll-control-planes.ts';
@@ -38,7 +38,7 @@ export const formCluster: Phase = {
         if (input === undefined) return [];
         return [...exporterSteps(input), ...(isRolled(input) ? [] : metricsSocketSteps(input))];
       }),
-      ...sealingKeySteps(spec, observed),
+      ...backupKeySteps(spec, observed),
       ...credentialSteps(spec, observed),
     ];
   },

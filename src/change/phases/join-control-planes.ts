@@ -13,11 +13,11 @@ import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { carryOutWork, groupWork } from '../files/managed-files.ts';
 import { type GroupInput, groupInput, startGroup } from '../files/node-groups.ts';
-import { awaitGood } from '../machine/await-node.ts';
-import { endMember } from '../machine/end-member.ts';
+import { waitUntilHealthy } from '../machine/await-node.ts';
 import { allowFirstStart, listOf } from '../machine/first-start.ts';
-import { livingEtcd } from '../machine/living-member.ts';
+import { healthyEtcd } from '../machine/healthy-member.ts';
 import { startMemberAlone } from '../machine/start-member.ts';
+import { endMember } from '../machine/stop-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -76,7 +76,7 @@ function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
 
 async function join(ctx: Context, tools: Toolbox, input: GroupInput): Promise<void> {
   const { machine } = input;
-  const via = (await livingEtcd(ctx, tools, machine)).via;
+  const via = (await healthyEtcd(ctx, tools, machine)).via;
   const initialCluster = await admit(ctx, tools, via, input);
   if (initialCluster !== undefined)
     await allowFirstStart(ctx, tools.fleet, input, { initialClusterState: 'existing', initialCluster });
@@ -155,5 +155,5 @@ async function startPlane(ctx: Context, tools: Toolbox, input: GroupInput): Prom
   // A kubelet without an API server backs off, and reports its node up to a minute late.
   const hasWaited = input.facts.units['kubelet.service']?.active === true;
   if (hasWaited) await host.exec(ctx, ['systemctl', 'restart', 'kubelet.service'], { timeoutMs: 60_000 });
-  await awaitGood(ctx, tools, { machine: machine.name, kubelet: input.spec.kubernetesVersion });
+  await waitUntilHealthy(ctx, tools, { machine: machine.name, kubelet: input.spec.kubernetesVersion });
 }

@@ -4,7 +4,7 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
-import { voterMachine } from '../machine/living-member.ts';
+import { voterMachine } from '../machine/healthy-member.ts';
 import { type Phase, SERIAL_LANE } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 

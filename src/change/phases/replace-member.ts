@@ -5,9 +5,9 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { endMember } from '../machine/end-member.ts';
-import { voterMachine } from '../machine/living-member.ts';
+import { voterMachine } from '../machine/healthy-member.ts';
 import { leaveEtcd, stopApi } from '../machine/retire-steps.ts';
+import { endMember } from '../machine/stop-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 

@@ -12,8 +12,8 @@ import {
   machinesOf,
 } from '../../spec/types.ts';
 import { type GroupInput, groupInput } from '../files/node-groups.ts';
+import { returnToRotation } from '../machine/balancer-rotation.ts';
 import { machineChange } from '../machine/machine-change.ts';
-import { returnToRotation } from '../machine/out-of-balancers.ts';
 import { rollStep } from '../machine/roll-machine.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';

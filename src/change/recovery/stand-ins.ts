@@ -1,6 +1,6 @@
 // Stand-ins for permanently lost etcd members, on the machine of a member that is left (ADR 0013).
 import { componentVersions, requiredArtifacts } from '../../artifacts/catalog.ts';
-import { openAuthority } from '../../certificates/pki/certificate.ts';
+import { loadCa } from '../../certificates/pki/certificate.ts';
 import { peerAddress } from '../../cluster/etcd/members.ts';
 import { moveLeader, removeMember } from '../../cluster/etcd/membership.ts';
 import { readSurvivor, type SurvivingMember } from '../../cluster/etcd/survivors.ts';
@@ -196,7 +196,7 @@ async function writeCertificates(
   standIns: readonly StandIn[],
 ): Promise<void> {
   const { authorities } = await tools.shared(ctx);
-  const issue = await openAuthority(authorities['etcd/ca']);
+  const issue = await loadCa(authorities['etcd/ca']);
   const files = await Promise.all(
     standIns.map(async ({ member }) => {
       const { certificate, privateKey } = await issue(

@@ -1,12 +1,12 @@
 // Copies the bucket's credentials, and the certificate of a private authority, to control planes.
-import { readAuthority, readCredentials } from '../../cluster/observe/bucket-credentials.ts';
+import { readCa, readCredentials } from '../../cluster/observe/bucket-credentials.ts';
 import type { Observed, OperatorFile } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { type RenderedFile, rootFile, textFile } from '../../node/file.ts';
-import { S3_AUTHORITY_PATH, S3_CREDENTIALS_PATH } from '../../node/paths.ts';
+import { S3_CA_PATH, S3_CREDENTIALS_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, type S3Spec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -48,10 +48,10 @@ function copiedFiles(s3: S3Spec, { backupCredentials, backupAuthority }: Observe
       id: 'bucket-authority',
       title: "write the certificate of the bucket's authority",
       source: s3.caFile,
-      path: S3_AUTHORITY_PATH,
+      path: S3_CA_PATH,
       mode: 0o644,
       wanted: backupAuthority,
-      render: async () => textFile(S3_AUTHORITY_PATH, (await readAuthority(s3)) ?? ''),
+      render: async () => textFile(S3_CA_PATH, (await readCa(s3)) ?? ''),
     },
   ];
 }

@@ -22,7 +22,7 @@ const CA_PATH = certificatePath('ca');
 
 export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const facts = observed.machines[machine.name]?.facts;
-  const authority = authorityOf(spec, observed);
+  const authority = caOf(spec, observed);
   if (!isNode(machine) || facts === undefined || authority === undefined) return [];
   // A node gets all of this when it joins.
   if (facts.files[KUBELET_CONF_PATH] === undefined) return [];
@@ -49,7 +49,7 @@ export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: M
 }
 
 /** PEM, from the first control plane that answers. */
-export function authorityOf(spec: ClusterSpec, observed: Observed): string | undefined {
+export function caOf(spec: ClusterSpec, observed: Observed): string | undefined {
   const found = controlPlanes(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[CA_PATH]);
   return found.find((pem) => pem !== undefined);
 }

@@ -1,6 +1,6 @@
 // Puts together what a bundle consists of: artifacts, packages for hosts, quorate itself, and an SBOM of all.
 import { type BundleFile, PROGRAM, README, SBOM, systemsIn } from '../../artifacts/bundle/format.ts';
-import { type Component, componentOf, renderSbom } from '../../artifacts/bundle/sbom.ts';
+import { componentOf, renderSbom, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
 import { artifactFile, textFile, writeBundle } from '../../artifacts/bundle/write.ts';
 import { goArch } from '../../artifacts/components.ts';
@@ -53,7 +53,7 @@ export async function makeBundle(
 ): Promise<BundleReport> {
   const problems: string[] = [];
   const files: BundleFile[] = cached.map(artifactFile);
-  const components: Component[] = await componentsOf(cached);
+  const components: SbomComponent[] = await componentsOf(cached);
   for (const system of systems ?? (await hostSystem())) {
     try {
       const repository = await makeRepository(ctx, system);
@@ -90,7 +90,7 @@ function reasonOf({ code, message, hint }: QuorateError): string {
   return /^[EW]: .*/m.exec(message)?.[0] ?? message;
 }
 
-async function componentsOf(cached: readonly CachedArtifact[]): Promise<Component[]> {
+async function componentsOf(cached: readonly CachedArtifact[]): Promise<SbomComponent[]> {
   const listed = await listArtifacts(cached.map(({ artifact }) => artifact));
   return await Promise.all(
     cached.map(async (entry, index) => {

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BundleFile, PROGRAM } from '../../artifacts/bundle/format.ts';
-import { type Component, purl } from '../../artifacts/bundle/sbom.ts';
+import { purl, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { hostFile } from '../../artifacts/bundle/write.ts';
 import { nodeRuntime } from '../../artifacts/node-runtime.ts';
 import type { Context } from '../../core/context.ts';
@@ -25,7 +25,7 @@ const NODE_PATH = 'bin/node';
 
 export interface OwnFiles {
   readonly files: readonly BundleFile[];
-  readonly components: readonly Component[];
+  readonly components: readonly SbomComponent[];
   /** What is not there, with the reason. */
   readonly problem?: string;
 }
@@ -43,7 +43,7 @@ export async function ownFiles(ctx: Context, from = HERE): Promise<OwnFiles> {
   ];
   const files = await Promise.all(sources.map(([path, source]) => hostFile(join(PROGRAM, path), source)));
   const licences = (await readTextOrUndefined(join(from.built, 'THIRD-PARTY-LICENSES.txt'))) ?? '';
-  const own: Component = {
+  const own: SbomComponent = {
     type: 'application',
     name: 'quorate',
     version: VERSION,
@@ -55,7 +55,7 @@ export async function ownFiles(ctx: Context, from = HERE): Promise<OwnFiles> {
   try {
     const node = await nodeRuntime(ctx);
     const file = await hostFile(join(PROGRAM, NODE_PATH), node.path);
-    const component: Component = {
+    const component: SbomComponent = {
       type: 'platform',
       name: 'node',
       version: node.version,
@@ -83,7 +83,7 @@ async function filesBelow(directory: string): Promise<readonly string[]> {
 }
 
 /** The packages that the program holds code of, from the headings of their licences (scripts/licences.mjs). */
-function librariesIn(text: string): readonly Component[] {
+function librariesIn(text: string): readonly SbomComponent[] {
   return [...text.matchAll(/^(\S+) (\S+) \((.+)\)\n=+$/gm)].map(([, name = '', version = '', licence = '']) => ({
     type: 'library',
     name,

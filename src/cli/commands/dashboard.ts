@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { openDashboard } from '../../dashboard/server/open.ts';
 import { API_VERSION, type Call, type CommandDefinition, type Session } from '../command.ts';
-import { watchFirst } from '../first-look.ts';
+import { watchFirst } from '../first-sample.ts';
 import type { GlobalOptions } from '../global-options.ts';
 import { abortOnSignals } from '../signals.ts';
 

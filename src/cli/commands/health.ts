@@ -4,7 +4,7 @@ import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts
 import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
-import { inspect } from '../../cluster/observe/closer-look.ts';
+import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';

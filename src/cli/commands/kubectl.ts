@@ -5,7 +5,7 @@ import { Argument } from 'commander';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { openFleet } from '../../change/open-cluster.ts';
-import { wayTo } from '../../cluster/kube/way.ts';
+import { apiRouteTo } from '../../cluster/kube/api-route.ts';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { withoutProxy } from '../../core/proxy.ts';
@@ -32,7 +32,7 @@ export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly st
   const dir = await mkdtemp(join(tmpdir(), 'quorate-kubectl-'));
   try {
     const kubeconfig = join(dir, 'config');
-    const { host, port, servername } = await wayTo(ctx, openFleet(ctx, spec), spec.endpoint);
+    const { host, port, servername } = await apiRouteTo(ctx, openFleet(ctx, spec), spec.endpoint);
     const text = await kubeconfigText(ctx, spec, `https://${host}:${port}`, servername);
     await writeFile(kubeconfig, text, { mode: 0o600 });
     const addresses = [spec.endpoint.host, ...spec.machines.map(({ address }) => address)];

@@ -1,13 +1,13 @@
 import { Option } from 'commander';
-import type { LonelyKey } from '../../backup/archive/keys.ts';
-import { uncopiedKey } from '../../backup/sealing-key.ts';
+import type { UncopiedKey } from '../../backup/archive/keys.ts';
+import { uncopiedKey } from '../../backup/backup-key.ts';
 import { RENEW_BELOW_DAYS } from '../../certificates/pki/problems.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
-import { inspect } from '../../cluster/observe/closer-look.ts';
-import { offWords } from '../../cluster/off.ts';
+import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import { yetToJoin } from '../../cluster/pending-joins.ts';
+import { poweredOffText } from '../../cluster/powered-off.ts';
 import { type EtcdRow, type StatusReport, statusReport } from '../../cluster/status.ts';
-import { yetToJoin } from '../../cluster/yet-to-join.ts';
 import type { Context } from '../../core/context.ts';
 import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
@@ -16,9 +16,9 @@ import { formatDuration } from '../../core/wait.ts';
 import { examine } from '../../doctor/examine.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
-import { watchFirst } from '../first-look.ts';
+import { watchFirst } from '../first-sample.ts';
 import { noteLines } from '../render/notes.ts';
-import { lonelyKeyLines } from '../screens/lonely-key.ts';
+import { uncopiedKeyLines } from '../screens/uncopied-key.ts';
 import { abortOnSignals } from '../signals.ts';
 import { showPictures } from '../watch.ts';
 import { renderConditions } from './health.ts';
@@ -46,7 +46,7 @@ export interface ClusterStatus extends StatusReport {
   /** The gravest first; empty while all is well. */
   readonly situations: readonly Situation[];
   /** The key of the backups, while this host has the only copy. */
-  readonly backupKey?: LonelyKey;
+  readonly backupKey?: UncopiedKey;
 }
 
 /** Looks at everything, and changes nothing. */
@@ -81,13 +81,13 @@ async function watch(session: Session): Promise<number> {
 const INDENT = '  ';
 
 /** Lines below a title of their own. */
-export interface Section {
+export interface StatusSection {
   readonly title: string;
   readonly lines: readonly string[];
 }
 
 /** What is shown. `news` stands above what is always there. */
-type ShownStatus = StatusReport & Partial<ClusterStatus> & { readonly news?: readonly Section[] };
+type ShownStatus = StatusReport & Partial<ClusterStatus> & { readonly news?: readonly StatusSection[] };
 
 /** The status as text, in the order in which people ask. */
 export function renderStatus(report: ShownStatus, theme: Theme): string {
@@ -119,7 +119,7 @@ function section(title: string, lines: readonly string[], { style }: Theme): str
 }
 
 function quorumLine({ quorum, machines }: StatusReport, { style }: Theme): string {
-  const off = offWords(machines);
+  const off = poweredOffText(machines);
   if (off !== undefined) return `${style.red(off.headline)}: ${off.detail}`;
   const have = `${quorum.up} of ${count(quorum.voters, 'voter')} up, ${quorum.needed} needed`;
   if (quorum.survives < 0) return `${style.red('quorum lost')}: ${have}; writes are refused until it is back`;
@@ -239,7 +239,7 @@ function backupLines({ backups, backupKey }: ShownStatus, theme: Theme): string[
     }),
     ...(running.length === 0 ? [] : [`${running.join(', ')} ${running.length === 1 ? 'is' : 'are'} making one now`]),
     ...(lastSuccess === undefined && backups.rehearsal === undefined ? [] : [rehearsalLine(backups.rehearsal, style)]),
-    ...(backupKey === undefined ? [] : lonelyKeyLines(backupKey, theme)),
+    ...(backupKey === undefined ? [] : uncopiedKeyLines(backupKey, theme)),
   ];
 }
 

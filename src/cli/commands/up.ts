@@ -1,12 +1,12 @@
 import { Option } from 'commander';
 import { type ComponentOrigins, stockCache } from '../../artifacts/stock.ts';
-import type { LonelyKey } from '../../backup/archive/keys.ts';
-import { uncopiedKey } from '../../backup/sealing-key.ts';
+import type { UncopiedKey } from '../../backup/archive/keys.ts';
+import { uncopiedKey } from '../../backup/backup-key.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { openCluster } from '../../change/open-cluster.ts';
 import { UP } from '../../change/phases/index.ts';
 import type { Context } from '../../core/context.ts';
-import { lookRequests } from '../../doctor/machines/index.ts';
+import { inspectionRequests } from '../../doctor/machines/index.ts';
 import { BRIEF_DISK_MS, preflight } from '../../doctor/preflight.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../bundle/options.ts';
@@ -39,7 +39,7 @@ export const command: CommandDefinition = {
 
 export interface UpReport extends ChangeReport {
   /** The key of the backups, while this host has the only copy. */
-  readonly backupKey?: LonelyKey;
+  readonly backupKey?: UncopiedKey;
   readonly components: ComponentOrigins;
 }
 
@@ -53,7 +53,7 @@ export interface UpOptions extends ChangeOptions {
 /** Brings the cluster in line with its specification, whatever state it is in. Throws as changeCluster. */
 export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = 'up'): Promise<UpReport> {
   return changeCluster(ctx, spec, { ...options, verb }, async ({ apply }) => {
-    const looks = lookRequests(spec, { onlyNew: true, diskMs: BRIEF_DISK_MS });
+    const looks = inspectionRequests(spec, { onlyNew: true, diskMs: BRIEF_DISK_MS });
     const cluster = await openCluster(ctx, spec, options, looks);
     await preflight(ctx, spec, cluster.observed, options.bundle);
     const { report } = await apply(cluster, UP);

@@ -5,12 +5,16 @@ import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { isShort, workloadKey } from '../kube/pod-trouble.ts';
 import type { ObservedKube } from '../kube/types.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
-import type { CloserLook } from '../observe/closer-look.ts';
+import type { ClusterInspection } from '../observe/inspect-cluster.ts';
 import { joinedByHand } from '../observe/joined-by-hand.ts';
 import { type Condition, type ConditionResult, expectNone, failed, ok, silent, skipped } from './condition.ts';
 
 /** `lost`: nodes without quorate's help whose pods do not count. */
-function allReady(workloads: ObservedKube['workloads'], closer: CloserLook | undefined, lost = 0): ConditionResult {
+function allReady(
+  workloads: ObservedKube['workloads'],
+  closer: ClusterInspection | undefined,
+  lost = 0,
+): ConditionResult {
   const isExcused = ({ kind, ready, desired }: ObservedKube['workloads'][number]) =>
     kind === 'DaemonSet' && desired > 0 && desired - ready <= lost;
   const short = workloads.filter((workload) => isShort(workload) && !isExcused(workload));

@@ -4,7 +4,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import type { Rule, Situation } from './situations.ts';
+import type { Situation, SituationRule } from './situations.ts';
 
 /** The addresses that a machine has instead of the one in cluster.yaml; undefined if it has that one. */
 export function otherAddresses({ endpoint, networking }: ClusterSpec, facts: MachineFacts): string[] | undefined {
@@ -32,7 +32,7 @@ export function addressFix(spec: ClusterSpec, machine: MachineSpec, [other = 'th
   return `give ${name} the address ${address} again; or write ${other} into cluster.yaml, then: ${rejoin(spec, machine).command}`;
 }
 
-export const changedAddresses: Rule = (spec, { machines, kube }) =>
+export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
   spec.machines.flatMap((machine): Situation[] => {
     const { name, address } = machine;
     const about = { id: 'address-changed', machine: name } as const;

@@ -13,7 +13,7 @@ import { awaitKube } from '../kube/connect.ts';
 import { workloadTroubles } from '../kube/pod-trouble.ts';
 import { readKubeState } from '../kube/read.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
-import { lookCloser } from '../observe/closer-look.ts';
+import { inspectCluster } from '../observe/inspect-cluster.ts';
 import { observe } from '../observe/observe.ts';
 import { NOTHING_SEEN, type Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
@@ -139,8 +139,9 @@ async function judge(
   };
   const health = healthOf(whole);
   if (whole.closer !== undefined) return health;
-  if (health.failed.length > 0) return isLate ? healthOf(await lookCloser(ctx, fleet, whole, ['workloads'])) : health;
-  return wanted === PRESENT ? healthOf(await lookCloser(ctx, fleet, whole, ['services'])) : health;
+  if (health.failed.length > 0)
+    return isLate ? healthOf(await inspectCluster(ctx, fleet, whole, ['workloads'])) : health;
+  return wanted === PRESENT ? healthOf(await inspectCluster(ctx, fleet, whole, ['services'])) : health;
 }
 
 function failing(

@@ -2,7 +2,7 @@
 
 import type { ErrorData } from '../../core/events.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import type { CloserPart } from '../observe/closer-look.ts';
+import type { InspectionPart } from '../observe/inspect-cluster.ts';
 import type { Observed } from '../observe/observed.ts';
 
 /** skipped: it does not apply, or cannot be decided. */
@@ -39,7 +39,7 @@ export function silent(error: ErrorData | undefined): ConditionResult {
 }
 
 /** For a part of the closer look that is absent: a failure if it was tried. */
-export function unchecked({ closer }: Observed, part: CloserPart): ConditionResult {
+export function unchecked({ closer }: Observed, part: InspectionPart): ConditionResult {
   const why = closer?.errors?.[part];
   return why === undefined ? skipped('not checked') : failed(`cannot check: ${why}`);
 }

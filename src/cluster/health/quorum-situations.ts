@@ -5,10 +5,10 @@ import { describeSide, isRefounded, splitOf, splitTitle } from '../etcd/split.ts
 import type { Observed } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView, standInHolder } from '../view.ts';
-import type { Rule, Situation } from './situations.ts';
+import type { Situation, SituationRule } from './situations.ts';
 
 /** Gives up a side only if that side provably has none of the cluster's data. */
-export const splitEtcd: Rule = (_spec, observed) => {
+export const splitEtcd: SituationRule = (_spec, observed) => {
   const sides = splitOf(observed);
   if (sides === undefined) return [];
   const empty = sides.find(isRefounded)?.machines;
@@ -20,7 +20,7 @@ export const splitEtcd: Rule = (_spec, observed) => {
   return [{ id: 'etcd-split', title: splitTitle(sides), found: sides.map(describeSide), does, command }];
 };
 
-export const unfinishedRecovery: Rule = (spec, observed) => {
+export const unfinishedRecovery: SituationRule = (spec, observed) => {
   const name = standInHolder(observed);
   if (name === undefined) return [];
   // A machine with data is not lost.
@@ -40,7 +40,7 @@ export const unfinishedRecovery: Rule = (spec, observed) => {
 };
 
 /** No member leads: are machines off, is their data gone, or do too few have any? */
-export const lostQuorum: Rule = (spec, observed) => {
+export const lostQuorum: SituationRule = (spec, observed) => {
   const carriers = etcdMachines(spec);
   const needed = quorum(carriers.length);
   const survivors = clusterView(spec, observed)

@@ -18,7 +18,7 @@ import {
   idleComponents,
   noPodNetwork,
   refusedPods,
-} from './usage.ts';
+} from './workload-conditions.ts';
 
 export interface Situation {
   /** Also names its runbook: docs/runbooks/<id>.md. */
@@ -60,7 +60,7 @@ export type SituationId =
   | 'api-server-trouble'
   | 'no-leader-elected';
 
-export type Rule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
+export type SituationRule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
 
 /**
  * Everything that has happened and has a fix, the gravest first. `known`: causes that other checks have found. A cause
@@ -73,7 +73,7 @@ export function situationsOf(
 ): readonly Situation[] {
   const { life, leader } = clusterView(spec, observed);
   if (life === 'new') return [];
-  const apply = (rules: readonly Rule[]) => rules.flatMap((rule) => rule(spec, observed));
+  const apply = (rules: readonly SituationRule[]) => rules.flatMap((rule) => rule(spec, observed));
   const grave = apply([unfinishedRecovery, splitEtcd]);
   if (grave.length > 0) return grave.slice(0, 1);
   const causes = [...apply([changedAddresses, expiredCertificates, fullMachines]), ...known];
@@ -106,7 +106,7 @@ export function situationsOf(
 const START_MS = 45_000;
 
 /** A member that is down while its machine is up, or whose data differs from the others. */
-const lostMembers: Rule = (spec, observed) =>
+const lostMembers: SituationRule = (spec, observed) =>
   etcdMachines(spec).flatMap((machine) => {
     const { facts, member } = clusterView(spec, observed).machine(machine.name);
     if (facts === undefined || member === undefined || member.isLearner) return [];
@@ -150,7 +150,7 @@ function stoppedMember(name: string): Situation {
 }
 
 /** A member that was removed by hand. Its machine no longer serves. */
-const removedMembers: Rule = (spec, observed) =>
+const removedMembers: SituationRule = (spec, observed) =>
   etcdMachines(spec).flatMap((machine) => {
     const { facts, member } = clusterView(spec, observed).machine(machine.name);
     if (facts?.hasEtcdData !== true || member !== undefined) return [];
@@ -165,7 +165,7 @@ const removedMembers: Rule = (spec, observed) =>
     ];
   });
 
-const stuckLearners: Rule = (spec, observed) =>
+const stuckLearners: SituationRule = (spec, observed) =>
   clusterView(spec, observed)
     .members.filter(({ isLearner }) => isLearner)
     .map(({ machine, ...member }) => {
@@ -181,7 +181,7 @@ const stuckLearners: Rule = (spec, observed) =>
       };
     });
 
-const noSpace: Rule = (spec, observed) => {
+const noSpace: SituationRule = (spec, observed) => {
   const full = clusterView(spec, observed).alarms.filter(({ alarm }) => alarm === 'NOSPACE');
   if (full.length === 0) return [];
   return [
@@ -198,7 +198,7 @@ const noSpace: Rule = (spec, observed) => {
 const UNLESS = 'if it is only switched off, switch it on instead; if its address changed, edit cluster.yaml first';
 
 /** A missing machine of the control plane, while the others serve. */
-const lostPlanes: Rule = (spec, observed) =>
+const lostPlanes: SituationRule = (spec, observed) =>
   unique([...controlPlanes(spec), ...etcdMachines(spec)]).flatMap(({ name, role }) => {
     const state = observed.machines[name]?.state;
     if (state === 'running' || state === undefined) return [];
@@ -222,7 +222,7 @@ const lostPlanes: Rule = (spec, observed) =>
   });
 
 /** A missing worker or load balancer. */
-const lostOthers: Rule = (spec, observed) => {
+const lostOthers: SituationRule = (spec, observed) => {
   const serving = unique([...controlPlanes(spec), ...etcdMachines(spec)]);
   return spec.machines
     .filter((machine) => !serving.includes(machine))

@@ -1,7 +1,7 @@
 // Finds out from flows who was blocked, by which rule, and how often.
 
-import type { Blocked, Side } from './blocked-words.ts';
-import { total } from './blocked-words.ts';
+import type { Blocked, FlowSide } from './blocked-text.ts';
+import { total } from './blocked-text.ts';
 import { type FlowEndpoint, type FlowPolicy, type FlowRecord, parseRecord } from './flow.ts';
 import type { ClosingPolicy } from './isolation.ts';
 
@@ -110,7 +110,7 @@ function portOf({ flow }: FlowRecord): string {
   return port === undefined ? protocol : `${port}/${protocol}`;
 }
 
-const SIDES: Readonly<Record<string, Side>> = { INGRESS: 'ingress', EGRESS: 'egress' };
+const SIDES: Readonly<Record<string, FlowSide>> = { INGRESS: 'ingress', EGRESS: 'egress' };
 
 function causeOf(
   { flow }: FlowRecord,

@@ -4,12 +4,12 @@ import type { KubernetesObject, V1LabelSelector } from '@kubernetes/client-node'
 import { NAMESPACE_LABEL } from '../../node/addons/cilium/default-deny.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { listKind } from '../kube/list.ts';
-import type { Side } from './blocked-words.ts';
+import type { FlowSide } from './blocked-text.ts';
 
 export interface ClosingPolicy {
   /** `shop/web`; without a namespace for one of the whole cluster. */
   readonly name: string;
-  readonly closes: readonly Side[];
+  readonly closes: readonly FlowSide[];
   selects(namespace: string, labels: Readonly<Record<string, string>>): boolean;
 }
 
@@ -20,7 +20,7 @@ interface CiliumRule {
   readonly ingressDeny?: readonly unknown[];
   readonly egress?: readonly unknown[];
   readonly egressDeny?: readonly unknown[];
-  readonly enableDefaultDeny?: Readonly<Partial<Record<Side, boolean>>>;
+  readonly enableDefaultDeny?: Readonly<Partial<Record<FlowSide, boolean>>>;
 }
 
 interface PolicyObject extends KubernetesObject {
@@ -42,7 +42,7 @@ export async function readClosingPolicies(kube: KubeClient): Promise<readonly Cl
 
 export function closingPolicies({ metadata, spec, specs = [] }: PolicyObject): readonly ClosingPolicy[] {
   const { name = '', namespace } = metadata ?? {};
-  const one = (closes: readonly Side[], selector: V1LabelSelector = {}): ClosingPolicy => ({
+  const one = (closes: readonly FlowSide[], selector: V1LabelSelector = {}): ClosingPolicy => ({
     name: namespace === undefined ? name : `${namespace}/${name}`,
     closes,
     selects: (of, labels) =>
@@ -51,7 +51,7 @@ export function closingPolicies({ metadata, spec, specs = [] }: PolicyObject): r
   if (spec?.podSelector !== undefined) {
     return [
       one(
-        (spec.policyTypes ?? ['Ingress']).map((type) => type.toLowerCase() as Side),
+        (spec.policyTypes ?? ['Ingress']).map((type) => type.toLowerCase() as FlowSide),
         spec.podSelector,
       ),
     ];
@@ -68,7 +68,7 @@ export function hasPolicy(policies: readonly ClosingPolicy[], namespace: string)
   );
 }
 
-function sidesOf(rule: CiliumRule): readonly Side[] {
+function sidesOf(rule: CiliumRule): readonly FlowSide[] {
   return (['ingress', 'egress'] as const).filter(
     (side) => rule.enableDefaultDeny?.[side] ?? (rule[side] !== undefined || rule[`${side}Deny`] !== undefined),
   );

@@ -9,7 +9,7 @@ import { FlowMerger } from './merge.ts';
 /** Time for an agent to answer, milliseconds. */
 export const PATIENCE_MS = 15_000;
 
-export interface Query {
+export interface FlowQuery {
   /** Flags of `hubble observe` that say which flows are wanted. */
   readonly filters: readonly string[];
   /** Of all nodes together. */
@@ -17,7 +17,7 @@ export interface Query {
 }
 
 /** A node whose flows are missing. */
-export interface SilentNode {
+export interface UnreachableNode {
   readonly node: string;
   readonly reason: string;
 }
@@ -29,8 +29,8 @@ export interface SilentNode {
 export async function readFlows(
   ctx: Context,
   hubble: Hubble,
-  { filters, limit }: Query,
-): Promise<{ readonly flows: readonly Flow[]; readonly silent: readonly SilentNode[] }> {
+  { filters, limit }: FlowQuery,
+): Promise<{ readonly flows: readonly Flow[]; readonly silent: readonly UnreachableNode[] }> {
   const merger = new FlowMerger();
   // The merger leaves out up to half of them.
   const count = limit === undefined ? [] : [`--${limit.end}=${2 * limit.flows}`];
@@ -54,10 +54,10 @@ export async function readFlows(
 export async function askAll(
   agents: readonly Agent[],
   ask: (agent: Agent) => Promise<void>,
-): Promise<readonly SilentNode[]> {
+): Promise<readonly UnreachableNode[]> {
   const errors: unknown[] = [];
   const answers = await Promise.all(
-    agents.map(async (agent): Promise<SilentNode[]> => {
+    agents.map(async (agent): Promise<UnreachableNode[]> => {
       if (agent.trouble !== undefined) return [{ node: agent.node, reason: agent.trouble }];
       try {
         await ask(agent);
@@ -95,14 +95,14 @@ export interface Follower {
   /** By time. */
   readonly onFlows: (flows: readonly Flow[]) => void;
   /** All nodes whose flows are missing, whenever that changes. A short break loses nothing, and is not told. */
-  readonly onSilent: (silent: readonly SilentNode[]) => void;
+  readonly onSilent: (silent: readonly UnreachableNode[]) => void;
 }
 
 /**
  * Goes on until `ctx` aborts, also while agents are replaced and API servers fail: what was recorded meanwhile is read
  * afterwards. Throws as readFlows when it cannot begin.
  */
-export async function followFlows(ctx: Context, hubble: Hubble, query: Query, follower: Follower): Promise<void> {
+export async function followFlows(ctx: Context, hubble: Hubble, query: FlowQuery, follower: Follower): Promise<void> {
   const agents = await hubble.agents();
   await checkFilters(ctx, hubble, query, agents);
   const following = new Following(ctx, hubble, query, follower);
@@ -120,7 +120,7 @@ export async function followFlows(ctx: Context, hubble: Hubble, query: Query, fo
 }
 
 /** A wrong flag would look like nodes that fail again and again. */
-async function checkFilters(ctx: Context, hubble: Hubble, query: Query, agents: readonly Agent[]): Promise<void> {
+async function checkFilters(ctx: Context, hubble: Hubble, query: FlowQuery, agents: readonly Agent[]): Promise<void> {
   const agent = agents.find(({ trouble }) => trouble === undefined);
   if (agent === undefined) return;
   const words = ['observe', ...query.filters, ...limitOf(query), '--follow', '--output=json', '--print-raw-filters'];
@@ -131,7 +131,7 @@ async function checkFilters(ctx: Context, hubble: Hubble, query: Query, agents: 
   }
 }
 
-function limitOf({ limit }: Query): readonly string[] {
+function limitOf({ limit }: FlowQuery): readonly string[] {
   return limit === undefined ? [] : [`--${limit.end}=${limit.flows}`];
 }
 
@@ -144,7 +144,7 @@ interface Connection {
 class Following {
   #ctx: Context;
   #hubble: Hubble;
-  #query: Query;
+  #query: FlowQuery;
   #follower: Follower;
   #merger = new FlowMerger();
   /** By pod. */
@@ -152,10 +152,10 @@ class Following {
   /** Newest flow of each node. */
   #newest = new Map<string, Flow>();
   /** Nodes that do not answer, and since when. */
-  #failing = new Map<string, SilentNode & { readonly sinceMs: number }>();
+  #failing = new Map<string, UnreachableNode & { readonly sinceMs: number }>();
   #told = '';
 
-  constructor(ctx: Context, hubble: Hubble, query: Query, follower: Follower) {
+  constructor(ctx: Context, hubble: Hubble, query: FlowQuery, follower: Follower) {
     this.#ctx = ctx;
     this.#hubble = hubble;
     this.#query = query;

@@ -41,7 +41,7 @@ export interface Access extends Omit<AccessRequest, 'ttlMs'> {
 }
 
 /** Rights that last until their binding is deleted. */
-export interface StandingAccess {
+export interface ActiveAccess {
   readonly kind: 'User' | 'Group';
   readonly name: string;
   readonly role: string;
@@ -54,7 +54,7 @@ export interface AccessReport {
   /** The next to expire first. */
   readonly access: readonly Access[];
   /** Of people and groups; those of Kubernetes itself (system:…) are left out. */
-  readonly standing: readonly StandingAccess[];
+  readonly standing: readonly ActiveAccess[];
 }
 
 /** Throws USAGE for a role or namespace that does not exist, KUBE_FAILED, API_UNREACHABLE, WAIT_TIMED_OUT. */
@@ -90,7 +90,7 @@ export async function listAccess(kube: KubeClient): Promise<AccessReport> {
 export interface EndedAccess {
   readonly ended: readonly Access[];
   /** What the certificates may still do until they expire: bindings of the same user, or of a group of theirs. */
-  readonly remaining: readonly StandingAccess[];
+  readonly remaining: readonly ActiveAccess[];
 }
 
 /** `who`: users, or ids for one certificate each. Throws ACCESS_NOT_FOUND, KUBE_FAILED, API_UNREACHABLE. */
@@ -109,7 +109,7 @@ export async function revokeAccess(kube: KubeClient, who: readonly string[]): Pr
     kube,
     bindings.filter(({ binding, isOver }) => isOver || names.includes(binding.metadata?.name ?? '')),
   );
-  const isLeft = ({ kind, name }: StandingAccess) =>
+  const isLeft = ({ kind, name }: ActiveAccess) =>
     ended.some(({ user, groups }) => (kind === 'User' ? name === user : groups.includes(name)));
   return { ended, remaining: standingIn(bindings).filter(isLeft) };
 }
@@ -220,11 +220,11 @@ function accessIn(bindings: readonly FoundBinding[]): readonly Access[] {
   return [...found.values()].sort((a, b) => a.expiresMs - b.expiresMs);
 }
 
-function standingIn(bindings: readonly FoundBinding[]): readonly StandingAccess[] {
+function standingIn(bindings: readonly FoundBinding[]): readonly ActiveAccess[] {
   return bindings
     .filter(({ record }) => record === undefined)
     .flatMap(({ binding: { metadata, roleRef, subjects = [] } }) =>
-      subjects.flatMap(({ kind, name }): StandingAccess[] => {
+      subjects.flatMap(({ kind, name }): ActiveAccess[] => {
         if ((kind !== 'User' && kind !== 'Group') || isInternal(name)) return [];
         const place = metadata?.namespace === undefined ? {} : { namespace: metadata.namespace };
         return [{ kind, name, role: roleRef.name, ...place, binding: metadata?.name ?? '' }];

@@ -6,10 +6,10 @@ import type { KubeConfig, KubernetesObject, KubernetesObjectApi } from '@kuberne
 import { inTurns } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { patience } from '../../core/patience.ts';
+import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { abortError, sleep } from '../../core/wait.ts';
 import type { KubeObject } from '../../node/object.ts';
-import type { Way } from './way.ts';
+import type { ApiRoute } from './api-route.ts';
 
 type Library = typeof import('@kubernetes/client-node');
 type Configuration = ReturnType<Library['createConfiguration']>;
@@ -48,7 +48,7 @@ export async function createKubeClient(
   ctx: Context,
   kubeconfig: string,
   server: string,
-  way?: Way,
+  way?: ApiRoute,
 ): Promise<KubeClient> {
   // Loaded on demand: it is most of the bundle, and half of the commands never need it.
   const library = await import('@kubernetes/client-node');
@@ -68,7 +68,7 @@ export async function createKubeClient(
         pre: async (request) => {
           agent ??= withIdentity(request.getAgent() as https.Agent);
           request.setAgent(agent);
-          request.setSignal(AbortSignal.any([ctx.signal, patience(REQUEST_TIMEOUT_MS).signal]));
+          request.setSignal(AbortSignal.any([ctx.signal, scaledTimeout(REQUEST_TIMEOUT_MS).signal]));
           return request;
         },
         post: async (response) => response,

@@ -5,10 +5,10 @@ import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { apiRouteTo } from './api-route.ts';
 import { createKubeClient, type KubeClient } from './client.ts';
 import type { Address } from './connects.ts';
 import { type ApiProbe, probeApiServer } from './probe.ts';
-import { wayTo } from './way.ts';
 
 /** kubeadm's super-user kubeconfig: it works even when the cluster's RBAC does not. */
 const OPERATOR_KUBECONFIG = '/etc/kubernetes/super-admin.conf';
@@ -78,7 +78,7 @@ export async function awaitKube(
 
 /** A client of one address of the API, whether it is ready or not. */
 export async function connectTo(ctx: Context, fleet: Fleet, kubeconfig: string, address: Address): Promise<KubeClient> {
-  const way = await wayTo(ctx, fleet, address);
+  const way = await apiRouteTo(ctx, fleet, address);
   return createKubeClient(ctx, kubeconfig, `https://${address.host}:${address.port}`, way);
 }
 

@@ -2,7 +2,7 @@
 import { PassThrough, type Readable, Writable } from 'node:stream';
 import type { V1Status } from '@kubernetes/client-node';
 import type { Context } from '../../core/context.ts';
-import { patience } from '../../core/patience.ts';
+import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { KubeClient } from './client.ts';
 
@@ -64,7 +64,7 @@ export function execInPod(
   return kube.request(`run ${argv[0]} in pod ${namespace}/${pod}`, async () => {
     const errors: Buffer[] = [];
     const command = stdin === undefined ? ['sh', '-c', WHILE_CONNECTED, 'quorate', ...argv] : [...argv];
-    const limit = patienceMs === undefined ? undefined : patience(patienceMs);
+    const limit = patienceMs === undefined ? undefined : scaledTimeout(patienceMs);
     const signal = limit === undefined ? ctx.signal : AbortSignal.any([ctx.signal, limit.signal]);
     try {
       const status = await new Promise<V1Status>((resolve, reject) => {

@@ -2,10 +2,10 @@ import https from 'node:https';
 import tls from 'node:tls';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { patience } from '../../core/patience.ts';
+import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { type ApiRoute, apiRouteTo } from './api-route.ts';
 import type { Address } from './connects.ts';
-import { type Way, wayTo } from './way.ts';
 
 /** Whether an API server says that it can serve: /readyz answered with 200. */
 export interface ApiProbe {
@@ -27,14 +27,14 @@ const OVER_SSH_TIMEOUT_MS = 6_000;
  */
 export async function probeApiServer(ctx: Context, fleet: Fleet, address: Address, ca: string): Promise<ApiProbe> {
   try {
-    return await ask(ctx, await wayTo(ctx, fleet, address), ca);
+    return await ask(ctx, await apiRouteTo(ctx, fleet, address), ca);
   } catch (error) {
     return { ready: false, detail: messageOf(error) };
   }
 }
 
-function ask(ctx: Context, { host, port, servername, failure }: Way, ca: string): Promise<ApiProbe> {
-  const limit = patience(servername === undefined ? PROBE_TIMEOUT_MS : OVER_SSH_TIMEOUT_MS);
+function ask(ctx: Context, { host, port, servername, failure }: ApiRoute, ca: string): Promise<ApiProbe> {
+  const limit = scaledTimeout(servername === undefined ? PROBE_TIMEOUT_MS : OVER_SSH_TIMEOUT_MS);
   const answer = new Promise<ApiProbe>((resolve) => {
     const request = https.get(
       {

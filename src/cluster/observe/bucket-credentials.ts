@@ -105,7 +105,7 @@ function withoutKeys(path: string, found: Values): QuorateError {
  * The certificates of the store's authority as PEM; undefined where cluster.yaml names none. Throws
  * CREDENTIALS_UNREADABLE.
  */
-export async function readAuthority({ caFile: path }: S3Spec): Promise<string | undefined> {
+export async function readCa({ caFile: path }: S3Spec): Promise<string | undefined> {
   if (path === undefined) return undefined;
   const bytes = await readFile(expandHome(path)).catch((error: unknown) => {
     throw unreadable(path, error, 'caFile');
@@ -127,7 +127,7 @@ export async function observeBucketFiles(
 ): Promise<Pick<Observed, 'backupCredentials' | 'backupAuthority'>> {
   if (s3 === undefined) return {};
   const credentials = await digestOf(() => readCredentials(s3));
-  const authority = await digestOf(() => readAuthority(s3));
+  const authority = await digestOf(() => readCa(s3));
   return {
     ...(credentials === undefined ? {} : { backupCredentials: credentials }),
     ...(authority === undefined ? {} : { backupAuthority: authority }),

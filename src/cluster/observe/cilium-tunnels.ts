@@ -3,7 +3,7 @@
 import { renderScript } from '../../node/script.ts';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import type { KubeClient } from '../kube/client.ts';
-import type { ChecksFrom, Records } from './tunnels.ts';
+import type { ChecksFrom, TunnelRecords } from './tunnels.ts';
 
 /** The parts of a CiliumNode that are read (pkg/k8s/apis/cilium.io/v2/types.go). */
 interface CiliumNode {
@@ -61,6 +61,6 @@ function targetsOf({ spec }: CiliumNode): readonly string[] {
 }
 
 /** A port that refuses has answered. */
-function answers(records: Records, target: string): boolean {
+function answers(records: TunnelRecords, target: string): boolean {
   return records.some(([answer, , to]) => to === target && (answer === 'reached' || answer === 'refused'));
 }

@@ -8,7 +8,7 @@ import dialScript from '../../node/scripts/dial.sh';
 import { KUBELET_PORT } from '../../spec/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { DialledPath } from './network.ts';
-import type { Records, TunnelCheck } from './tunnels.ts';
+import type { TunnelCheck, TunnelRecords } from './tunnels.ts';
 
 /** A pod that listens on a port which every pod may reach; one that is not ready may refuse the connection. */
 export interface DnsPod {
@@ -90,7 +90,7 @@ async function run(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers>
 const urlOf = ({ address }: MachineSpec): string => `http://${address}:${KUBELET_PORT}/`;
 const addressOf = ({ ip }: DnsPod): string => `${ip}/${DNS_PORT}`;
 
-function kubeletPaths({ from, kubelets }: Errand, records: Records): readonly DialledPath[] {
+function kubeletPaths({ from, kubelets }: Errand, records: TunnelRecords): readonly DialledPath[] {
   return kubelets.flatMap((machine): DialledPath[] => {
     const [, , seconds] = records.find(([kind, url]) => kind === 'kubelet' && url === urlOf(machine)) ?? [];
     if (seconds === undefined) return [];
@@ -98,7 +98,7 @@ function kubeletPaths({ from, kubelets }: Errand, records: Records): readonly Di
   });
 }
 
-function podPaths({ from, pods }: Errand, records: Records): readonly DialledPath[] {
+function podPaths({ from, pods }: Errand, records: TunnelRecords): readonly DialledPath[] {
   const has = (...words: readonly string[]) => records.some((record) => words.every((word, i) => record[i] === word));
   const place = has('from', 'pod') ? 'pod' : 'machine';
   return pods.map((pod): DialledPath => {

@@ -7,7 +7,7 @@ import askByArp from '../../node/scripts/ask-by-arp.pl';
 import tunnelsScript from '../../node/scripts/flannel-tunnels.sh';
 import type { KubeClient } from '../kube/client.ts';
 import type { DialledPath } from './network.ts';
-import type { ChecksFrom, Records } from './tunnels.ts';
+import type { ChecksFrom, TunnelRecords } from './tunnels.ts';
 
 /** What a node says of its end of the tunnels, and all others have to know. */
 interface TunnelEnd {
@@ -68,7 +68,7 @@ function digestOf(ends: readonly TunnelEnd[]): string {
 const deviceAddress = ({ subnet }: TunnelEnd): string => subnet.replace(/\/.*/, '');
 
 function readAnswers(
-  records: Records,
+  records: TunnelRecords,
   own: TunnelEnd,
   ends: readonly TunnelEnd[],
   asked: readonly TunnelEnd[],

@@ -17,8 +17,8 @@ import type {
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
 import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
+import { type InspectionRequest, inspectionEnvironment, parseInspection } from './inspect-host.ts';
 import { DATA_DIRECTORIES, parseKernelFacts } from './kernel-facts.ts';
-import { type LookRequest, lookEnvironment, parseLook } from './look.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from './next-boot.ts';
 import type { ObservedMachine } from './observed.ts';
 
@@ -59,18 +59,18 @@ const GO_ARCH: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'a
 
 /** Reads the facts in one command. Throws MACHINE_UNREACHABLE and what exec throws. */
 export async function readMachineFacts(ctx: Context, machine: Machine): Promise<MachineFacts> {
-  return (await lookAtMachine(ctx, machine)).facts;
+  return (await inspectMachine(ctx, machine)).facts;
 }
 
 /** What to find out besides the usual facts. */
 export interface MoreFacts {
-  readonly request?: LookRequest | undefined;
+  readonly request?: InspectionRequest | undefined;
   readonly backupDirectory?: string | undefined;
   readonly nextBoot?: boolean | undefined;
 }
 
 /** The facts, and the response to `request`. */
-export async function lookAtMachine(
+export async function inspectMachine(
   ctx: Context,
   machine: Machine,
   { request, backupDirectory, nextBoot }: MoreFacts = {},
@@ -78,7 +78,7 @@ export async function lookAtMachine(
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
   const env = {
-    ...(request === undefined ? {} : lookEnvironment(request)),
+    ...(request === undefined ? {} : inspectionEnvironment(request)),
     ...(backupDirectory === undefined ? {} : { BACKUP_DIRECTORY: backupDirectory }),
     ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
   };
@@ -88,7 +88,7 @@ export async function lookAtMachine(
     throw new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${machine.name}: its output ends early`);
   // Not the command's own duration: the login before it can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
-  const look = request === undefined ? undefined : parseLook(stdout);
+  const look = request === undefined ? undefined : parseInspection(stdout);
   return {
     facts,
     ...(look === undefined ? {} : { look }),

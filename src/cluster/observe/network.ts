@@ -42,7 +42,7 @@ const PODS_EACH = 2;
  * network, and pods dial DNS on other nodes, because a machine may forward nothing for them. Only nodes that are Ready
  * and whose machines answer: others are missed by other checks. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED.
  */
-export async function lookAtNetwork(
+export async function inspectNetwork(
   ctx: Context,
   fleet: Fleet,
   observed: Observed,

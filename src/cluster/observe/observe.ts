@@ -24,8 +24,8 @@ import { readKube } from '../kube/read.ts';
 import type { ObservedApiServer } from '../kube/types.ts';
 import { readAlertmanagerFile } from './alertmanager-config.ts';
 import { observeBucketFiles } from './bucket-credentials.ts';
-import type { LookRequest } from './look.ts';
-import { lookAtMachine } from './machine-facts.ts';
+import type { InspectionRequest } from './inspect-host.ts';
+import { inspectMachine } from './machine-facts.ts';
 import type { Observed, ObservedMachine } from './observed.ts';
 
 const CA_PATH = certificatePath('ca');
@@ -46,7 +46,7 @@ export interface ObserveOptions {
   /** Default: all. Phases name what they plan from, because looking takes time while a cluster starts. */
   readonly parts?: readonly ObservedPart[];
   /** What to find out on machines besides their facts, by name. */
-  readonly looks?: Readonly<Record<string, LookRequest>>;
+  readonly looks?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
   readonly nextBoot?: boolean;
 }
@@ -159,7 +159,7 @@ async function observeMachines(
       try {
         const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
         const more = { request: looks[name], backupDirectory, nextBoot };
-        const { facts: seen, ...look } = await lookAtMachine(ctx, fleet.machine(name), more);
+        const { facts: seen, ...look } = await inspectMachine(ctx, fleet.machine(name), more);
         const facts = ownFacts(fleet, name, seen);
         // A local machine sees all memory of this host, and may use less.
         const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);

@@ -7,8 +7,8 @@ import type { MachineSpec } from '../../spec/types.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import type { ApiProbe } from '../kube/probe.ts';
 import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
-import type { CloserLook } from './closer-look.ts';
-import type { Look } from './look.ts';
+import type { ClusterInspection } from './inspect-cluster.ts';
+import type { HostInspection } from './inspect-host.ts';
 import type { NextBoot } from './next-boot.ts';
 
 export interface ObservedMachine {
@@ -16,7 +16,7 @@ export interface ObservedMachine {
   readonly state: PowerState;
   /** Present when it runs and answers. */
   readonly facts?: MachineFacts;
-  readonly look?: Look;
+  readonly look?: HostInspection;
   /** What it will boot with. null: it was asked, and did not say. */
   readonly boot?: NextBoot | null;
   /** Why there are no facts. */
@@ -64,7 +64,7 @@ export interface Observed {
   readonly kubeError?: ErrorData;
   /** Machines that hold the virtual IP. More than one is a fault. */
   readonly vipHolders: readonly string[];
-  readonly closer?: CloserLook;
+  readonly closer?: ClusterInspection;
 }
 
 /** What is known before anything was looked at. */

@@ -6,7 +6,7 @@ import { flannelChecks } from './flannel-tunnels.ts';
 import type { DialledPath } from './network.ts';
 
 /** Lines that scripts printed, as fields. */
-export type Records = readonly (readonly string[])[];
+export type TunnelRecords = readonly (readonly string[])[];
 
 /** What one node does to check its connections to others. */
 export interface TunnelCheck {
@@ -15,9 +15,9 @@ export interface TunnelCheck {
   /** Another command. */
   readonly command?: readonly string[];
   /** From the answers of both. */
-  read(records: Records): readonly DialledPath[];
+  read(records: TunnelRecords): readonly DialledPath[];
   /** Other nodes that may not be reached, and have to be tried. */
-  suspects?(records: Records): readonly string[];
+  suspects?(records: TunnelRecords): readonly string[];
 }
 
 export type ChecksFrom = (node: string, others: readonly string[]) => TunnelCheck;

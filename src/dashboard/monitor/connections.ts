@@ -1,9 +1,9 @@
 // Blocked connections of a cluster with Cilium. They are read only while a page shows them.
 import { BLOCKED_FIELDS, BLOCKED_FILTERS, BlockedConnections, MINUTES } from '../../cluster/hubble/blocked.ts';
-import type { Blocked } from '../../cluster/hubble/blocked-words.ts';
+import type { Blocked } from '../../cluster/hubble/blocked-text.ts';
 import { type Hubble, openHubble, requireHubble } from '../../cluster/hubble/hubble.ts';
 import { type ClosingPolicy, readClosingPolicies } from '../../cluster/hubble/isolation.ts';
-import { followFlows, type SilentNode } from '../../cluster/hubble/observe.ts';
+import { followFlows, type UnreachableNode } from '../../cluster/hubble/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -17,7 +17,7 @@ export interface Connections {
   readonly blocked: readonly Blocked[];
   /** How many more there are. */
   readonly others: number;
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnreachableNode[];
 }
 
 export interface ConnectionWatch {
@@ -68,7 +68,7 @@ class Reading {
   hasEnded = false;
   problem: string | undefined;
   #connections = new BlockedConnections();
-  #silent: readonly SilentNode[] = [];
+  #silent: readonly UnreachableNode[] = [];
   #policies: readonly ClosingPolicy[] = [];
   #controller = new AbortController();
   #startMs = Date.now();

@@ -5,7 +5,7 @@ import type { Observed, ObservedMachine } from '../../cluster/observe/observed.t
 import { type ClusterView, clusterView } from '../../cluster/view.ts';
 import type { PowerState } from '../../machines/machine.ts';
 import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
-import type { ApiLook } from './links/api.ts';
+import type { ApiSample } from './links/api.ts';
 import type { MachineSample, MemberSample } from './links/sample.ts';
 
 /** Without an API server for this long, nodes and leases are no longer shown. Milliseconds. */
@@ -14,17 +14,17 @@ const FORGET_KUBE_MS = 10_000;
 const ELECTION_MS = 5_000;
 
 /** The cheap looks. For absent parts the whole look counts. */
-export interface Looks {
+export interface InspectionRequests {
   /** Milliseconds since the epoch. */
   readonly nowMs: number;
   /** As the driver reports it; empty for machines of others. */
   readonly power: Readonly<Record<string, PowerState>>;
   readonly machines: Readonly<Record<string, MachineSample | 'silent'>>;
-  readonly api: ApiLook;
+  readonly api: ApiSample;
   readonly leaderSeenMs: number;
 }
 
-export function merge(spec: ClusterSpec, whole: Observed, looks: Looks): Observed {
+export function merge(spec: ClusterSpec, whole: Observed, looks: InspectionRequests): Observed {
   const { kube: _before, ...rest } = whole;
   const machines = mapValues(whole.machines, (machine) => machineNow(machine, looks));
   const now = { ...rest, takenAtMs: looks.nowMs, machines };
@@ -40,12 +40,12 @@ export function merge(spec: ClusterSpec, whole: Observed, looks: Looks): Observe
   };
 }
 
-function sampleOf({ machines }: Looks, name: string): MachineSample | undefined {
+function sampleOf({ machines }: InspectionRequests, name: string): MachineSample | undefined {
   const seen = machines[name];
   return seen === 'silent' ? undefined : seen;
 }
 
-function machineNow(machine: ObservedMachine, looks: Looks): ObservedMachine {
+function machineNow(machine: ObservedMachine, looks: InspectionRequests): ObservedMachine {
   const { name, facts } = machine;
   const power = looks.power[name];
   if (power !== undefined && power !== 'running') return { name, state: power };
@@ -56,7 +56,11 @@ function machineNow(machine: ObservedMachine, looks: Looks): ObservedMachine {
   return sample?.backends === undefined ? machine : { ...machine, facts: { ...facts, backends: sample.backends } };
 }
 
-function vipHoldersNow(spec: ClusterSpec, { machines, vipHolders }: Observed, looks: Looks): readonly string[] {
+function vipHoldersNow(
+  spec: ClusterSpec,
+  { machines, vipHolders }: Observed,
+  looks: InspectionRequests,
+): readonly string[] {
   return loadBalancers(spec).flatMap(({ name }) => {
     if (machines[name]?.state !== 'running') return [];
     return (sampleOf(looks, name)?.holdsVip ?? vipHolders.includes(name)) ? [name] : [];
@@ -64,7 +68,11 @@ function vipHoldersNow(spec: ClusterSpec, { machines, vipHolders }: Observed, lo
 }
 
 /** Load balancers check every API server each second, so their view is the newest. */
-function apiServersNow(spec: ClusterSpec, { machines, apiServers }: Observed, looks: Looks): Observed['apiServers'] {
+function apiServersNow(
+  spec: ClusterSpec,
+  { machines, apiServers }: Observed,
+  looks: InspectionRequests,
+): Observed['apiServers'] {
   const balancers = loadBalancers(spec).map(({ name }) => sampleOf(looks, name)?.backends ?? {});
   return apiServers.map((server) => {
     const { machine } = server;
@@ -78,14 +86,14 @@ function apiServersNow(spec: ClusterSpec, { machines, apiServers }: Observed, lo
   });
 }
 
-function kubeNow({ kube, takenAtMs }: Observed, { api, nowMs }: Looks): Observed['kube'] {
+function kubeNow({ kube, takenAtMs }: Observed, { api, nowMs }: InspectionRequests): Observed['kube'] {
   if (kube === undefined || nowMs - Math.max(api.answeredAtMs, takenAtMs) > FORGET_KUBE_MS) return undefined;
   const looked = new Map(api.nodes?.map((node) => [node.name, node]));
   const nodes = kube.nodes.map((node) => ({ ...node, ...looked.get(node.name) }));
   return { ...kube, nodes, leases: { ...kube.leases, ...api.leases } };
 }
 
-function etcdNow(spec: ClusterSpec, etcd: ObservedEtcd, observed: Observed, looks: Looks): ObservedEtcd {
+function etcdNow(spec: ClusterSpec, etcd: ObservedEtcd, observed: Observed, looks: InspectionRequests): ObservedEtcd {
   const seen = etcd.members.map((member) => {
     const machine = machineOf(spec, member);
     const isThere = machine === undefined || observed.machines[machine.name]?.state === 'running';
@@ -112,7 +120,11 @@ interface Leader {
  * The member that says it leads. A leader that was cut off still says so for a second, so a new one wins over the
  * former. undefined: no member was asked.
  */
-function leaderNow(whole: ClusterView, seen: readonly Seen[], { nowMs, leaderSeenMs }: Looks): Leader | undefined {
+function leaderNow(
+  whole: ClusterView,
+  seen: readonly Seen[],
+  { nowMs, leaderSeenMs }: InspectionRequests,
+): Leader | undefined {
   const answering = seen.flatMap(({ member, sample }) => (typeof sample === 'object' ? [{ member, sample }] : []));
   if (answering.length === 0) return undefined;
   const before = whole.leader?.id ?? '0';
@@ -149,7 +161,7 @@ function machineOf(spec: ClusterSpec, member: ObservedMember): MachineSpec | und
   return spec.machines.find(({ address }) => isMemberAt(member, address));
 }
 
-export function seesLeader({ machines }: Pick<Looks, 'machines'>): boolean {
+export function seesLeader({ machines }: Pick<InspectionRequests, 'machines'>): boolean {
   return Object.values(machines).some(
     (seen) => seen !== 'silent' && typeof seen.member === 'object' && seen.member.isLeader,
   );

@@ -1,7 +1,7 @@
 // Keeps a picture of a cluster fresh at little cost: a whole look once a minute and after each change, and cheap
 // looks in between (docs/guides/dashboard.md has the costs). Parts that are down never throw.
 
-import { inspect } from '../../cluster/observe/closer-look.ts';
+import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -10,7 +10,7 @@ import { composePicture, essence } from './compose.ts';
 import { watchAlerts } from './links/alerts.ts';
 import { watchApi } from './links/api.ts';
 import { watchMachines } from './links/machines.ts';
-import { type Looks, merge, seesLeader } from './merge.ts';
+import { type InspectionRequests, merge, seesLeader } from './merge.ts';
 import type { Picture, Point } from './picture.ts';
 import { followRuns, type RunFollower } from './runs/follow.ts';
 import { appendPoints, memberIn, pointsOf, type Round } from './series.ts';
@@ -112,7 +112,7 @@ class Watcher {
     if (sinceMs > (this.#isStale ? WHOLE_AFTER_CHANGE_MS : WHOLE_MS)) void this.#lookAgain();
   }
 
-  #looks(): Looks {
+  #looks(): InspectionRequests {
     const nowMs = Date.now();
     const looks = { nowMs, ...this.#machines.look(), api: this.#api.look() };
     if (seesLeader(looks)) this.#leaderSeenMs = nowMs;

@@ -5,12 +5,12 @@ import type { MiddlewareHandler } from 'hono';
 import { getCookie, setCookie } from 'hono/cookie';
 
 /** The printed address has the token. The browser exchanges it for the session cookie. */
-export interface Keys {
+export interface AccessKeys {
   readonly token: string;
   readonly session: string;
 }
 
-export function makeKeys(): Keys {
+export function makeKeys(): AccessKeys {
   const secret = () => randomBytes(32).toString('base64url');
   return { token: secret(), session: secret() };
 }
@@ -43,7 +43,7 @@ function hostName(host: string): string {
 }
 
 /** Needs the session cookie, or the token in the address of the page, which it exchanges for the cookie. */
-export function signedIn({ token, session }: Keys, instance: string): MiddlewareHandler {
+export function signedIn({ token, session }: AccessKeys, instance: string): MiddlewareHandler {
   return async (c, next) => {
     const given = c.req.query('token');
     if (c.req.method === 'GET' && c.req.path === '/' && given !== undefined && isSame(given, token)) {

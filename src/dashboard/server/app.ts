@@ -5,7 +5,7 @@ import type { StatusCode } from 'hono/utils/http-status';
 import { QuorateError, toQuorateError } from '../../core/errors.ts';
 import type { ConnectionWatch } from '../monitor/connections.ts';
 import type { PictureSource } from '../monitor/source.ts';
-import { type Keys, knownHost, REPORT_POLICY, sameOrigin, secureHeaders, signedIn } from './access.ts';
+import { type AccessKeys, knownHost, REPORT_POLICY, sameOrigin, secureHeaders, signedIn } from './access.ts';
 import { type Asset, codingFor } from './assets.ts';
 import { streamUpdates } from './event-stream.ts';
 import type { DrillRequest, DrillsDocument, Records } from './records.ts';
@@ -17,7 +17,7 @@ export interface DashboardParts {
   /** Absent for clusters that record none. */
   readonly connections?: Pick<ConnectionWatch, 'look'>;
   readonly assets: ReadonlyMap<string, Asset>;
-  readonly keys: Keys;
+  readonly keys: AccessKeys;
   /** Different for each dashboard on this host: its port. */
   readonly instance: string;
 }

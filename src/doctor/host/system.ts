@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../core/errors.ts';
 import { parseOsRelease, systemOf } from '../../machines/debian.ts';
 import { HOST_TOOLS, type HostTool } from '../../machines/local/index.ts';
-import { SEAL_FORMATS, sealNameOf } from '../../spec/seals.ts';
+import { CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
 import {
   failed,
   type HostCheck,
@@ -105,7 +105,7 @@ export const backupToolsCheck: HostCheck = {
   title: 'the programs that open backups are installed',
   run: async (_ctx, question) => {
     const bucket = question.spec.etcd.snapshots.s3 === undefined ? [] : [{ tool: 'rclone', package: 'rclone' }];
-    const { program } = SEAL_FORMATS[sealNameOf(question.spec)];
+    const { program } = CIPHER_FORMATS[cipherNameOf(question.spec)];
     const { evidence, packages } = await findTools(question, [{ tool: program, package: program }, ...bucket]);
     if (packages === undefined) return ok(evidence);
     return lacking('warning', `${evidence}; this host could not open a backup`, packages);

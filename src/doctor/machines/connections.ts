@@ -1,5 +1,5 @@
 // Connections between machines: which ones to try, and which were answered.
-import type { LookRequest } from '../../cluster/observe/look.ts';
+import type { InspectionRequest } from '../../cluster/observe/inspect-host.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { kernelModules } from '../../node/kernel-settings.ts';
 import { differsIn } from '../../spec/local-differences.ts';
@@ -41,14 +41,14 @@ function neededPorts(spec: ClusterSpec, machine: MachineSpec): readonly string[]
 }
 
 /** What to look at on each machine, by name. The checks later ignore irrelevant answers. */
-export function lookRequests(
+export function inspectionRequests(
   spec: ClusterSpec,
-  { onlyNew, diskMs }: Pick<LookRequest, 'onlyNew' | 'diskMs'>,
-): Readonly<Record<string, LookRequest>> {
+  { onlyNew, diskMs }: Pick<InspectionRequest, 'onlyNew' | 'diskMs'>,
+): Readonly<Record<string, InspectionRequest>> {
   const carriers = etcdMachines(spec).map(({ name }) => name);
   return Object.fromEntries(
     spec.machines.map((machine) => {
-      const request: LookRequest = {
+      const request: InspectionRequest = {
         onlyNew,
         ports: neededPorts(spec, machine),
         targets: [...targetsOf(spec, machine), ...outsideOf(spec, machine)].map(({ target }) => target),

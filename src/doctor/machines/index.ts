@@ -11,13 +11,13 @@ import {
   machineSystemCheck,
 } from './capacity.ts';
 import { addressCheck, foreignCheck, identityCheck } from './identity.ts';
-import { forwardingCheck, nameServerCheck, portsCheck, reachabilityCheck } from './network.ts';
+import { dnsServerCheck, forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
 import { outsideCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
 import type { MachineCheck, MachineProblem, MachineQuestion } from './types.ts';
 import { uncheckedMachines } from './unchecked.ts';
 
-export { lookRequests } from './connections.ts';
+export { inspectionRequests } from './connections.ts';
 
 /** In the order of `doctor`. */
 export const MACHINE_CHECKS: readonly MachineCheck[] = [
@@ -35,7 +35,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   portsCheck,
   reachabilityCheck,
   forwardingCheck,
-  nameServerCheck,
+  dnsServerCheck,
   outsideCheck,
 ];
 

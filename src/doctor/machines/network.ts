@@ -1,5 +1,5 @@
 // Name servers, ports and firewalls of machines.
-import type { Look } from '../../cluster/observe/look.ts';
+import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
 import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT } from '../../spec/ports.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import { attemptsByMachine } from './connections.ts';
@@ -8,7 +8,7 @@ import { type MachineCheck, type MachineProblem, type MachineQuestion, seenMachi
 const RESOLVED_PATH = '/run/systemd/resolve/resolv.conf';
 
 /** Pods get the machine's name servers. With a loopback address, CoreDNS asks itself and exits. */
-export const nameServerCheck: MachineCheck = {
+export const dnsServerCheck: MachineCheck = {
   id: 'machine-name-servers',
   title: "pods can reach every machine's name servers",
   find: (question) =>
@@ -91,7 +91,7 @@ export const forwardingCheck: MachineCheck = {
 };
 
 /** What drops packets by default: `ufw`, `firewalld`, or a table of nftables. */
-function firewallOf(look: Look | undefined, hook: 'input' | 'forward'): string | undefined {
+function firewallOf(look: HostInspection | undefined, hook: 'input' | 'forward'): string | undefined {
   const tables = (look?.dropping ?? []).filter((chain) => chain.hook === hook).map(({ table }) => table);
   const [named] = look?.firewalls ?? [];
   // firewalld rejects packets with a rule, not its policy.
@@ -100,7 +100,7 @@ function firewallOf(look: Look | undefined, hook: 'input' | 'forward'): string |
 }
 
 /** The command that accepts packets of the other machines. */
-function letIn({ spec }: MachineQuestion, { name }: MachineSpec, look: Look | undefined): string {
+function letIn({ spec }: MachineQuestion, { name }: MachineSpec, look: HostInspection | undefined): string {
   const others = spec.machines.filter((other) => other.name !== name).map(({ address }) => address);
   const sources = [spec.networking.podSubnet, ...others].join(' ');
   const firewall = firewallOf(look, 'input');

@@ -1,5 +1,5 @@
 // What machines need beyond the cluster: proxies and mirrors of registries.
-import type { Silence } from '../../cluster/observe/look.ts';
+import type { ConnectFailure } from '../../cluster/observe/inspect-host.ts';
 import { proxyFor } from '../../core/proxy.ts';
 import { proxyVariables } from '../../node/proxy.ts';
 import { apiRootOf } from '../../spec/registries.ts';
@@ -31,7 +31,7 @@ function outside(what: string, { protocol, hostname, port }: URL): readonly Outs
   return [{ what, target: `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}` }];
 }
 
-const WHY: Readonly<Record<Silence, string>> = {
+const WHY: Readonly<Record<ConnectFailure, string>> = {
   silent: 'it does not answer',
   unreachable: 'there is no route',
   refused: 'nothing listens there',

@@ -1,4 +1,4 @@
-import type { Look } from '../../cluster/observe/look.ts';
+import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
 import type { Observed, ObservedMachine } from '../../cluster/observe/observed.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
@@ -28,7 +28,7 @@ export interface MachineCheck {
 export interface SeenMachine {
   readonly machine: MachineSpec;
   readonly facts: NonNullable<ObservedMachine['facts']>;
-  readonly look?: Look;
+  readonly look?: HostInspection;
   /** It has not joined yet, so problems can be fixed before quorate writes to it. */
   readonly isNew: boolean;
 }

@@ -2,7 +2,7 @@
 import { CONFIG_DIR } from '../../node/addons/cilium/config.ts';
 import type { Constants } from '../../node/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import type { Component } from '../scenarios/scenario.ts';
+import type { ScenarioComponent } from '../scenarios/scenario.ts';
 import machineHangScript from '../scripts/machine-hang.sh';
 import processSignalScript from '../scripts/process-signal.sh';
 import processStopScript from '../scripts/process-stop.sh';
@@ -11,7 +11,7 @@ import { unlessOwnHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
 
 /** Components in pods, and an argument that no pod of a user has. All others are systemd units. */
-const ARGUMENTS: Readonly<Partial<Record<Component, (machine: MachineSpec) => string>>> = {
+const ARGUMENTS: Readonly<Partial<Record<ScenarioComponent, (machine: MachineSpec) => string>>> = {
   etcd: ({ name }) => `--name=${name}`,
   'kube-apiserver': ({ address }) => `--advertise-address=${address}`,
   'kube-controller-manager': () => '--kubeconfig=/etc/kubernetes/controller-manager.conf',
@@ -21,12 +21,12 @@ const ARGUMENTS: Readonly<Partial<Record<Component, (machine: MachineSpec) => st
 };
 
 /** For ../scripts/lib/component.sh. */
-export function componentVariables(component: Component, machine: MachineSpec): Constants {
+export function componentVariables(component: ScenarioComponent, machine: MachineSpec): Constants {
   return { COMPONENT: component, POD_ARGUMENT: ARGUMENTS[component]?.(machine) ?? '' };
 }
 
-export function componentOf(options: FaultOptions): Component {
-  return textOption(options, 'component') as Component;
+export function componentOf(options: FaultOptions): ScenarioComponent {
+  return textOption(options, 'component') as ScenarioComponent;
 }
 
 /** Options: `component`, `signal`. */

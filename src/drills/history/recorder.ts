@@ -12,7 +12,7 @@ export interface Recorder {
 }
 
 export interface FileRecorder extends Recorder {
-  readonly origin: Origin;
+  readonly origin: RecordOrigin;
   /** Gets each record when it is written. Returns a function that ends the subscription. */
   subscribe(subscriber: (record: HistoryRecord) => void): () => void;
   /** Throws DRILL_HISTORY_INVALID if something could not be written. */
@@ -20,7 +20,7 @@ export interface FileRecorder extends Recorder {
 }
 
 /** When a history started. */
-export interface Origin {
+export interface RecordOrigin {
   /** By process.hrtime (CLOCK_MONOTONIC), which is the same in all processes of a host. */
   readonly monotonicNs: bigint;
   readonly epochMs: number;
@@ -29,7 +29,7 @@ export interface Origin {
 /** Lines are written together: one write each would be a third of the cost of a record (measured). */
 const FLUSH_MS = 100;
 
-export function sinceOrigin({ monotonicNs }: Origin): number {
+export function sinceOrigin({ monotonicNs }: RecordOrigin): number {
   return Number(process.hrtime.bigint() - monotonicNs) / 1e6;
 }
 

@@ -4,14 +4,14 @@ import { messageOf } from '../../core/errors.ts';
 import type { History } from '../history/history.ts';
 import type { Profile, Scenario } from '../scenarios/scenario.ts';
 import type { RunManifest, StoredRepetition, StoredRun } from '../storage/store.ts';
-import { type DrillReport, type RunReport, type ScenarioReport, worst } from './report-model.ts';
+import { type DrillReport, type DrillRunReport, type ScenarioReport, worst } from './report-model.ts';
 
 export interface Judges {
   /** The catalogue of this release. */
   readonly scenarios: readonly Scenario[];
   readHistory(path: string): History | Promise<History>;
-  judgeRun(history: History, scenario: Scenario): RunReport;
-  summarize(scenario: Scenario, runs: readonly RunReport[]): ScenarioReport;
+  judgeRun(history: History, scenario: Scenario): DrillRunReport;
+  summarize(scenario: Scenario, runs: readonly DrillRunReport[]): ScenarioReport;
 }
 
 /** A repetition that ended early does not pass; one whose cluster did not recover fails. Never throws. */
@@ -20,8 +20,8 @@ export async function judgeStored(
   scenario: Scenario,
   stored: StoredRepetition,
   judges: Pick<Judges, 'readHistory' | 'judgeRun'>,
-): Promise<RunReport> {
-  let report: RunReport;
+): Promise<DrillRunReport> {
+  let report: DrillRunReport;
   try {
     report = judges.judgeRun(await judges.readHistory(join(directory, stored.history)), scenario);
   } catch (error) {
@@ -37,8 +37,8 @@ export async function judgeAll(
   run: StoredRun,
   judges: Omit<Judges, 'summarize'>,
   isUnderWay = false,
-): Promise<readonly RunReport[]> {
-  const reports: RunReport[] = [];
+): Promise<readonly DrillRunReport[]> {
+  const reports: DrillRunReport[] = [];
   const current = isUnderWay ? begunLast(run.manifest) : undefined;
   for (const { definition, repetitions } of run.manifest.scenarios) {
     const scenario = judges.scenarios.find(({ name }) => name === definition.name) ?? definition;
@@ -63,7 +63,7 @@ function unjudged(
   { name: scenario }: Scenario,
   { repetition, seed }: StoredRepetition,
   error: string,
-): RunReport {
+): DrillRunReport {
   return {
     ...{ run, scenario, repetition, seed, cluster, profile, startedAt, error },
     ...{ durationMs: 0, verdict: 'unknown', cost: { cpu: 0, lagMs: 0, rssBytes: 0 } },
@@ -73,7 +73,7 @@ function unjudged(
 
 export interface JudgedRun {
   readonly manifest: RunManifest;
-  readonly runs: readonly RunReport[];
+  readonly runs: readonly DrillRunReport[];
   /** Its operator still runs. Otherwise, a run without an end was killed. */
   readonly isUnderWay?: boolean;
 }

@@ -1,7 +1,7 @@
 // Expectations against measured values, in one repetition and over all.
 import type { History } from '../history/history.ts';
 import type { Expectation, Profile } from '../scenarios/scenario.ts';
-import { longestPossibleOutage, longestSilence, measure, seriesMeant, waitedInVain } from './measure.ts';
+import { longestGap, longestPossibleOutage, measure, seriesMeant, waitedInVain } from './measure.ts';
 import {
   type ExpectationResult,
   type Figure,
@@ -49,7 +49,7 @@ function isBlindFor(history: History, metric: MetricQuery, { atMost }: Limits, m
   const [first] = seriesMeant(history, metric);
   const intervalMs = history.header.series.find(({ name }) => name === first)?.intervalMs ?? 0;
   if (intervalMs > Math.max(atMost, USUAL_INTERVAL_MS)) return true;
-  return longestSilence(history, metric) - intervalMs > Math.max(atMost, intervalMs);
+  return longestGap(history, metric) - intervalMs > Math.max(atMost, intervalMs);
 }
 
 /** undefined: it cannot be told. */

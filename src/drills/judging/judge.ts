@@ -8,8 +8,8 @@ import { steadyAt } from './measure.ts';
 import {
   type ChangeMark,
   type CheckResult,
+  type DrillRunReport,
   type Figure,
-  type RunReport,
   type ScenarioReport,
   type SeriesTimeline,
   worst,
@@ -29,7 +29,7 @@ import {
 const NOT_HIT: CheckResult = { check: 'faults', verdict: 'unknown', detail: 'no fault was injected', counts: {} };
 
 /** Judges one repetition. Throws DRILL_HISTORY_INVALID. */
-export function judgeRun(history: History, scenario: Scenario): RunReport {
+export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
   const { run, repetition, seed, cluster, profile, originMs, series } = history.header;
   // A repetition that ended before its fault was injected met no expectation, above all not by the lack of an outage.
   const wasHit = scenario.faults.length === 0 || lastInjected(history) !== undefined;
@@ -120,7 +120,7 @@ function changeMarks({ states }: History): readonly ChangeMark[] {
   });
 }
 
-function costOf({ costs }: History): RunReport['cost'] {
+function costOf({ costs }: History): DrillRunReport['cost'] {
   const most = (numbers: readonly number[]) => numbers.reduce((max, number) => Math.max(max, number), 0);
   const mean = (numbers: readonly number[]) =>
     numbers.reduce((sum, number) => sum + number, 0) / Math.max(numbers.length, 1);
@@ -134,7 +134,7 @@ function costOf({ costs }: History): RunReport['cost'] {
 }
 
 /** Judges all repetitions of a scenario on one profile; there is at least one. */
-export function summarize(scenario: Scenario, runs: readonly RunReport[]): ScenarioReport {
+export function summarize(scenario: Scenario, runs: readonly DrillRunReport[]): ScenarioReport {
   const { name, title, family, description, proves, expects } = scenario;
   const profile = runs[0]?.profile ?? 'default';
   const spreads = expects.map((expectation) => spreadOf(expectation, profile, figuresOf(runs, expectation)));
@@ -144,7 +144,7 @@ export function summarize(scenario: Scenario, runs: readonly RunReport[]): Scena
   return { scenario: name, title, family, description, proves, profile, verdict, spreads, checks, runs };
 }
 
-function figuresOf(runs: readonly RunReport[], expectation: Expectation): readonly (Figure | undefined)[] {
+function figuresOf(runs: readonly DrillRunReport[], expectation: Expectation): readonly (Figure | undefined)[] {
   const metric = JSON.stringify(expectation.metric);
   return runs.map(({ expectations }) => {
     const result = expectations.find(({ measurement }) => JSON.stringify(measurement.metric) === metric);
@@ -153,7 +153,7 @@ function figuresOf(runs: readonly RunReport[], expectation: Expectation): readon
 }
 
 /** Each check once, with the worst verdict, the first reason for it, and the sums. */
-function mergeChecks(runs: readonly RunReport[]): readonly CheckResult[] {
+function mergeChecks(runs: readonly DrillRunReport[]): readonly CheckResult[] {
   const all = runs.flatMap(({ checks }) => checks);
   return [...new Set(all.map(({ check }) => check))].map((check) => {
     const results = all.filter((result) => result.check === check);

@@ -184,7 +184,7 @@ export function longestPossibleOutage(history: History, query: OutageQuery): num
 }
 
 /** The longest time without a pending operation, before the last one began: probes see nothing then. */
-export function longestSilence(history: History, { during, ...query }: OutageQuery): number {
+export function longestGap(history: History, { during, ...query }: OutageQuery): number {
   const healing = healingAt(history);
   const from = during === 'return' && healing !== undefined ? healing : steadyAt(history);
   const to = during === 'fault' && healing !== undefined ? healing : Number.POSITIVE_INFINITY;

@@ -121,7 +121,7 @@ export interface SeriesTimeline extends SeriesInfo {
 export type ChangeMark = Pick<StateRecord, 't' | 'what' | 'subject' | 'value'>;
 
 /** One repetition, judged. */
-export interface RunReport {
+export interface DrillRunReport {
   readonly run: string;
   readonly scenario: string;
   readonly repetition: number;
@@ -178,7 +178,7 @@ export interface ScenarioReport {
   readonly skipped?: string;
   readonly spreads: readonly Spread[];
   readonly checks: readonly CheckResult[];
-  readonly runs: readonly RunReport[];
+  readonly runs: readonly DrillRunReport[];
 }
 
 /** One run, or several as one. */

@@ -118,7 +118,7 @@ function askOn(session: ClientHttp2Session, question: Question, deadlineMs: numb
 }
 
 /** When a silent connection is given up. */
-export interface Patience {
+export interface WaitLimits {
   /** Milliseconds after the last answer until a ping is sent. */
   readonly idleMs: number;
   /** Milliseconds until that ping has to be answered. */
@@ -126,8 +126,8 @@ export interface Patience {
 }
 
 /** ReadIdleTimeout and PingTimeout (k8s.io/apimachinery/pkg/util/net/http.go). */
-const CLIENT_GO: Patience = { idleMs: 30_000, pongMs: 15_000 };
-const LINK: Patience = { idleMs: 1_000, pongMs: 2_000 };
+const CLIENT_GO: WaitLimits = { idleMs: 30_000, pongMs: 15_000 };
+const LINK: WaitLimits = { idleMs: 1_000, pongMs: 2_000 };
 
 interface Kept {
   readonly session: ClientHttp2Session;
@@ -138,7 +138,7 @@ interface Kept {
  * One connection for all questions, until it breaks, the server goes away, or a ping has no answer. A question that
  * times out does not end it: while it hangs, everybody waits.
  */
-export function keptConnection(authority: string, dial: Dial, patience: Patience = CLIENT_GO): Client {
+export function keptConnection(authority: string, dial: Dial, patience: WaitLimits = CLIENT_GO): Client {
   let kept: Kept | undefined;
   let isClosed = false;
   const isUsable = () => kept !== undefined && !kept.session.closed && !kept.session.destroyed;
@@ -170,7 +170,7 @@ export function keptConnection(authority: string, dial: Dial, patience: Patience
 }
 
 /** When the server goes away, Node closes the session once pending questions are answered. */
-function keep(authority: string, socket: Duplex, { idleMs, pongMs }: Patience): Kept {
+function keep(authority: string, socket: Duplex, { idleMs, pongMs }: WaitLimits): Kept {
   const session = http2.connect(authority, { createConnection: () => socket });
   let waiting: NodeJS.Timeout | undefined;
   const heard = () => {

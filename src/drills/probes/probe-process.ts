@@ -9,13 +9,13 @@ import { scaled } from '../../core/time-factor.ts';
 import { formatDuration, sleep } from '../../core/wait.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { HistoryRecord, SeriesInfo } from '../history/history.ts';
-import type { FileRecorder, Origin, Recorder } from '../history/recorder.ts';
+import type { FileRecorder, Recorder, RecordOrigin } from '../history/recorder.ts';
 import type { PreparedProbes, ProbeOptions, Probing } from './probes.ts';
 
 /** In this order. Each is answered by `done` or `failed`, `prepare` by `prepared`. */
 export type ProbeRequest =
   | { readonly ask: 'prepare'; readonly spec: ClusterSpec; readonly options: ProbeOptions }
-  | { readonly ask: 'start'; readonly origin: Origin }
+  | { readonly ask: 'start'; readonly origin: RecordOrigin }
   | { readonly ask: 'stop' | 'finals' };
 
 export type ProbeAnswer =

@@ -1,8 +1,8 @@
 // What a drill puts into the cluster: registers, and a workload that answers HTTP on every worker.
 import { imageReference } from '../../artifacts/catalog.ts';
+import { rolloutProblem } from '../../cluster/kube/ca-bundle.ts';
 import { applyObject, httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { awaitKube } from '../../cluster/kube/connect.ts';
-import { rolloutProblem } from '../../cluster/kube/trusted-authority.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';

@@ -2,8 +2,8 @@
 import { count } from '../../core/terminal/format.ts';
 import type {
   DrillReport,
+  DrillRunReport,
   ExpectationResult,
-  RunReport,
   ScenarioReport,
   Spread,
   Verdict,
@@ -41,14 +41,14 @@ export function headline(report: Pick<DrillReport, 'scenarios' | 'lost'>): strin
 export interface WorstOutage {
   readonly lengthMs: number;
   readonly series: string;
-  readonly run: RunReport;
+  readonly run: DrillRunReport;
 }
 
 /**
  * The longest outage of any repetition; undefined if nothing was asked. Requests to one machine count only if there
  * are no others: that a killed API server does not answer is the fault itself.
  */
-export function worstOutage(runs: readonly RunReport[]): WorstOutage | undefined {
+export function worstOutage(runs: readonly DrillRunReport[]): WorstOutage | undefined {
   const all = runs.flatMap((run) => run.series.map((series) => ({ run, series })));
   const balanced = all.filter(({ series }) => series.machine === undefined);
   let found: WorstOutage | undefined;
@@ -63,15 +63,15 @@ export function worstOutage(runs: readonly RunReport[]): WorstOutage | undefined
 const BUSY_BELOW = 0.1;
 
 /** A warning if the host of the probes was too busy; undefined if it was not, or if that is unknown. */
-export function busyHost(runs: readonly RunReport[]): string | undefined {
+export function busyHost(runs: readonly DrillRunReport[]): string | undefined {
   const least = Math.min(...runs.map(({ cost }) => cost.hostIdle ?? 1));
   if (least >= BUSY_BELOW) return undefined;
   return `the host of the probes had ${Math.round(least * 100)} % of its processor time left: late answers may be its fault`;
 }
 
 /** The repetition to show in full: the worst verdict, then the longest outage. */
-export function worstRun(runs: readonly RunReport[]): RunReport | undefined {
-  const rank = (run: RunReport) => ({
+export function worstRun(runs: readonly DrillRunReport[]): DrillRunReport | undefined {
+  const rank = (run: DrillRunReport) => ({
     run,
     verdict: WORST_FIRST.indexOf(run.verdict),
     outage: worstOutage([run])?.lengthMs ?? 0,
@@ -80,7 +80,7 @@ export function worstRun(runs: readonly RunReport[]): RunReport | undefined {
 }
 
 /** What one repetition measured of an expectation. */
-export function resultOf(run: RunReport, { expectation }: Spread): ExpectationResult | undefined {
+export function resultOf(run: DrillRunReport, { expectation }: Spread): ExpectationResult | undefined {
   return run.expectations.find(
     (result) =>
       result.expectation.title === expectation.title &&

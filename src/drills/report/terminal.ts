@@ -4,7 +4,14 @@ import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
 import { figureOf } from '../judging/expectations.ts';
-import type { CheckResult, DrillReport, Figure, RunReport, ScenarioReport, Spread } from '../judging/report-model.ts';
+import type {
+  CheckResult,
+  DrillReport,
+  DrillRunReport,
+  Figure,
+  ScenarioReport,
+  Spread,
+} from '../judging/report-model.ts';
 import { amount, limits, maybeAmount, moment, thousands } from './numbers.ts';
 import { busyHost, type Ending, tally, worstOutage } from './summary.ts';
 import { printable } from './text.ts';
@@ -34,7 +41,7 @@ export function renderDrillReport(unsafe: DrillReport, theme: Theme): string {
 }
 
 /** `✗ etcd-leader-kill  default #3  worst outage 1.97 s (api-write-reused) · 45 s · lost-writes: …` */
-export function renderRunLine(unsafe: RunReport, theme: Theme): string {
+export function renderRunLine(unsafe: DrillRunReport, theme: Theme): string {
   const run = printable(unsafe);
   const { style, glyphs } = theme;
   const head = `${mark(run.verdict, theme)} ${style.bold(run.scenario)}  ${run.profile} #${run.repetition}`;
@@ -42,13 +49,13 @@ export function renderRunLine(unsafe: RunReport, theme: Theme): string {
   return `${head}  ${outageWords([run])} ${style.dim(`${glyphs.bullet} ${formatDuration(run.durationMs)}`)}${why}`;
 }
 
-function outageWords(runs: readonly RunReport[]): string {
+function outageWords(runs: readonly DrillRunReport[]): string {
   const worst = worstOutage(runs);
   return worst === undefined ? 'nothing was asked' : `worst outage ${amount(worst.lengthMs, 'ms')} (${worst.series})`;
 }
 
 /** The first reason why a repetition did not pass. */
-function reason({ error, verdict, checks, expectations }: RunReport): string {
+function reason({ error, verdict, checks, expectations }: DrillRunReport): string {
   if (error !== undefined) return error;
   const check = checks.find((result) => result.verdict === verdict);
   if (check) return `${check.check}: ${check.detail}`;

@@ -1,5 +1,5 @@
 // What many scenarios share: faults, needs, and limits with their sources.
-import type { Component, Elected, Expectation, FaultCall, Limit, Needs, Profile, Target } from './scenario.ts';
+import type { Elected, Expectation, FaultCall, Limit, Needs, Profile, ScenarioComponent, Target } from './scenario.ts';
 
 /** A fault that begins at once. Without `forMs` it heals itself. */
 export const hit = (fault: string, target: Target, options?: FaultCall['options'], forMs?: number): FaultCall => ({
@@ -10,10 +10,10 @@ export const hit = (fault: string, target: Target, options?: FaultCall['options'
   ...(options === undefined ? {} : { options }),
 });
 
-export const signal = (target: Target, component: Component, word: 'KILL' | 'TERM' | 'STOP', forMs?: number) =>
+export const signal = (target: Target, component: ScenarioComponent, word: 'KILL' | 'TERM' | 'STOP', forMs?: number) =>
   hit('process-signal', target, { component, signal: word }, forMs);
 
-export const stop = (target: Target, component: Component, forMs: number) =>
+export const stop = (target: Target, component: ScenarioComponent, forMs: number) =>
   hit('process-stop', target, { component }, forMs);
 
 export const powerOff = (target: Target, forMs: number) => hit('power-off', target, undefined, forMs);

@@ -6,7 +6,7 @@ import type { FAMILIES } from './families.ts';
 /** The cluster's table of timings. */
 export type Profile = ClusterSpec['failover'];
 
-export type Component =
+export type ScenarioComponent =
   | 'etcd'
   | 'kube-apiserver'
   | 'kube-controller-manager'

@@ -3,7 +3,7 @@ import type { Exercise } from '../exercise.ts';
 import { WHOLE_CLUSTER } from '../goals.ts';
 import { removeBalancer } from '../kubeadm/balancer.ts';
 import { configureBalancer } from '../kubeadm/solution.ts';
-import { avoidsSilentServers, balancerRestarts } from '../trials.ts';
+import { avoidsUnreachableServers, balancerRestarts } from '../trials.ts';
 
 export const loadBalancer: Exercise = {
   name: 'load-balancer',
@@ -36,5 +36,5 @@ The check stops API servers for a moment and restarts lb1. It takes a few minute
       run: `curl --silent --show-error --retry 10 --retry-all-errors --cacert /etc/kubernetes/pki/ca.crt ${spec.endpoint.url}/readyz`,
     },
   ],
-  goals: [...WHOLE_CLUSTER, avoidsSilentServers, balancerRestarts],
+  goals: [...WHOLE_CLUSTER, avoidsUnreachableServers, balancerRestarts],
 };

@@ -3,7 +3,7 @@ import type { KubeObject } from '../object.ts';
 
 const API = 'rbac.authorization.k8s.io';
 
-export interface Rule {
+export interface RbacRule {
   readonly apiGroups?: readonly string[];
   readonly resources?: readonly string[];
   readonly resourceNames?: readonly string[];
@@ -16,7 +16,7 @@ export type Subject =
   | { readonly kind: 'User' | 'Group'; readonly name: string }
   | { readonly kind: 'ServiceAccount'; readonly name: string; readonly namespace: string };
 
-export function clusterRole(name: string, rules: readonly Rule[], labels?: Record<string, string>): KubeObject {
+export function clusterRole(name: string, rules: readonly RbacRule[], labels?: Record<string, string>): KubeObject {
   return { apiVersion: `${API}/v1`, kind: 'ClusterRole', metadata: { name, ...(labels ? { labels } : {}) }, rules };
 }
 
@@ -30,7 +30,7 @@ export function clusterRoleBinding(name: string, role: string, subject: Subject)
   };
 }
 
-export function role(namespace: string, name: string, rules: readonly Rule[]): KubeObject {
+export function role(namespace: string, name: string, rules: readonly RbacRule[]): KubeObject {
   return { apiVersion: `${API}/v1`, kind: 'Role', metadata: { name, namespace }, rules };
 }
 

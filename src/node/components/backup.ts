@@ -4,9 +4,9 @@ import { certificatePath, keyPath } from '../../certificates/pki/names.ts';
 import { sharedPathsOf } from '../../certificates/pki/shared.ts';
 import { perObject } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';
+import { ARCHIVE_SUFFIXES, CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
 import { clusterFileText } from '../../spec/export.ts';
 import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
-import { ARCHIVE_SUFFIXES, SEAL_FORMATS, sealNameOf } from '../../spec/seals.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec, type S3Spec } from '../../spec/types.ts';
 import { BACKUP_PATH, BACKUP_SERVICE, BACKUP_TIMER, backupTimer, backupUnit } from '../backup-units.ts';
 import { type Component, PLACES, unitPath } from '../component.ts';
@@ -17,7 +17,7 @@ import {
   CLUSTER_FILE_PATH,
   LOCKED_IDENTITY_PATH,
   RECIPIENTS_PATH,
-  S3_AUTHORITY_PATH,
+  S3_CA_PATH,
   TEXTFILE_METRICS_DIR,
 } from '../paths.ts';
 import { renderScript } from '../script.ts';
@@ -67,17 +67,17 @@ function recipientsText(recipients: readonly string[]): string {
 
 /** One for each seal, so that no label carries a key of the wrong kind. */
 export function lockedIdentityPath(spec: ClusterSpec): string {
-  return { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[sealNameOf(spec)];
+  return { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
 }
 
 function backupScript(spec: ClusterSpec): string {
-  const seal = sealNameOf(spec);
+  const seal = cipherNameOf(spec);
   return renderScript(script, {
     CONTENT_AWK,
     CONTENT_QUERY,
     SEAL: seal,
-    SUFFIX: SEAL_FORMATS[seal].suffix,
-    RECIPIENT_PREFIX: SEAL_FORMATS[seal].recipientPrefix,
+    SUFFIX: CIPHER_FORMATS[seal].suffix,
+    RECIPIENT_PREFIX: CIPHER_FORMATS[seal].recipientPrefix,
     LOCKED_IDENTITY: lockedIdentityPath(spec),
     ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' '),
   });
@@ -105,7 +105,7 @@ function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
       .map((path) => path.slice(1))
       .join(' '),
     remote: s3 === undefined ? '' : remoteOf(s3),
-    remote_authority: s3?.caFile === undefined ? '' : S3_AUTHORITY_PATH,
+    remote_authority: s3?.caFile === undefined ? '' : S3_CA_PATH,
   };
   const lines = Object.entries(values).map(([name, value]) => `${name}=${shellQuote(value)}\n`);
   return `# Written by quorate: what ${BACKUP_PATH} reads.\n${lines.join('')}`;

@@ -5,11 +5,11 @@ import type { Program } from '../machine.ts';
 import {
   areSet,
   areStrong,
+  featureGateControl,
   fieldOf,
   flagControl,
   flagValue,
   type Head,
-  hasGate,
   isAtLeast,
   isNotSetTo,
   isSetTo,
@@ -221,7 +221,7 @@ export const LEADER_CONTROLS: readonly MachineControl[] = [
     'service-account-private-key-file',
   ),
   areSet(['1.3.5', 'root-authority', 'Pods can verify the API server'], MANAGER, 'root-ca-file'),
-  hasGate(
+  featureGateControl(
     ['1.3.6', 'kubelet-rotation-gate', 'Kubelets can renew their serving certificates'],
     MANAGER,
     'RotateKubeletServerCertificate',

@@ -4,27 +4,27 @@ import { shellJoin } from '../../core/text.ts';
 import { ETCD_DATA_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
 import {
   CONTROL_PLANES,
+  type ControlPlace,
   ETCD_MACHINES,
   judged,
   type MachineControl,
   NODES,
-  type Place,
   PROXIED_NODES,
   someOf,
   UP,
   unseen,
 } from '../control.ts';
-import type { SeenFile, SeenMachine } from '../machine.ts';
+import type { SecurityFacts, SeenFile } from '../machine.ts';
 
 interface FileQuestion {
   readonly id: string;
   readonly cis: string;
   /** Begins a title: `manifest of the API server`. */
   readonly what: string;
-  readonly on: Place;
+  readonly on: ControlPlace;
   readonly paths: RegExp;
   /** Machines that must have such a file. Default: all of `on`. */
-  readonly needed?: Place;
+  readonly needed?: ControlPlace;
   /** The mode of a directory counts, not that of files. */
   readonly isDirectory?: true;
 }
@@ -74,7 +74,7 @@ function fileControl(
     owner: 'quorate',
     expects,
     fix: UP,
-    look: ({ name, files }: SeenMachine, spec) => {
+    look: ({ name, files }: SecurityFacts, spec) => {
       const found = files.filter((file) => paths.test(file.path) && concerns(file));
       const isNeeded = spec.machines.some((machine) => machine.name === name && needed(machine, spec));
       if (found.length === 0) return isNeeded ? unseen('no such file was found') : undefined;
@@ -204,8 +204,8 @@ const DATA = {
   paths: exactly(ETCD_DATA_DIR),
   isDirectory: true,
 } as const;
-const HOLDERS: Place = (machine, spec) => NODES(machine, spec) || ETCD_MACHINES(machine, spec);
-const SERVERS: Place = (machine, spec) => CONTROL_PLANES(machine, spec) || ETCD_MACHINES(machine, spec);
+const HOLDERS: ControlPlace = (machine, spec) => NODES(machine, spec) || ETCD_MACHINES(machine, spec);
+const SERVERS: ControlPlace = (machine, spec) => CONTROL_PLANES(machine, spec) || ETCD_MACHINES(machine, spec);
 const below = (ending: string) => new RegExp(`^${PKI_DIR}/.*${ending}$`);
 
 export const FILE_CONTROLS: readonly MachineControl[] = [

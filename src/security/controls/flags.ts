@@ -2,20 +2,20 @@
 import type { ClusterSpec } from '../../spec/types.ts';
 import {
   CONTROL_PLANES,
+  type ControlFinding,
+  type ControlPlace,
   ETCD_MACHINES,
-  type Finding,
   judged,
   type MachineControl,
   NODES,
-  type Place,
   PROXIED_NODES,
   UP,
   unseen,
 } from '../control.ts';
-import type { Program, ProgramName, SeenMachine } from '../machine.ts';
+import type { Program, ProgramName, SecurityFacts } from '../machine.ts';
 
 /** Machines that have to run a program. */
-export const PLACES: Readonly<Record<ProgramName, Place>> = {
+export const PLACES: Readonly<Record<ProgramName, ControlPlace>> = {
   etcd: ETCD_MACHINES,
   'kube-apiserver': CONTROL_PLANES,
   'kube-controller-manager': CONTROL_PLANES,
@@ -33,7 +33,7 @@ interface ProgramQuestion {
   readonly fix?: string;
   /** The flag that names a configuration file which `look` reads. */
   readonly reads?: string;
-  readonly look: (program: Program, machine: SeenMachine, spec: ClusterSpec) => Finding;
+  readonly look: (program: Program, machine: SecurityFacts, spec: ClusterSpec) => ControlFinding;
 }
 
 /** A control that looks at one program. */
@@ -59,7 +59,7 @@ export function programControl(
 }
 
 /** The program goes by a file that was deleted, emptied or damaged since. */
-export function unreadable(program: Program, flag: string): Finding | undefined {
+export function unreadable(program: Program, flag: string): ControlFinding | undefined {
   const path = flagValue(program, flag);
   return path && program.files[flag] === undefined ? unseen(`${path} cannot be read`) : undefined;
 }
@@ -102,7 +102,7 @@ function fixOf(spec: ClusterSpec, name: FlaggedProgram, flag: string): string | 
 }
 
 /** For a file that a program reads at its start only: after a change, it still goes by the old one. */
-export function unread({ files }: Program, flag: string, fix: string): Finding | undefined {
+export function unread({ files }: Program, flag: string, fix: string): ControlFinding | undefined {
   return files[flag]?.isStale ? judged(false, 'its configuration was changed after it had started', fix) : undefined;
 }
 
@@ -166,7 +166,7 @@ export function isAtLeast(head: Head, name: FlaggedProgram, flag: string, least:
 }
 
 /** A feature gate that is on by default. */
-export function hasGate(head: Head, name: FlaggedProgram, gate: string): MachineControl {
+export function featureGateControl(head: Head, name: FlaggedProgram, gate: string): MachineControl {
   return flagControl(head, name, {
     flags: ['feature-gates'],
     expects: `not --feature-gates=${gate}=false`,

@@ -6,7 +6,7 @@ import { FILE_CONTROLS } from './files.ts';
 import { KUBE_PROXY_CONTROLS, KUBELET_CONTROLS } from './nodes.ts';
 import { PEOPLE_CONTROLS } from './people.ts';
 import { POD_CONTROLS } from './pods.ts';
-import { RIGHTS_CONTROLS } from './rights.ts';
+import { RBAC_CONTROLS } from './rbac.ts';
 import { WORKLOAD_CONTROLS } from './workloads.ts';
 
 /** Titles by number. A Map, because objects would begin with 2. */
@@ -42,7 +42,7 @@ export const CONTROLS: readonly Control[] = [
   ...PEOPLE_CONTROLS,
   ...KUBELET_CONTROLS,
   ...KUBE_PROXY_CONTROLS,
-  ...RIGHTS_CONTROLS,
+  ...RBAC_CONTROLS,
   ...POD_CONTROLS,
   ...WORKLOAD_CONTROLS,
 ].sort(byNumber);

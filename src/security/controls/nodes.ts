@@ -1,7 +1,7 @@
 // Controls 4.2 and 4.3: kubelets and kube-proxy.
 import type { ClusterSpec } from '../../spec/types.ts';
-import { type Finding, judged, type MachineControl } from '../control.ts';
-import type { Program, SeenMachine } from '../machine.ts';
+import { type ControlFinding, judged, type MachineControl } from '../control.ts';
+import type { Program, SecurityFacts } from '../machine.ts';
 import {
   areStrong,
   fieldOf,
@@ -29,7 +29,7 @@ interface KubeletQuestion {
   readonly expects: string;
   readonly owner?: 'you';
   readonly fix?: string;
-  readonly look: (program: Program, machine: SeenMachine, spec: ClusterSpec) => Finding;
+  readonly look: (program: Program, machine: SecurityFacts, spec: ClusterSpec) => ControlFinding;
 }
 
 /** A control of what a kubelet goes by. */
@@ -47,7 +47,7 @@ function kubeletControl(head: Head, question: KubeletQuestion): MachineControl {
 }
 
 /** Undefined if cluster.yaml does not set the field. */
-function fixOf(spec: ClusterSpec, { name }: SeenMachine, field: string): string | undefined {
+function fixOf(spec: ClusterSpec, { name }: SecurityFacts, field: string): string | undefined {
   const own = spec.machines.find((machine) => machine.name === name)?.kubelet;
   if (fieldOf(own, field) !== undefined) return withoutSetting(field, `kubelet of machine ${name}`);
   return fieldOf(spec.kubelet, field) === undefined ? undefined : withoutSetting(field, 'spec.kubelet');

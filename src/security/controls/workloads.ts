@@ -3,7 +3,7 @@ import { ENFORCERS } from '../../cluster/policies/unenforced.ts';
 import { type ClusterControl, type Control, judged, type SeenCluster, someOf } from '../control.ts';
 import { type Pod, userNamespaces, userPods } from '../objects.ts';
 import { flagControl, listOf } from './flags.ts';
-import { nothingFound } from './rights.ts';
+import { nothingFound } from './rbac.ts';
 
 const networkPolicies: ClusterControl = {
   id: 'policy-enforcement',

@@ -1,7 +1,7 @@
+import { CIPHER_FORMATS, cipherNameOf } from '../backup-ciphers.ts';
 import { cronProblem } from '../cron.ts';
 import { type Finding, invalid, type SpecPath, unsupported, warning } from '../problem.ts';
 import { endedOn, testedRelease, whyUnsupported } from '../releases.ts';
-import { SEAL_FORMATS, sealNameOf } from '../seals.ts';
 import { withV } from '../versions.ts';
 import type { SpecView } from './view.ts';
 
@@ -35,7 +35,7 @@ export function* checkSnapshots({ spec }: SpecView): Iterable<Finding> {
 
 /** The schema accepts the keys of every seal. */
 export function* checkRecipients({ spec }: SpecView): Iterable<Finding> {
-  const { recipientPrefix, recipientTitle } = SEAL_FORMATS[sealNameOf(spec)];
+  const { recipientPrefix, recipientTitle } = CIPHER_FORMATS[cipherNameOf(spec)];
   for (const [index, key] of (spec.etcd?.snapshots?.recipients ?? []).entries()) {
     if (typeof key !== 'string' || key.startsWith(recipientPrefix)) continue;
     yield invalid(

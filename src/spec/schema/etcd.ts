@@ -1,7 +1,7 @@
 // spec.etcd: where etcd runs, and its backups.
 import * as z from 'zod';
+import { CIPHER_FORMATS } from '../backup-ciphers.ts';
 import { DEFAULTS } from '../defaults.ts';
-import { SEAL_FORMATS } from '../seals.ts';
 import * as syntax from '../syntax.ts';
 import { extraArgs } from './components.ts';
 import { about, matching, text } from './field.ts';
@@ -34,7 +34,7 @@ const s3 = z.strictObject({
   ),
 });
 
-const { age, cms } = SEAL_FORMATS;
+const { age, cms } = CIPHER_FORMATS;
 
 const snapshots = z.strictObject({
   schedule: about(

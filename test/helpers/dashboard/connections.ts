@@ -1,5 +1,5 @@
 // Blocked connections of a shop with network policies.
-import type { Blocked } from '../../../src/cluster/hubble/blocked-words.ts';
+import type { Blocked } from '../../../src/cluster/hubble/blocked-text.ts';
 import type { Connections } from '../../../src/dashboard/monitor/connections.ts';
 
 const ROWS: readonly (Omit<Blocked, 'lastMs'> & { readonly agoMs: number })[] = [

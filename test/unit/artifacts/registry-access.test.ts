@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readRegistryAccess } from '../../../src/artifacts/download/registry-access.ts';
-import { createAuthority } from '../../../src/certificates/pki/certificate.ts';
+import { createCa } from '../../../src/certificates/pki/certificate.ts';
 import type { RegistriesSpec } from '../../../src/spec/types.ts';
 import { recordingContext } from '../../helpers/context.ts';
 
@@ -77,7 +77,7 @@ describe('logins', () => {
 });
 
 it('certificates are read, and anything else in their file is an error', async () => {
-  const { certificate } = await createAuthority('registry', Date.now());
+  const { certificate } = await createCa('registry', Date.now());
   writeFileSync(file, certificate);
   const caFiles = { 'r.example.com': file };
   expect([...(await readRegistryAccess({ caFiles })).authorities.keys()]).toEqual(['r.example.com']);

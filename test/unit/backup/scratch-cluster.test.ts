@@ -2,7 +2,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ApiAccess, countObjects } from '../../../src/backup/scratch-cluster.ts';
-import { createAuthority, openAuthority } from '../../../src/certificates/pki/certificate.ts';
+import { createCa, loadCa } from '../../../src/certificates/pki/certificate.ts';
 import { silentContext } from '../../../src/core/context.ts';
 
 const NAMES = Array.from({ length: 250 }, (_, i) => `secret-${i}`);
@@ -13,9 +13,9 @@ let access: ApiAccess;
 
 beforeAll(async () => {
   const nowMs = Date.now();
-  const authority = await createAuthority('test-ca', nowMs);
+  const authority = await createCa('test-ca', nowMs);
   const about = { commonName: 'api', organizations: [], sans: ['127.0.0.1'], usages: ['server', 'client'] as const };
-  const pair = await (await openAuthority(authority))({ ...about, ttlMs: 3_600_000 }, nowMs);
+  const pair = await (await loadCa(authority))({ ...about, ttlMs: 3_600_000 }, nowMs);
   // As an API server answers: pages with a token, and null for an empty list.
   server = createServer({ cert: pair.certificate, key: pair.privateKey }, (request, response) => {
     const url = new URL(request.url ?? '', 'https://127.0.0.1');

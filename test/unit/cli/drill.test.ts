@@ -17,7 +17,7 @@ import { plainLine } from '../../../src/core/terminal/progress/lines.ts';
 import { EMPTY_VIEW, reduceView } from '../../../src/core/terminal/progress/view.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { assembleReport } from '../../../src/drills/judging/assemble-report.ts';
-import type { RunReport, Verdict } from '../../../src/drills/judging/report-model.ts';
+import type { DrillRunReport, Verdict } from '../../../src/drills/judging/report-model.ts';
 import { blastRadius, scenarioRadius } from '../../../src/drills/planning/blast-radius.ts';
 import { exportReport } from '../../../src/drills/reports.ts';
 import { createRun, type ManifestInput, type StoredRun, saveManifest } from '../../../src/drills/storage/store.ts';
@@ -109,7 +109,7 @@ describe('quorate drill check and report', () => {
     const { stdout } = await cli(['drill', 'report', '-o', 'json']);
     const { incomplete, scenarios } = JSON.parse(stdout);
     expect(incomplete).toEqual(['still running: 1 of 3 repetitions']);
-    expect(scenarios[0].runs.map(({ repetition, error }: RunReport) => [repetition, error])).toEqual([
+    expect(scenarios[0].runs.map(({ repetition, error }: DrillRunReport) => [repetition, error])).toEqual([
       [1, `${join(run.directory, 'api-server-kill-1.ndjson')} does not exist`],
     ]);
     const { stdout: text } = await cli(['drill', 'report', '--no-color']);

@@ -1,7 +1,7 @@
 // Everything that tells people or steps about the quorum says the same, whatever state the members are in.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { askGate } from '../../../src/change/engine/gate.ts';
+import { checkQuorumGate } from '../../../src/change/engine/gate.ts';
 import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
 import { etcdReport } from '../../../src/cluster/etcd-status.ts';
 import { evaluate } from '../../../src/cluster/health/condition.ts';
@@ -117,7 +117,7 @@ it('is told in one way by status, etcd status, health, the gate and the dashboar
       const decision = mayDisrupt(clusterView(spec, observed).votes, { kind: 'restart', machine: 'w1' });
       expect(decision).toMatchObject({ quorum: quorum.needed, votersAfter: counted });
       const voter = states.findIndex(({ state }) => state !== 'learner') + 1;
-      const asked = askGate(silentContext(), { fleet, observe: async () => observed }, 'leave', {
+      const asked = checkQuorumGate(silentContext(), { fleet, observe: async () => observed }, 'leave', {
         machine: `cp${voter}`,
         kind: 'remove',
       });

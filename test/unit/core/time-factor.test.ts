@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { etcdctl } from '../../../src/cluster/etcd/etcdctl.ts';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { patience } from '../../../src/core/patience.ts';
+import { scaledTimeout } from '../../../src/core/scaled-timeout.ts';
 import {
   defaultTimeFactor,
   exactly,
@@ -83,7 +83,7 @@ describe('with a time factor of 3', () => {
   it('a request gets three times as long', () => {
     setVariable('3');
     vi.useFakeTimers();
-    const { signal } = patience(1_000);
+    const { signal } = scaledTimeout(1_000);
     vi.advanceTimersByTime(2_999);
     expect(signal.aborted).toBe(false);
     vi.advanceTimersByTime(1);

@@ -1,12 +1,17 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Look, parseLook } from '../../../src/cluster/observe/look.ts';
-import { lookAtMachine } from '../../../src/cluster/observe/machine-facts.ts';
+import { type HostInspection, parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
+import { inspectMachine } from '../../../src/cluster/observe/machine-facts.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { judgeMachines, lookRequests, MACHINE_CHECKS, machineProblems } from '../../../src/doctor/machines/index.ts';
+import {
+  inspectionRequests,
+  judgeMachines,
+  MACHINE_CHECKS,
+  machineProblems,
+} from '../../../src/doctor/machines/index.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { rootDisk } from '../../helpers/disks.ts';
@@ -23,7 +28,7 @@ const GOOD_FACTS = {
   arch: '',
   units: {},
 };
-const GOOD_LOOK: Look = {
+const GOOD_LOOK: HostInspection = {
   nameServers: { '/etc/resolv.conf': ['192.0.2.53'] },
   firewalls: [],
   dropping: [],
@@ -42,7 +47,7 @@ beforeAll(async () => {
 
 interface Setup {
   readonly facts?: Readonly<Record<string, Partial<MachineFacts>>>;
-  readonly looks?: Readonly<Record<string, Partial<Look>>>;
+  readonly looks?: Readonly<Record<string, Partial<HostInspection>>>;
   /** Machines that are part of the cluster. */
   readonly joined?: readonly string[];
 }
@@ -253,7 +258,7 @@ describe('the checks of machines', () => {
     const mirrors = { 'docker.io': ['https://mirror.example.com', 'http://hub.example.net:5000'] };
     const proxy = { http: 'http://ops:secret@proxy:3128', https: 'http://proxy:3128', noProxy: ['.example.com'] };
     const outside = { ...spec, registries: { mirrors }, proxy };
-    const { targets = [] } = lookRequests(outside, { onlyNew: false, diskMs: 0 }).w1 ?? {};
+    const { targets = [] } = inspectionRequests(outside, { onlyNew: false, diskMs: 0 }).w1 ?? {};
     expect(targets.slice(-2)).toEqual(['proxy:3128', 'mirror.example.com:443']);
     const silences = { 'proxy:3128': 'refused', 'mirror.example.com:443': 'unresolved' } as const;
     const found = machineProblems({ ...question({ looks: { w1: { silences } } }), spec: outside });
@@ -292,7 +297,7 @@ describe('the checks of machines', () => {
 });
 
 describe('what a machine is asked', () => {
-  const requests = lookRequests(spec, { onlyNew: false, diskMs: 200 });
+  const requests = inspectionRequests(spec, { onlyNew: false, diskMs: 200 });
 
   it('is whom its role has to reach, and whether its ports are free', () => {
     const ends = ['12:6443', '12:2379', '12:2380', '12:10250', '13:6443', '13:2379', '13:2380', '13:10250'];
@@ -325,7 +330,7 @@ describe('the look', () => {
     const server = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => server.once('listening', resolve));
     const { port } = server.address() as { port: number };
-    const { facts, look } = await lookAtMachine(silentContext(), here, {
+    const { facts, look } = await inspectMachine(silentContext(), here, {
       request: {
         ...request,
         ports: [`${port}/tcp`, '1/tcp'],
@@ -341,8 +346,8 @@ describe('the look', () => {
   });
 
   it('is not there unless it is asked for, or when it could not be had', async () => {
-    expect(await lookAtMachine(silentContext(), here)).not.toHaveProperty('look');
-    expect(parseLook('fact\tcpus\t2\n')).toBeUndefined();
+    expect(await inspectMachine(silentContext(), here)).not.toHaveProperty('look');
+    expect(parseInspection('fact\tcpus\t2\n')).toBeUndefined();
   });
 
   it('is read record by record', () => {
@@ -358,7 +363,7 @@ describe('the look', () => {
       'looked',
       '',
     ].join('\n');
-    expect(parseLook(text)).toEqual({
+    expect(parseInspection(text)).toEqual({
       nameServers: { '/etc/resolv.conf': ['127.0.0.1', '::1'] },
       firewalls: ['ufw'],
       dropping: [{ hook: 'input', table: 'ip filter' }],

@@ -1,7 +1,7 @@
 // Each input of `doctor` is taken away in turn: a check that needs it is not ok.
 import { describe, expect, it } from 'vitest';
 import { renderDoctor } from '../../../src/cli/commands/doctor.ts';
-import type { Look } from '../../../src/cluster/observe/look.ts';
+import type { HostInspection } from '../../../src/cluster/observe/inspect-host.ts';
 import type { ObservedMachine } from '../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
@@ -50,7 +50,7 @@ describe('a check of this host', () => {
 });
 
 describe('a check of machines', () => {
-  const look: Look = {
+  const look: HostInspection = {
     ...{ nameServers: { '/etc/resolv.conf': ['192.0.2.53'] }, firewalls: [], dropping: [], missing: [] },
     ...{ listeners: {}, silences: {}, disk: { writes: 500, p50Ms: 1, p99Ms: 4 } },
   };

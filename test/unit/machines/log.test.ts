@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type Component, logArguments } from '../../../src/machines/log.ts';
+import { type LogComponent, logArguments } from '../../../src/machines/log.ts';
 
 let disk: string;
 beforeEach(() => {
@@ -26,7 +26,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(disk, { recursive: true, force: true }));
 
-it.each<[Component, 'control-plane' | 'worker', string]>([
+it.each<[LogComponent, 'control-plane' | 'worker', string]>([
   ['etcd', 'control-plane', 'etcd'],
   ['cilium-agent', 'worker', 'agent'],
   ['cilium-operator', 'worker', 'operator'],

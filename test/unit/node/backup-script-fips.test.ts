@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { cms } from '../../../src/backup/archive/cms.ts';
-import { type OpenOptions, openArchive } from '../../../src/backup/archive/open.ts';
+import { type OpenArchiveOptions, openArchive } from '../../../src/backup/archive/open.ts';
 import { LIST_SCRIPT, merge, parseListing } from '../../../src/backup/archive/store.ts';
 import { fakeSnapshot, flipped, sha256 } from '../../helpers/archive.ts';
 import { recordingContext } from '../../helpers/context.ts';
@@ -43,7 +43,7 @@ describe.skipIf(missing.length > 0)('a backup of a cluster with fips', () => {
   }
 
   const shell = (command: string) => execFileSync('sh', ['-ec', command], { cwd: dir, encoding: 'utf8' });
-  const open = (path: string, keys: Partial<OpenOptions> = {}) =>
+  const open = (path: string, keys: Partial<OpenArchiveOptions> = {}) =>
     openArchive(recordingContext(), path, {
       identities,
       etcdutl: join(dir, 'bin/etcdutl'),

@@ -62,8 +62,8 @@ describe('timeouts follow the time factor', () => {
       check(CODE, /(?<![.\w])setTimeout\(/, {
         'src/cli/commands/machine/logs.ts': 'a pause',
         'src/cli/session.ts': 'the user typed --timeout',
-        'src/cluster/kube/way.ts': 'a pause',
-        'src/core/patience.ts': 'scaled in another line',
+        'src/cluster/kube/api-route.ts': 'a pause',
+        'src/core/scaled-timeout.ts': 'scaled in another line',
         'src/core/scratch.ts': 'a pause',
         'src/dashboard/monitor/': 'pauses',
         'src/dashboard/server/event-stream.ts': 'a pause',

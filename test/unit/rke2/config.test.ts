@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { rke2Config, rke2Machines } from '../../../src/rke2/config.ts';
-import { leftSettings } from '../../../src/rke2/left.ts';
+import { unrenderedSettings } from '../../../src/rke2/unrendered-settings.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
 import { ciliumNetworking, makeMachine, makeSpec } from '../../helpers/spec.ts';
 import KEYS from './keys.json' with { type: 'json' };
@@ -110,8 +110,8 @@ describe('machines for RKE2', () => {
 
 describe('settings that RKE2 has elsewhere', () => {
   it('are named, and none for a plain cluster', () => {
-    expect(leftSettings(makeSpec())).toEqual([]);
-    expect(leftSettings(full).map(({ setting }) => setting)).toEqual(['networking.cilium', 'loadBalancer']);
+    expect(unrenderedSettings(makeSpec())).toEqual([]);
+    expect(unrenderedSettings(full).map(({ setting }) => setting)).toEqual(['networking.cilium', 'loadBalancer']);
     const [cp1, ...others] = makeSpec().machines;
     const rich = makeSpec({
       overrides: {
@@ -121,6 +121,11 @@ describe('settings that RKE2 has elsewhere', () => {
         machines: [{ ...(cp1 ?? expect.fail('has cp1')), kubelet: { maxPods: 200 } }, ...others],
       },
     });
-    expect(leftSettings(rich).map(({ setting }) => setting)).toEqual(['apiServer', 'kubelet', 'failover', 'proxy']);
+    expect(unrenderedSettings(rich).map(({ setting }) => setting)).toEqual([
+      'apiServer',
+      'kubelet',
+      'failover',
+      'proxy',
+    ]);
   });
 });

@@ -4,7 +4,7 @@ import { makeTheme } from '../../../src/core/terminal/theme.ts';
 import type { MachineDriver } from '../../../src/machines/machine.ts';
 import { checkSecurity, chosenControls, judge } from '../../../src/security/check.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
-import { lookAtSecurity } from '../../../src/security/machine.ts';
+import { collectSecurityFacts } from '../../../src/security/machine.ts';
 import { readObjects } from '../../../src/security/objects.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { startApi } from '../../helpers/kube-server.ts';
@@ -30,7 +30,7 @@ describe('the script', () => {
     const keys = 'providers: [{ secretbox: { keys: [{ name: one, secret: c2VjcmV0 }] } }, { identity: {} }]\n';
     rooted.put(`${process}/root/a/enc.yaml`, keys);
     rooted.put('/etc/kubernetes/pki/ca.key', 'key', 0o640);
-    const seen = await lookAtSecurity(recordingContext(), rooted.machine);
+    const seen = await collectSecurityFacts(recordingContext(), rooted.machine);
     expect(seen.hostname).toBe('cp1');
     expect(seen.files.find(({ path }) => path.endsWith('/pki/ca.key'))?.mode).toBe(0o640);
     expect(seen.programs['kube-apiserver']).toMatchObject({

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { type PlainFile, renderedMachine } from '../../../scripts/docs/rendered-machine.ts';
-import type { Program, ProgramName, SeenFile, SeenMachine } from '../../../src/security/machine.ts';
+import type { Program, ProgramName, SecurityFacts, SeenFile } from '../../../src/security/machine.ts';
 import type { SeenObjects } from '../../../src/security/objects.ts';
 
 const GOLDEN = resolve(import.meta.dirname, '../../golden/manifests/3cp-2w');
@@ -23,7 +23,7 @@ function filesIn(text: string): readonly PlainFile[] {
 }
 
 /** As the manifests have it, without what else is on a machine. */
-export function goldenMachine(name: 'cp1' | 'w1'): SeenMachine {
+export function goldenMachine(name: 'cp1' | 'w1'): SecurityFacts {
   const objects = parseAllDocuments(golden('objects.yaml')).map((document) => document.toJS() as object);
   return renderedMachine(name, filesIn(golden(`${name}.txt`)), objects);
 }
@@ -31,7 +31,7 @@ export function goldenMachine(name: 'cp1' | 'w1'): SeenMachine {
 type Changes = Readonly<Partial<Record<ProgramName, Readonly<Record<string, string>>>>>;
 
 /** Replaces flags of programs, and the whole configuration of the kubelet if there is one. */
-export function changed(machine: SeenMachine, changes: Changes, kubelet: object = {}): SeenMachine {
+export function changed(machine: SecurityFacts, changes: Changes, kubelet: object = {}): SecurityFacts {
   const programs = Object.entries(machine.programs).map(([name, program]): [string, Program] => {
     const flags = Object.entries(changes[name as ProgramName] ?? {}).map(([flag, value]) => [flag, [value]]);
     const { config } = program.files;
@@ -62,7 +62,7 @@ const ROOT_ONLY = [
 ];
 
 /** The golden machine with every value that the benchmark expects. */
-export function hardened(name: 'cp1' | 'w1'): SeenMachine {
+export function hardened(name: 'cp1' | 'w1'): SecurityFacts {
   const machine = changed(
     goldenMachine(name),
     {
@@ -93,7 +93,7 @@ export function hardened(name: 'cp1' | 'w1'): SeenMachine {
 const GATE = 'RotateKubeletServerCertificate=false';
 
 /** Everything that quorate decides is wrong. */
-export function careless(): SeenMachine {
+export function careless(): SecurityFacts {
   const machine = hardened('cp1');
   const flags = (values: Readonly<Record<string, string>>): Program => ({
     flags: Object.fromEntries(Object.entries(values).map(([flag, value]) => [flag, [value]])),

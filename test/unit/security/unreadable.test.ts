@@ -5,7 +5,12 @@ import { firewallRules } from '../../../src/node/components/network.ts';
 import { judge, type SecurityReport, type Seen } from '../../../src/security/check.ts';
 import { IN_FORCE_CONTROLS } from '../../../src/security/controls/in-force.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
-import { lookAtSecurity, type ProgramName, parseSecurity, type SeenMachine } from '../../../src/security/machine.ts';
+import {
+  collectSecurityFacts,
+  type ProgramName,
+  parseSecurity,
+  type SecurityFacts,
+} from '../../../src/security/machine.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { RootedMachine } from '../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../helpers/spec.ts';
@@ -13,7 +18,7 @@ import { changed, EMPTY, hardened } from './clusters.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 1 });
 
-function whole(name: 'cp1' | 'w1'): SeenMachine {
+function whole(name: 'cp1' | 'w1'): SecurityFacts {
   const machine = hardened(name);
   const manifests = Object.fromEntries(Object.entries(machine.programs).map(([name, { flags }]) => [name, flags]));
   return { ...machine, manifests, firewall: firewallRules(spec) };
@@ -22,7 +27,7 @@ function whole(name: 'cp1' | 'w1'): SeenMachine {
 const [cp1, w1] = [whole('cp1'), whole('w1')];
 const reportOf = (seen: Partial<Seen>) =>
   judge(CONTROLS, { spec, machines: [cp1, w1], objects: EMPTY, silent: [], ...seen }, ['cp1', 'w1'], IN_FORCE_CONTROLS);
-const onPlane = (change: Partial<SeenMachine>): Partial<Seen> => ({ machines: [{ ...cp1, ...change }, w1] });
+const onPlane = (change: Partial<SecurityFacts>): Partial<Seen> => ({ machines: [{ ...cp1, ...change }, w1] });
 const idsIn = ({ controls, inForce }: SecurityReport, wanted: string) =>
   [...controls, ...inForce].filter(({ state }) => state === wanted).map(({ id }) => id);
 
@@ -83,7 +88,7 @@ describe('a cluster that passes', () => {
       expect(idsIn(reportOf({ ...seen, objects: labelled }), 'unknown')).toContain('pod-policies');
   });
 
-  it.each<[string, Partial<SeenMachine>, string]>([
+  it.each<[string, Partial<SecurityFacts>, string]>([
     ['its table is gone', { firewall: '' }, 'firewall-loaded'],
     ['its table is flushed', { firewall: 'table inet quorate {\n\tchain input {\n\t}\n}\n' }, 'firewall-loaded'],
     ['its table is dormant', { firewall: `flags dormant\n${firewallRules(spec)}` }, 'firewall-loaded'],
@@ -110,7 +115,7 @@ describe('what the script prints', () => {
       '/etc/kubernetes/manifests/etcd.yaml',
       'spec: { containers: [{ name: etcd, command: [etcd, --a=1], args: [--b] }] }',
     );
-    const { manifests } = await lookAtSecurity(recordingContext(), rooted.machine);
+    const { manifests } = await collectSecurityFacts(recordingContext(), rooted.machine);
     expect(manifests).toEqual({ etcd: { a: ['1'], b: ['true'] } });
   });
 });

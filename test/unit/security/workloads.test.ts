@@ -2,14 +2,14 @@
 import { describe, expect, it } from 'vitest';
 import { type CheckedControl, judge } from '../../../src/security/check.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
-import type { SeenMachine } from '../../../src/security/machine.ts';
+import type { SecurityFacts } from '../../../src/security/machine.ts';
 import type { Pod, SeenObjects } from '../../../src/security/objects.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { changed, EMPTY, hardened } from './clusters.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 0 });
 
-function check(objects: Partial<SeenObjects>, machine: SeenMachine = hardened('cp1')) {
+function check(objects: Partial<SeenObjects>, machine: SecurityFacts = hardened('cp1')) {
   const seen = { spec, machines: [machine], objects: { ...EMPTY, ...objects }, silent: [] };
   const { controls } = judge(CONTROLS, seen, ['cp1']);
   return (cis: string) => controls.find((control) => control.cis === cis) as CheckedControl;

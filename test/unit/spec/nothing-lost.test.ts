@@ -1,8 +1,8 @@
 // Each field of the schema survives the export into backups, and `render rke2` uses it or names it.
 import { expect, it } from 'vitest';
 import { rke2Config, rke2Machines } from '../../../src/rke2/config.ts';
-import { leftSettings } from '../../../src/rke2/left.ts';
 import { installSteps } from '../../../src/rke2/steps.ts';
+import { unrenderedSettings } from '../../../src/rke2/unrendered-settings.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { type JsonSchema, schemaAt } from '../../../src/spec/json-schema.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
@@ -39,7 +39,7 @@ it('render rke2 uses or names every field, but the sizes of local machines', () 
   const rendered = (spec: ClusterSpec) => {
     const machines = rke2Machines(spec, []);
     const steps = installSteps(spec, machines, { directory: 'out', isNew: true });
-    return JSON.stringify([machines.map((machine) => rke2Config(spec, machine)), steps, leftSettings(spec)]);
+    return JSON.stringify([machines.map((machine) => rke2Config(spec, machine)), steps, unrenderedSettings(spec)]);
   };
   const ignored = CHANGED.filter(([, spec]) => rendered(spec) === rendered(plain)).map(([name]) => name);
   expect(ignored.filter((name) => !name.startsWith('machines[].local'))).toEqual([]);

@@ -1,5 +1,5 @@
 import { openFleet } from '../../../change/open-cluster.ts';
-import { lookAtEtcd } from '../../../change/open-etcd.ts';
+import { inspectEtcd } from '../../../change/open-etcd.ts';
 import { type EtcdMember, memberList } from '../../../cluster/etcd-status.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
 
 export async function run({ ctx, spec }: Session): Promise<Result> {
   const cluster = await spec();
-  const members = memberList(cluster, await lookAtEtcd(ctx, openFleet(ctx, cluster)));
+  const members = memberList(cluster, await inspectEtcd(ctx, openFleet(ctx, cluster)));
   return { data: { members }, text: (theme) => render(members, theme) };
 }
 

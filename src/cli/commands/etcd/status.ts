@@ -1,5 +1,5 @@
 import { openFleet } from '../../../change/open-cluster.ts';
-import { lookAtEtcd } from '../../../change/open-etcd.ts';
+import { inspectEtcd } from '../../../change/open-etcd.ts';
 import { type EtcdMemberRow, type EtcdReport, etcdReport } from '../../../cluster/etcd-status.ts';
 import { bytes, percent } from '../../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';
@@ -20,7 +20,7 @@ export const command: CommandDefinition = {
 
 export async function run({ ctx, spec }: Session): Promise<Result> {
   const cluster = await spec();
-  const report = etcdReport(cluster, await lookAtEtcd(ctx, openFleet(ctx, cluster)));
+  const report = etcdReport(cluster, await inspectEtcd(ctx, openFleet(ctx, cluster)));
   return { data: report, text: (theme) => render(report, theme) };
 }
 

@@ -1,16 +1,16 @@
 import { openFleet } from '../../../change/open-cluster.ts';
 import { BLOCKED_FIELDS, BLOCKED_FILTERS, BlockedConnections, MINUTES } from '../../../cluster/hubble/blocked.ts';
-import { type Blocked, total, whyBlocked } from '../../../cluster/hubble/blocked-words.ts';
+import { type Blocked, total, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
 import { type Hubble, openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
 import { readClosingPolicies } from '../../../cluster/hubble/isolation.ts';
-import { readFlows, type SilentNode } from '../../../cluster/hubble/observe.ts';
+import { readFlows, type UnreachableNode } from '../../../cluster/hubble/observe.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
-import { warnOfSilent } from './observe.ts';
+import { warnOfUnreachable } from './observe.ts';
 
 export const command: CommandDefinition = {
   kind: 'HubbleBlocked',
@@ -24,7 +24,7 @@ export const command: CommandDefinition = {
 
 interface BlockedList {
   readonly blocked: readonly Blocked[];
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnreachableNode[];
 }
 
 /** Throws as readFlows. */
@@ -43,7 +43,7 @@ export async function run({ ctx, spec }: Session): Promise<Result> {
   const cluster = await spec();
   requireHubble(cluster);
   const { blocked, silent } = await listBlocked(ctx, openHubble(ctx, openFleet(ctx, cluster)));
-  warnOfSilent(ctx, silent);
+  warnOfUnreachable(ctx, silent);
   return {
     data: { blocked, silent },
     text: (theme) => renderBlocked(blocked, Date.now(), theme),

@@ -2,7 +2,7 @@ import { Argument } from 'commander';
 import { openFleet } from '../../../change/open-cluster.ts';
 import type { Flow } from '../../../cluster/hubble/flow.ts';
 import { type Hubble, openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
-import { followFlows, readFlows, type SilentNode } from '../../../cluster/hubble/observe.ts';
+import { followFlows, readFlows, type UnreachableNode } from '../../../cluster/hubble/observe.ts';
 import { type FlowPrinter, openPrinter } from '../../../cluster/hubble/print.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
@@ -66,16 +66,17 @@ async function list(ctx: Context, hubble: Hubble, asked: Observe, output: Output
   if (flows.length > 0) output.print(flows);
   output.end();
   await output.done;
-  warnOfSilent(ctx, silent);
+  warnOfUnreachable(ctx, silent);
   if (flows.length === 0) ctx.emit('note', { text: 'no such flow is recorded' });
   return silent.length === 0 ? 0 : FAMILIES.incomplete;
 }
 
 async function follow(ctx: Context, hubble: Hubble, asked: Observe, output: Output): Promise<number> {
-  let before: readonly SilentNode[] = [];
-  const onSilent = (silent: readonly SilentNode[]) => {
-    const isIn = (nodes: readonly SilentNode[]) => (one: SilentNode) => nodes.some(({ node }) => node === one.node);
-    warnOfSilent(
+  let before: readonly UnreachableNode[] = [];
+  const onSilent = (silent: readonly UnreachableNode[]) => {
+    const isIn = (nodes: readonly UnreachableNode[]) => (one: UnreachableNode) =>
+      nodes.some(({ node }) => node === one.node);
+    warnOfUnreachable(
       ctx,
       silent.filter((one) => !isIn(before)(one)),
     );
@@ -89,7 +90,7 @@ async function follow(ctx: Context, hubble: Hubble, asked: Observe, output: Outp
 }
 
 /** One line for each reason. */
-export function warnOfSilent(ctx: Context, silent: readonly SilentNode[]): void {
+export function warnOfUnreachable(ctx: Context, silent: readonly UnreachableNode[]): void {
   for (const reason of new Set(silent.map((one) => one.reason))) {
     const nodes = silent.filter((one) => one.reason === reason).map(({ node }) => node);
     ctx.emit('warning', { text: `flows are missing from ${nodes.join(', ')}: ${reason}` });

@@ -1,11 +1,11 @@
 // Machines leave the cluster first, and only then Terraform destroys them. Each refusal names the next command.
-import type { Change } from '../../../cloud/machine-changes.ts';
+import type { TerraformChange } from '../../../cloud/machine-changes.ts';
 import type { TerraformPlan } from '../../../cloud/terraform.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { shellJoin } from '../../../core/text.ts';
 import { listNames } from '../../../spec/checks/view.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
-import type { Standing } from './standing.ts';
+import type { ExistingMachines } from './existing-machines.ts';
 
 export interface Again {
   /** The command that was typed. */
@@ -22,7 +22,7 @@ interface Destroyed extends Again {
 }
 
 /** Machines leave cluster.yaml. */
-export function leavingChanges(spec: ClusterSpec, names: readonly string[]): readonly Change[] {
+export function leavingChanges(spec: ClusterSpec, names: readonly string[]): readonly TerraformChange[] {
   return spec.machines
     .filter(({ name }) => names.includes(name))
     .map(({ name, role, address }) => ({
@@ -33,7 +33,7 @@ export function leavingChanges(spec: ClusterSpec, names: readonly string[]): rea
 }
 
 /** Terraform was faster than quorate. Throws MACHINE_IN_CLUSTER. */
-export function refuseDestroyed(standing: Standing, { missing, exchanged, same, option }: Destroyed): void {
+export function refuseDestroyed(standing: ExistingMachines, { missing, exchanged, same, option }: Destroyed): void {
   const gone = missing.filter(standing.has);
   const made = exchanged.filter((name) => standing.has(name) && !standing.isSetUp(name));
   if (gone.length + made.length === 0) return;
@@ -58,7 +58,7 @@ export function refuseDestroyed(standing: Standing, { missing, exchanged, same, 
 
 /** Before a plan is applied. Throws MACHINE_IN_CLUSTER. */
 export function refusePlan(
-  standing: Standing,
+  standing: ExistingMachines,
   spec: ClusterSpec,
   { destroys, replaces }: TerraformPlan,
   { same, option }: Again,

@@ -1,4 +1,4 @@
-import type { Change } from '../../../cloud/machine-changes.ts';
+import type { TerraformChange } from '../../../cloud/machine-changes.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 
 export interface TerraformReport {
@@ -6,7 +6,7 @@ export interface TerraformReport {
   readonly file: string;
   /** false: nothing to write, or --dry-run. */
   readonly written: boolean;
-  readonly changes: readonly Change[];
+  readonly changes: readonly TerraformChange[];
   readonly notes: readonly string[];
   /** Of a plan: it destroys no machine that is in the cluster. */
   readonly mayApply?: boolean;
@@ -26,7 +26,7 @@ export function renderImport({ file, written, changes, notes, mayApply, next }: 
   ].join('\n');
 }
 
-function changeLine({ change, machine = '', fields }: Change, { style }: Theme): string {
+function changeLine({ change, machine = '', fields }: TerraformChange, { style }: Theme): string {
   const values = fields.map(({ field, from, to }) => {
     const text = `${field}: ${String(to)}`;
     return change !== 'update' || from === undefined ? text : `${text} (was ${String(from)})`;

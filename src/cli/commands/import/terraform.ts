@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
 import { firstClusterYaml, withSecurityDefaults } from '../../../cloud/first-file.ts';
-import { asFound, type Change, compareMachines, withChanges } from '../../../cloud/machine-changes.ts';
+import { asFound, compareMachines, type TerraformChange, withChanges } from '../../../cloud/machine-changes.ts';
 import { type RiskyResource, riskyResources } from '../../../cloud/plan-resources.ts';
 import { readTerraform } from '../../../cloud/read-terraform.ts';
 import type { TerraformOutputs, TerraformPlan } from '../../../cloud/terraform.ts';
@@ -17,8 +17,8 @@ import { loadSpec, parseSpec } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { DEFAULT_FILE } from '../../global-options.ts';
+import { type ExistingMachines, inspectExistingMachines } from './existing-machines.ts';
 import { type Again, leavingChanges, refuseDestroyed, refusePlan, refuseStrangers } from './safe-order.ts';
-import { lookAtCluster, type Standing } from './standing.ts';
 import { renderImport, type TerraformReport } from './terraform-screen.ts';
 import { describeResource, unexplainedError, unexplainedOf } from './unexplained.ts';
 
@@ -55,7 +55,7 @@ interface Flags {
 }
 
 /** Finds out which machines the cluster has. */
-type Look = typeof lookAtCluster;
+type Look = typeof inspectExistingMachines;
 
 /** What an import works with. */
 interface Import {
@@ -68,10 +68,10 @@ interface Import {
 }
 
 export async function run(session: Session, call: Call<Flags, [source: string]>): Promise<Result> {
-  return importTerraform(session, call, lookAtCluster);
+  return importTerraform(session, call, inspectExistingMachines);
 }
 
-/** Throws as readTerraform, loadSpec and lookAtCluster, MACHINE_IN_CLUSTER and PLAN_UNSAFE. */
+/** Throws as readTerraform, loadSpec and inspectExistingMachines, MACHINE_IN_CLUSTER and PLAN_UNSAFE. */
 export async function importTerraform(
   session: Session,
   { args: [source], options: flags }: Call<Flags, [source: string]>,
@@ -98,7 +98,7 @@ async function importMachines(work: Import, found: TerraformOutputs): Promise<Re
 }
 
 /** Kubelets of a running cluster have the endpoint. */
-function endpointNote({ fields: [field] }: Change): string {
+function endpointNote({ fields: [field] }: TerraformChange): string {
   return `the load balancer of Terraform is ${field?.to}; a running cluster keeps its endpoint, ${field?.from}`;
 }
 
@@ -133,8 +133,9 @@ async function judgePlan(
   spec: ClusterSpec,
   plan: TerraformPlan,
   risky: readonly RiskyResource[],
-): Promise<Standing | undefined> {
-  const unexplained = (standing?: Standing) => unexplainedOf(spec, plan, risky, work.flags.allow ?? [], standing);
+): Promise<ExistingMachines | undefined> {
+  const unexplained = (standing?: ExistingMachines) =>
+    unexplainedOf(spec, plan, risky, work.flags.allow ?? [], standing);
   if (plan.isOutputUnknown && risky.every(({ action }) => action === 'update')) {
     throw new QuorateError('TERRAFORM_UNREADABLE', 'this plan does not say which machines will be left', {
       hint: 'plan fewer changes at a time, for example with: tofu plan -target=RESOURCE',
@@ -201,7 +202,7 @@ async function writeFirst({ file, flags }: Import, found: TerraformOutputs): Pro
   ];
   const written = flags.dryRun !== true;
   if (written) await replaceUserFile(file, text);
-  const changes = spec.machines.map(({ name, role, address }): Change => {
+  const changes = spec.machines.map(({ name, role, address }): TerraformChange => {
     const fields = Object.entries({ role, address }).map(([field, to]) => ({ field, to }));
     return { change: 'add', machine: name, fields };
   });

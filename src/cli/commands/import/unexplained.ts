@@ -6,8 +6,8 @@ import { count } from '../../../core/terminal/format.ts';
 import { shellJoin } from '../../../core/text.ts';
 import { listNames } from '../../../spec/checks/view.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
+import type { ExistingMachines } from './existing-machines.ts';
 import type { Again } from './safe-order.ts';
-import type { Standing } from './standing.ts';
 
 /** What stands against a plan, unless the cluster says otherwise. `allowed`: addresses, with or without their keys. */
 export function unexplainedOf(
@@ -15,7 +15,7 @@ export function unexplainedOf(
   { destroys, replaces }: TerraformPlan,
   risky: readonly RiskyResource[],
   allowed: readonly string[],
-  standing?: Standing,
+  standing?: ExistingMachines,
 ): readonly RiskyResource[] {
   if (standing?.isBuilt === false) return [];
   const isOut = (name: string) => destroys.includes(name) || replaces.includes(name) || standing?.has(name) === false;

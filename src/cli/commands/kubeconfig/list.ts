@@ -1,5 +1,5 @@
 import { openFleet } from '../../../change/open-cluster.ts';
-import { type Access, type AccessReport, listAccess, type StandingAccess } from '../../../cluster/kube/access.ts';
+import { type Access, type AccessReport, type ActiveAccess, listAccess } from '../../../cluster/kube/access.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
@@ -37,13 +37,13 @@ export function renderAccess({ access, standing }: AccessReport, theme: Theme, n
   );
   return [
     access.length === 0 ? 'no certificate from quorate kubeconfig --for is valid' : people,
-    ...(standing.length === 0 ? [] : ['', 'until the binding is deleted:', renderStanding(standing, theme)]),
+    ...(standing.length === 0 ? [] : ['', 'until the binding is deleted:', renderActiveAccess(standing, theme)]),
   ].join('\n');
 }
 
 /** Bindings that quorate did not make. */
-export function renderStanding(standing: readonly StandingAccess[], theme: Theme): string {
-  return renderTable<StandingAccess>(
+export function renderActiveAccess(standing: readonly ActiveAccess[], theme: Theme): string {
+  return renderTable<ActiveAccess>(
     [
       { header: 'KIND', value: ({ kind }) => kind },
       { header: 'NAME', value: ({ name }) => name },

@@ -5,7 +5,7 @@ import { type EndedAccess, revokeAccess } from '../../../cluster/kube/access.ts'
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { renderStanding } from './list.ts';
+import { renderActiveAccess } from './list.ts';
 
 export const command: CommandDefinition = {
   kind: 'AccessRevocation',
@@ -32,5 +32,5 @@ export function renderEnded({ ended, remaining }: EndedAccess, theme: Theme): st
   const done = ended.map(({ id, user }) => `${style.green(glyphs.ok)} ended the access of ${user} (${id})`);
   if (remaining.length === 0) return done.join('\n');
   const text = 'other bindings name the same user or groups, and count until the certificate expires:';
-  return [...done, `${style.yellow(glyphs.warning)} ${text}`, renderStanding(remaining, theme)].join('\n');
+  return [...done, `${style.yellow(glyphs.warning)} ${text}`, renderActiveAccess(remaining, theme)].join('\n');
 }

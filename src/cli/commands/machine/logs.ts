@@ -5,7 +5,7 @@ import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { hasCode } from '../../../core/errors.ts';
 import type { Emit, EventData } from '../../../core/events.ts';
-import { COMPONENTS, type Component, type LogOptions, reportLog } from '../../../machines/log.ts';
+import { COMPONENTS, type LogComponent, type LogOptions, reportLog } from '../../../machines/log.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { abortOnSignals } from '../../signals.ts';
@@ -45,7 +45,7 @@ export async function machineLogs(
 interface LogFlags {
   readonly lines: string;
   readonly follow?: boolean;
-  readonly component?: Component;
+  readonly component?: LogComponent;
 }
 
 /** The end of ssh or journalctl may be noticed before our own signal. */

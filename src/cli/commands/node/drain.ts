@@ -41,7 +41,7 @@ export interface DrainTools {
   observe(): Promise<Observed>;
 }
 
-export interface DrainOptions {
+export interface NodeDrainOptions {
   /** Asked before anything is changed; `risk` says how etcd could lose its quorum. Throws to decline. */
   readonly confirm: (nodes: readonly string[], risk?: string) => Promise<void>;
   /** Also deletes pods without a controller. */
@@ -50,7 +50,7 @@ export interface DrainOptions {
   readonly deadlineMs?: Timeout;
 }
 
-export interface DrainReport {
+export interface NodeDrainReport {
   readonly nodes: readonly {
     readonly name: string;
     readonly evicted: readonly string[];
@@ -64,8 +64,8 @@ export async function drainNodes(
   ctx: Context,
   tools: DrainTools,
   names: readonly string[],
-  { confirm, force = false, deadlineMs = DRAIN_DEADLINE_MS }: DrainOptions,
-): Promise<DrainReport> {
+  { confirm, force = false, deadlineMs = DRAIN_DEADLINE_MS }: NodeDrainOptions,
+): Promise<NodeDrainReport> {
   const { spec, fleet, kube } = tools;
   const start = Date.now();
   const nodes = await nodesNamed(kube, names);
@@ -73,7 +73,7 @@ export async function drainNodes(
     const observed = await tools.observe();
     await confirm(nodes, riskOfStopping(spec, observed, nodes));
     return alone({ fleet, observed }, async (own) => {
-      const done: DrainReport['nodes'][number][] = [];
+      const done: NodeDrainReport['nodes'][number][] = [];
       for (const name of nodes) {
         done.push({ name, ...(await drainNode(own, kube, name, { deadlineMs, force })) });
         // From now on the user has cordoned it, not quorate for a change of its own.
@@ -105,7 +105,7 @@ export async function run(
   return { data: report, text: (theme) => renderDrain(report, theme) };
 }
 
-export function renderDrain({ nodes, durationMs }: DrainReport, { style, glyphs }: Theme): string {
+export function renderDrain({ nodes, durationMs }: NodeDrainReport, { style, glyphs }: Theme): string {
   const lines = nodes.map(({ name, evicted, left }) => {
     const waiting = left.length === 0 ? '' : style.yellow(`, ${left.length} of them still running`);
     return `${style.green(glyphs.ok)} drained ${name}: ${count(evicted.length, 'pod')} evicted${waiting}`;

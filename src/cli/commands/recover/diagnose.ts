@@ -5,7 +5,7 @@ import { HEALTH_CONDITIONS } from '../../../cluster/health/health.ts';
 import { healthNotes } from '../../../cluster/health/notes.ts';
 import { totalLoss } from '../../../cluster/health/quorum-situations.ts';
 import type { Situation } from '../../../cluster/health/situations.ts';
-import { inspect } from '../../../cluster/observe/closer-look.ts';
+import { inspect } from '../../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../../cluster/policies/notes.ts';
 import { clusterView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';

@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { Argument, Option } from 'commander';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { PROFILES, type Profile, rke2Config, rke2Machines, type Service, serviceOf } from '../../../rke2/config.ts';
-import { type LeftSetting, leftSettings } from '../../../rke2/left.ts';
-import { installSteps, type Step } from '../../../rke2/steps.ts';
+import { PROFILES, type Rke2Profile, rke2Config, rke2Machines, type Service, serviceOf } from '../../../rke2/config.ts';
+import { installSteps, type Rke2Step } from '../../../rke2/steps.ts';
+import { type UnrenderedSetting, unrenderedSettings } from '../../../rke2/unrendered-settings.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { writeOutputFile } from '../../output-file.ts';
@@ -39,13 +39,13 @@ export interface Rke2Configuration {
     readonly path?: string;
   }[];
   /** Absent without a directory. */
-  readonly steps?: readonly Step[];
-  readonly left: readonly LeftSetting[];
+  readonly steps?: readonly Rke2Step[];
+  readonly left: readonly UnrenderedSetting[];
 }
 
 interface RenderOptions {
   readonly dir?: string;
-  readonly profile?: Profile;
+  readonly profile?: Rke2Profile;
 }
 
 /**
@@ -63,7 +63,7 @@ export async function renderRke2(
     service: serviceOf(machine),
     config: rke2Config(spec, machine, profile),
   }));
-  const result = { cluster: spec.name, machines: files, left: leftSettings(spec) };
+  const result = { cluster: spec.name, machines: files, left: unrenderedSettings(spec) };
   if (dir === undefined) return result;
   const machines = await Promise.all(
     files.map(async (file) => ({

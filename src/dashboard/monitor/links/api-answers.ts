@@ -2,10 +2,10 @@
 import type { KubeState } from '../../../cluster/kube/types.ts';
 
 /** A lease, as KubeState has it. */
-export type LeaseLook = KubeState['leases'][string];
+export type LeaseSample = KubeState['leases'][string];
 
 /** What of a node changes by itself. */
-export interface NodeLook {
+export interface NodeSample {
   readonly name: string;
   readonly ready: boolean;
   readonly schedulable: boolean;
@@ -32,7 +32,7 @@ export function leaseQuestion(name: string, isCached: boolean) {
 }
 
 /** Undefined for a body that is no lease. */
-export function parseLease(body: string): LeaseLook | undefined {
+export function parseLease(body: string): LeaseSample | undefined {
   const spec = parse<{ spec?: { holderIdentity?: string; renewTime?: string; leaseTransitions?: number } }>(body)?.spec;
   if (spec === undefined) return undefined;
   return {
@@ -43,7 +43,7 @@ export function parseLease(body: string): LeaseLook | undefined {
 }
 
 /** Undefined for a body that is no table with the columns of nodes. */
-export function parseNodes(body: string): readonly NodeLook[] | undefined {
+export function parseNodes(body: string): readonly NodeSample[] | undefined {
   const table = parse<{ columnDefinitions?: { name: string }[]; rows?: { cells: unknown[] }[] }>(body);
   const names = table?.columnDefinitions?.map(({ name }) => name) ?? [];
   const [name, status, version] = ['Name', 'Status', 'Version'].map((column) => names.indexOf(column));

@@ -2,20 +2,27 @@
 // directly.
 
 import type tls from 'node:tls';
+import { apiRouteTo } from '../../../cluster/kube/api-route.ts';
 import { readOperatorKubeconfig } from '../../../cluster/kube/connect.ts';
 import type { Address } from '../../../cluster/kube/connects.ts';
 import { apiIdentity } from '../../../cluster/kube/identity.ts';
 import type { ApiProbe } from '../../../cluster/kube/probe.ts';
 import { COMPONENT_LEASES } from '../../../cluster/kube/read.ts';
-import { wayTo } from '../../../cluster/kube/way.ts';
 import type { Context } from '../../../core/context.ts';
 import { scaled } from '../../../core/time-factor.ts';
 import { type Dial, dialTls } from '../../../drills/probes/http1.ts';
-import { keptConnection, type Patience } from '../../../drills/probes/http2.ts';
+import { keptConnection, type WaitLimits } from '../../../drills/probes/http2.ts';
 import { type Client, notSent, type Question, type Reply } from '../../../drills/probes/operation.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import { API_SERVER_PORT } from '../../../spec/ports.ts';
-import { type LeaseLook, leaseQuestion, NODES_QUESTION, type NodeLook, parseLease, parseNodes } from './api-answers.ts';
+import {
+  type LeaseSample,
+  leaseQuestion,
+  NODES_QUESTION,
+  type NodeSample,
+  parseLease,
+  parseNodes,
+} from './api-answers.ts';
 
 /** How long an answer may take, milliseconds. */
 const DEADLINE_MS = 2_000;
@@ -23,17 +30,17 @@ const DEADLINE_MS = 2_000;
  * A connection to a machine that has lost its power says nothing: it is given up after two seconds, so that the next
  * question finds the next machine.
  */
-const pings = (): Patience => ({ idleMs: 500, pongMs: scaled(1_500) });
+const pings = (): WaitLimits => ({ idleMs: 500, pongMs: scaled(1_500) });
 
 /** What the API said last. */
-export interface ApiLook {
+export interface ApiSample {
   /** Absent before the first question. */
   readonly endpoint?: ApiProbe;
   /** How long the last linearizable read through the endpoint took, milliseconds; null: no answer. */
   readonly latencyMs: number | null;
-  readonly leases: Readonly<Record<string, LeaseLook>>;
+  readonly leases: Readonly<Record<string, LeaseSample>>;
   /** Absent before they were read. */
-  readonly nodes?: readonly NodeLook[];
+  readonly nodes?: readonly NodeSample[];
   /** When any API server last answered, milliseconds since the epoch; 0: never. */
   readonly answeredAtMs: number;
 }
@@ -41,7 +48,7 @@ export interface ApiLook {
 /** Asks the API. */
 export interface ApiWatch {
   /** The newest answers. */
-  look(): ApiLook;
+  look(): ApiSample;
   /** One read of one lease, in turn. Never throws. */
   askLease(): Promise<void>;
   /** All nodes, from the memory of an API server. Never throws. */
@@ -56,7 +63,7 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   const { endpoint } = fleet.spec;
   const clients = new Map<string, Client>();
   let identity: ReturnType<typeof apiIdentity> | undefined;
-  let look: ApiLook = { latencyMs: null, leases: {}, answeredAtMs: 0 };
+  let look: ApiSample = { latencyMs: null, leases: {}, answeredAtMs: 0 };
   let turn = 0;
   const drop = () => {
     for (const client of clients.values()) client.close();
@@ -114,7 +121,7 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
 
 function dialApi(ctx: Context, fleet: Fleet, address: Address, secureContext: tls.SecureContext): Dial {
   return async (deadlineMs) =>
-    dialTls({ ...(await wayTo(ctx, fleet, address)), secureContext, alpn: ['h2'] })(deadlineMs);
+    dialTls({ ...(await apiRouteTo(ctx, fleet, address)), secureContext, alpn: ['h2'] })(deadlineMs);
 }
 
 /** Of an answer that is one. */

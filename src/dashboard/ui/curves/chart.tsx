@@ -1,11 +1,11 @@
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import { useWidth } from '../parts/hooks.ts';
-import type { Curves, FaultSpan } from './table.ts';
+import type { ChartFaultSpan, Curves } from './table.ts';
 
 export interface ChartProps {
   readonly curves: Curves;
-  readonly faults: readonly FaultSpan[];
+  readonly faults: readonly ChartFaultSpan[];
   /** With its unit: `12 ms`. */
   readonly format: (value: number) => string;
   /** The axis reaches at least this far, so that small changes look small. */
@@ -96,7 +96,7 @@ function optionsOf(latest: { readonly current: ChartProps }, host: HTMLElement, 
 const clockOf = (seconds: number) => new Date(seconds * 1000).toTimeString().slice(0, 5);
 
 /** Marks the times of faults. */
-function shade(plot: uPlot, faults: readonly FaultSpan[], colour: string): void {
+function shade(plot: uPlot, faults: readonly ChartFaultSpan[], colour: string): void {
   const { ctx, bbox } = plot;
   ctx.save();
   ctx.fillStyle = colour;

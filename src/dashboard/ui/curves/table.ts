@@ -39,13 +39,13 @@ export function newest({
 }
 
 /** Seconds since the epoch. */
-export interface FaultSpan {
+export interface ChartFaultSpan {
   readonly from: number;
   readonly to?: number;
 }
 
-export function faultSpans(activity: readonly Activity[]): readonly FaultSpan[] {
-  const spans: FaultSpan[] = [];
+export function faultSpans(activity: readonly Activity[]): readonly ChartFaultSpan[] {
+  const spans: ChartFaultSpan[] = [];
   for (const { t, fault } of activity) {
     if (fault === 'injected') spans.push({ from: t / 1000 });
     const open = spans.findIndex(({ to }) => to === undefined);

@@ -1,14 +1,14 @@
 // The answer to the main question: does this cluster survive the next failure?
 import type { Situation } from '../../../cluster/health/situations.ts';
-import { offWords } from '../../../cluster/off.ts';
-import { yetToJoin } from '../../../cluster/yet-to-join.ts';
+import { yetToJoin } from '../../../cluster/pending-joins.ts';
+import { poweredOffText } from '../../../cluster/powered-off.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Picture } from '../../monitor/picture.ts';
 
 /** warning: the next failure stops writes. bad: the cluster does not serve. */
 export type Tone = 'good' | 'warning' | 'bad';
 
-export interface Verdict {
+export interface HealthVerdict {
   readonly tone: Tone;
   readonly headline: string;
   readonly detail: string;
@@ -16,7 +16,7 @@ export interface Verdict {
   readonly way?: Pick<Situation, 'title' | 'command' | 'does'>;
 }
 
-export function verdictOf({ status, situations }: Picture): Verdict {
+export function verdictOf({ status, situations }: Picture): HealthVerdict {
   const [gravest] = situations;
   return {
     ...words(status),
@@ -24,8 +24,8 @@ export function verdictOf({ status, situations }: Picture): Verdict {
   };
 }
 
-function words({ quorum, endpoint, machines }: Picture['status']): Omit<Verdict, 'way'> {
-  const off = offWords(machines);
+function words({ quorum, endpoint, machines }: Picture['status']): Omit<HealthVerdict, 'way'> {
+  const off = poweredOffText(machines);
   if (off !== undefined) return { tone: 'bad', headline: capitalised(off.headline), detail: sentence(off.detail) };
   const { voters, up, needed, survives, designed } = quorum;
   const have = `${up} of ${count(voters, 'etcd voter')} up, ${needed} needed.`;

@@ -1,4 +1,4 @@
-import { type Blocked, total, whyBlocked } from '../../../cluster/hubble/blocked-words.ts';
+import { type Blocked, total, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
 import { age, count } from '../../../core/terminal/format.ts';
 import type { Connections } from '../../monitor/connections.ts';
 import { sentence } from '../model/verdict.ts';

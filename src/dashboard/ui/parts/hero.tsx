@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { age, count } from '../../../core/terminal/format.ts';
 import type { Picture } from '../../monitor/picture.ts';
-import { type Slot, sentence, slotsOf, type Verdict, verdictOf } from '../model/verdict.ts';
+import { type HealthVerdict, type Slot, sentence, slotsOf, verdictOf } from '../model/verdict.ts';
 import { Command } from './command.tsx';
 import { useNow } from './hooks.ts';
 
@@ -35,7 +35,7 @@ export function Hero({ picture }: { readonly picture: Picture }) {
 }
 
 /** The icon in the browser tab. */
-function iconOf(tone: Verdict['tone']): string {
+function iconOf(tone: HealthVerdict['tone']): string {
   const drawn = {
     good: '<circle cx="8" cy="8" r="7" fill="#009e73"/>',
     warning: '<path d="M8 1l7 14H1z" fill="#e69f00"/>',
@@ -51,7 +51,7 @@ function Since({ picture: { survivesSinceMs } }: { readonly picture: Picture }) 
 }
 
 /** Tells screen readers about changes, at once if the cluster stops serving. */
-function Announcer({ verdict: { headline, detail, tone, way } }: { readonly verdict: Verdict }) {
+function Announcer({ verdict: { headline, detail, tone, way } }: { readonly verdict: HealthVerdict }) {
   const text = `${headline}. ${detail}${way === undefined ? '' : ` Run: ${way.command}`}`;
   const [first] = useState(text);
   const said = text === first ? '' : text;

@@ -2,13 +2,13 @@ import type { Picture } from '../../monitor/picture.ts';
 import type { Part } from '../model/machines.ts';
 import {
   type Box,
+  type DiagramLink,
+  type DiagramScene,
   HEAD,
-  type Link,
   PAD,
   type PlacedBalancers,
   type PlacedPlane,
   type PlacedRows,
-  type Scene,
   sceneOf,
 } from './layout.ts';
 import { Label, Sign, wordWidth } from './text.tsx';
@@ -28,7 +28,7 @@ export function Diagram({ picture, width }: { readonly picture: Picture; readonl
   );
 }
 
-function Clients({ width }: Pick<Scene, 'width'>) {
+function Clients({ width }: Pick<DiagramScene, 'width'>) {
   const middle = width / 2;
   return (
     <g class="clients">
@@ -105,7 +105,7 @@ function Rows({ rows }: { readonly rows: PlacedRows }) {
   );
 }
 
-function Lines({ links, class: kind }: { readonly links: readonly Link[]; readonly class: string }) {
+function Lines({ links, class: kind }: { readonly links: readonly DiagramLink[]; readonly class: string }) {
   const path = (isBroken: boolean) =>
     links
       .filter((link) => link.isBroken === isBroken)

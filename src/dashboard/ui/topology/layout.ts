@@ -11,7 +11,7 @@ export interface Box {
 }
 
 /** Broken if one of its ends is down. */
-export interface Link {
+export interface DiagramLink {
   readonly from: readonly [x: number, y: number];
   readonly to: readonly [x: number, y: number];
   readonly isBroken: boolean;
@@ -27,9 +27,9 @@ export interface PlacedRows {
   /** Around neighbours in the same zone. */
   readonly zones: readonly (Box & { readonly name: string })[];
   /** From above to each machine. */
-  readonly links: readonly Link[];
+  readonly links: readonly DiagramLink[];
   /** Between etcd members. */
-  readonly raft: readonly Link[];
+  readonly raft: readonly DiagramLink[];
   readonly bottom: number;
 }
 
@@ -126,9 +126,9 @@ function zonesOf(placed: readonly PlacedPlane[], grid: Grid): (Box & { name: str
   return grid.hasZones ? zones : [];
 }
 
-function linksTo(placed: readonly PlacedPlane[], grid: Grid, top: number): Link[] {
+function linksTo(placed: readonly PlacedPlane[], grid: Grid, top: number): DiagramLink[] {
   const spine = 6;
-  return placed.flatMap(({ plane, x, y, width }, index): Link[] => {
+  return placed.flatMap(({ plane, x, y, width }, index): DiagramLink[] => {
     const isBroken = plane.down !== undefined || plane.parts[0]?.state === 'off';
     const middle = x + width / 2;
     const row = Math.floor(index / grid.perRow);
@@ -151,9 +151,9 @@ function linksTo(placed: readonly PlacedPlane[], grid: Grid, top: number): Link[
   });
 }
 
-function raftOf(placed: readonly PlacedPlane[]): Link[] {
+function raftOf(placed: readonly PlacedPlane[]): DiagramLink[] {
   const members = placed.flatMap(({ parts }) => parts.filter(({ part }) => part.name === 'etcd'));
-  return members.slice(1).flatMap((member, index): Link[] => {
+  return members.slice(1).flatMap((member, index): DiagramLink[] => {
     const before = members[index];
     if (before === undefined || before.y !== member.y) return [];
     const y = member.y + member.height / 2;
@@ -167,7 +167,7 @@ export interface PlacedBalancers extends Box {
   readonly places: readonly (Box & { readonly balancer: Balancer })[];
 }
 
-export interface Scene {
+export interface DiagramScene {
   readonly width: number;
   readonly height: number;
   readonly balancers: PlacedBalancers;
@@ -181,7 +181,7 @@ const CLIENTS = 44;
 /** For a name and a word. */
 const MIN_PLACE = 150;
 
-export function sceneOf(picture: Picture, width: number): Scene {
+export function sceneOf(picture: Picture, width: number): DiagramScene {
   const planes = planesOf(picture.status, 'control-plane');
   const members = planesOf(picture.status, 'etcd');
   // Columns do not depend on the height at which they start.

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { count } from '../../../core/terminal/format.ts';
 import { figureOf } from '../../judging/expectations.ts';
-import type { CheckResult, RunReport, ScenarioReport, Spread } from '../../judging/report-model.ts';
+import type { CheckResult, DrillRunReport, ScenarioReport, Spread } from '../../judging/report-model.ts';
 import { FAMILIES } from '../../scenarios/families.ts';
 import { amount, limits, maybeAmount, thousands } from '../numbers.ts';
 import { busyHost, type Ending, resultOf, type ScenarioGroup, worstOutage, worstRun } from '../summary.ts';
@@ -107,7 +107,7 @@ function OnProfile({ report }: { readonly report: ScenarioReport }) {
   );
 }
 
-function Expected({ spread, runs }: { readonly spread: Spread; readonly runs: readonly RunReport[] }) {
+function Expected({ spread, runs }: { readonly spread: Spread; readonly runs: readonly DrillRunReport[] }) {
   const { expectation, unit, p50, p95, max, n, missing, verdict } = spread;
   return (
     <tr>
@@ -136,7 +136,7 @@ const WIDTH = 140;
 const ROWS = [11, 6, 16, 8.5, 13.5];
 
 /** All repetitions as dots on a line; values beyond the limit are shaded. */
-function Dots({ spread, runs }: { readonly spread: Spread; readonly runs: readonly RunReport[] }) {
+function Dots({ spread, runs }: { readonly spread: Spread; readonly runs: readonly DrillRunReport[] }) {
   const { atMost, atLeast, unit } = spread;
   const values = runs.flatMap((run) => resultOf(run, spread)?.measurement.value ?? []);
   const end = Math.max(...values, atMost ?? 0, atLeast ?? 0, Number.MIN_VALUE) * 1.12;
@@ -153,7 +153,7 @@ function Dots({ spread, runs }: { readonly spread: Spread; readonly runs: readon
   );
 }
 
-function Check({ check, runs }: { readonly check: CheckResult; readonly runs: readonly RunReport[] }) {
+function Check({ check, runs }: { readonly check: CheckResult; readonly runs: readonly DrillRunReport[] }) {
   const { verdict, detail, counts } = check;
   const numbers = Object.entries(counts).map(([name, value]) => `${name} ${thousands(value)}`);
   return (
@@ -164,7 +164,7 @@ function Check({ check, runs }: { readonly check: CheckResult; readonly runs: re
   );
 }
 
-function Anomaly({ check, runs }: { readonly check: CheckResult; readonly runs: readonly RunReport[] }) {
+function Anomaly({ check, runs }: { readonly check: CheckResult; readonly runs: readonly DrillRunReport[] }) {
   const found = runs.flatMap(({ repetition, checks }) =>
     checks.flatMap(({ check: name, anomaly }) => (name === check.check && anomaly ? [{ repetition, anomaly }] : [])),
   );
@@ -227,7 +227,7 @@ function Repetitions({ report: { spreads, runs, profile } }: { readonly report: 
   );
 }
 
-function SeriesTable({ run: { series, repetition } }: { readonly run: RunReport }) {
+function SeriesTable({ run: { series, repetition } }: { readonly run: DrillRunReport }) {
   const columns = ['Series', '#Operations', '#Failed', '#p50', '#p99', '#Outages', '#Longest', 'Most frequent errors'];
   return (
     <details>

@@ -1,7 +1,7 @@
 // One repetition over time: its faults, what clients saw, and which roles moved.
 import type { ComponentChildren } from 'preact';
 import { count } from '../../../core/terminal/format.ts';
-import type { FaultSpan, RunReport, SeriesTimeline } from '../../judging/report-model.ts';
+import type { DrillRunReport, FaultSpan, SeriesTimeline } from '../../judging/report-model.ts';
 import { amount, moment, thousands } from '../numbers.ts';
 import { AND, type Axis, axisOf, NOBODY, shareOf, slotPath, type Track, ticks, tracksOf } from './tracks.ts';
 
@@ -12,7 +12,7 @@ const LEFT_FROM = 86;
 /** Colours of machines in report.css. */
 const COLOURS = 5;
 
-export function Timeline({ run, title }: { readonly run: RunReport; readonly title: string }) {
+export function Timeline({ run, title }: { readonly run: DrillRunReport; readonly title: string }) {
   const { faults, series, changes, repetition, verdict, seed, startedAt, error } = run;
   const axis = axisOf(run);
   const tracks = tracksOf(changes, axis.endMs);

@@ -1,7 +1,7 @@
 // What the timeline is drawn from: its axis, the bands of series, and who held which role when.
 import { machineOfHolder } from '../../../cluster/kube/elections.ts';
 import type { OperationType } from '../../history/history.ts';
-import type { ChangeMark, RunReport } from '../../judging/report-model.ts';
+import type { ChangeMark, DrillRunReport } from '../../judging/report-model.ts';
 
 /** Milliseconds of a history: its end, and the moment that is 0 on the axis. */
 export interface Axis {
@@ -10,7 +10,7 @@ export interface Axis {
 }
 
 /** Counts from the first fault, or from the start without one. */
-export function axisOf({ faults, durationMs }: Pick<RunReport, 'faults' | 'durationMs'>): Axis {
+export function axisOf({ faults, durationMs }: Pick<DrillRunReport, 'faults' | 'durationMs'>): Axis {
   const [first] = [...faults].sort((a, b) => a.injectingMs - b.injectingMs);
   return { endMs: Math.max(durationMs, 1), zeroMs: first?.injectedMs ?? first?.injectingMs ?? 0 };
 }

@@ -4,7 +4,7 @@ import type { KubeObject } from '../../object.ts';
 import {
   clusterRole,
   clusterRoleBinding,
-  type Rule,
+  type RbacRule,
   role,
   roleBinding,
   type Subject,
@@ -57,8 +57,12 @@ export function volumeObjects(spec: ClusterSpec): readonly KubeObject[] {
 }
 
 const READ = ['get', 'list', 'watch'];
-const core = (resources: readonly string[], verbs: readonly string[]): Rule => ({ apiGroups: [''], resources, verbs });
-const storage = (resources: readonly string[], verbs: readonly string[]): Rule => ({
+const core = (resources: readonly string[], verbs: readonly string[]): RbacRule => ({
+  apiGroups: [''],
+  resources,
+  verbs,
+});
+const storage = (resources: readonly string[], verbs: readonly string[]): RbacRule => ({
   apiGroups: ['storage.k8s.io'],
   resources,
   verbs,
@@ -66,7 +70,7 @@ const storage = (resources: readonly string[], verbs: readonly string[]): Rule =
 
 function rights(): readonly KubeObject[] {
   const subject = (name: string): Subject => ({ kind: 'ServiceAccount', name, namespace: NAMESPACE });
-  const lease: Rule = {
+  const lease: RbacRule = {
     apiGroups: ['coordination.k8s.io'],
     resources: ['leases'],
     verbs: [...READ, 'create', 'update', 'delete'],

@@ -6,14 +6,14 @@ import { configMap } from '../rbac.ts';
 import { agentDaemonSet } from './agent.ts';
 import { CONFIG_NAME, ciliumConfig } from './config.ts';
 import { operatorObjects } from './operator.ts';
-import { agentRights, operatorRights } from './rights.ts';
+import { agentRbac, operatorRbac } from './rbac.ts';
 
 const NAMESPACE = 'kube-system';
 
 export function ciliumObjects(spec: ClusterSpec): readonly KubeObject[] {
   return [
-    ...agentRights(NAMESPACE),
-    ...operatorRights(NAMESPACE),
+    ...agentRbac(NAMESPACE),
+    ...operatorRbac(NAMESPACE),
     configMap(NAMESPACE, CONFIG_NAME, ciliumConfig(spec)),
     agentDaemonSet(spec, NAMESPACE),
     ...operatorObjects(spec, NAMESPACE),

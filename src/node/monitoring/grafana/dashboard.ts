@@ -5,14 +5,14 @@ import { quorum } from '../../../spec/voters.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import { countOf } from '../rules/alert.ts';
 import { MACHINE_UP } from '../rules/machines.ts';
-import { atLeast, below, curves, layOut, type Panel, type Query, type Section, stat } from './panel.ts';
+import { atLeast, below, curves, layOut, type Panel, type PanelQuery, type PanelSection, stat } from './panel.ts';
 
 const ETCD = `{job="${JOBS.etcd}"}`;
 const API = `job="${JOBS.apiServer}"`;
 const RANGE = '[$__rate_interval]';
 const DAY = 86_400;
 
-const byMachine = (expr: string): Query => ({ expr, legend: '{{instance}}' });
+const byMachine = (expr: string): PanelQuery => ({ expr, legend: '{{instance}}' });
 const named = { shows: 'name' } as const;
 
 /** In the schema of Grafana 11. Later versions convert it. */
@@ -34,7 +34,7 @@ export function grafanaDashboard(spec: ClusterSpec): object {
 }
 
 /** Without panels for parts that the cluster does not have. */
-function controlPlaneSections(spec: ClusterSpec): readonly Section[] {
+function controlPlaneSections(spec: ClusterSpec): readonly PanelSection[] {
   return [
     { title: 'Does it survive the next failure?', panels: [...answer(spec), ...holders(spec), ...care()] },
     { title: 'etcd', panels: etcd() },

@@ -11,24 +11,24 @@ export interface Panel {
   /** Of 24 columns. */
   readonly width: number;
   readonly height: number;
-  readonly queries: readonly Query[];
+  readonly queries: readonly PanelQuery[];
   /** Colours by value. */
-  readonly steps?: readonly Step[];
+  readonly steps?: readonly ThresholdStep[];
   readonly shows?: 'value' | 'name';
 }
 
-export interface Query {
+export interface PanelQuery {
   readonly expr: string;
   readonly legend: string;
 }
 
 /** Applies from `value` on. */
-export interface Step {
+export interface ThresholdStep {
   readonly color: 'green' | 'orange' | 'red' | 'text';
   readonly value: number | null;
 }
 
-export interface Section {
+export interface PanelSection {
   readonly title: string;
   readonly panels: readonly Panel[];
 }
@@ -37,7 +37,7 @@ const COLUMNS = 24;
 const SOURCE = { type: 'prometheus', uid: '$datasource' };
 
 /** More is worse. */
-export function below(poor: number, bad: number): readonly Step[] {
+export function below(poor: number, bad: number): readonly ThresholdStep[] {
   return [
     { color: 'green', value: null },
     { color: 'orange', value: poor },
@@ -46,7 +46,7 @@ export function below(poor: number, bad: number): readonly Step[] {
 }
 
 /** Less is worse. */
-export function atLeast(good: number, poor: number): readonly Step[] {
+export function atLeast(good: number, poor: number): readonly ThresholdStep[] {
   return [
     { color: 'red', value: null },
     { color: 'orange', value: poor },
@@ -55,16 +55,22 @@ export function atLeast(good: number, poor: number): readonly Step[] {
 }
 
 /** One number, or a name. */
-export function stat(title: string, description: string, query: Query, rest: Partial<Panel> = {}): Panel {
+export function stat(title: string, description: string, query: PanelQuery, rest: Partial<Panel> = {}): Panel {
   return { type: 'stat', title, description, unit: 'none', width: 4, height: 4, queries: [query], ...rest };
 }
 
-export function curves(title: string, description: string, unit: Unit, queries: readonly Query[], width = 8): Panel {
+export function curves(
+  title: string,
+  description: string,
+  unit: Unit,
+  queries: readonly PanelQuery[],
+  width = 8,
+): Panel {
   return { type: 'timeseries', title, description, unit, width, height: 7, queries };
 }
 
 /** Places panels from left to right, and wraps at the full width. */
-export function layOut(sections: readonly Section[]): readonly object[] {
+export function layOut(sections: readonly PanelSection[]): readonly object[] {
   const placed: object[] = [];
   let y = 0;
   for (const { title, panels } of sections) {

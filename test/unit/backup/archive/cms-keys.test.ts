@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   exportKey,
+  findUncopiedKey,
   identityPath,
   lockIdentity,
-  lonelyKey,
   makeIdentity,
   recipientOf,
 } from '../../../../src/backup/archive/keys.ts';
@@ -40,7 +40,7 @@ describe.skipIf(!hasProgram('openssl'))('the key of a cluster with fips', () => 
     expect(statSync(identityPath('demo', 'cms')).mode & 0o777).toBe(0o600);
     await exportKey('demo', 'cms', join(dir, 'copy'));
     expect(publicKey('copy')).toBe(made.recipient);
-    expect(await lonelyKey('demo', 'cms')).toBeUndefined();
+    expect(await findUncopiedKey('demo', 'cms')).toBeUndefined();
   });
 
   it('leaves an age key in use for older backups, and needs a copy of its own', async () => {
@@ -48,7 +48,7 @@ describe.skipIf(!hasProgram('openssl'))('the key of a cluster with fips', () => 
     await exportKey('demo', 'age', join(dir, 'copy'));
     const { identity } = await makeIdentity('demo', 'cms');
     expect((await readKeys(silentContext(), 'demo', {})).identities).toEqual([older.identity, identity]);
-    expect(await lonelyKey('demo', 'cms')).toMatchObject({ path: join(dir, 'keys/demo.pem') });
+    expect(await findUncopiedKey('demo', 'cms')).toMatchObject({ path: join(dir, 'keys/demo.pem') });
   });
 
   it('is locked with PBKDF2 and AES, so that openssl opens it', async () => {

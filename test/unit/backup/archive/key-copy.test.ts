@@ -6,8 +6,8 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
   confirmKeyCopy,
   exportKey,
+  findUncopiedKey,
   identityPath,
-  lonelyKey,
   makeIdentity,
 } from '../../../../src/backup/archive/keys.ts';
 
@@ -22,24 +22,24 @@ afterEach(() => {
 });
 
 it('asks until the key was exported, to a file that only its owner can read', async () => {
-  expect(await lonelyKey('prod', 'age')).toBeUndefined();
+  expect(await findUncopiedKey('prod', 'age')).toBeUndefined();
   await makeIdentity('prod', 'age');
-  expect(await lonelyKey('prod', 'age')).toMatchObject({ path: identityPath('prod', 'age') });
+  expect(await findUncopiedKey('prod', 'age')).toMatchObject({ path: identityPath('prod', 'age') });
   const copy = join(dir, 'usb/prod.agekey');
   expect(await exportKey('prod', 'age', copy)).toBe(copy);
   expect(readFileSync(copy, 'utf8')).toBe(readFileSync(identityPath('prod', 'age'), 'utf8'));
   expect(statSync(copy).mode & 0o777).toBe(0o600);
-  expect(await lonelyKey('prod', 'age')).toBeUndefined();
+  expect(await findUncopiedKey('prod', 'age')).toBeUndefined();
   await expect(exportKey('prod', 'age', copy)).rejects.toMatchObject({ code: 'FILE_EXISTS' });
 });
 
 it('asks again for a key that is newer than the copy', async () => {
   await makeIdentity('prod', 'age');
   await confirmKeyCopy('prod', 'age');
-  expect(await lonelyKey('prod', 'age')).toBeUndefined();
+  expect(await findUncopiedKey('prod', 'age')).toBeUndefined();
   rmSync(identityPath('prod', 'age'));
   await makeIdentity('prod', 'age');
-  expect(await lonelyKey('prod', 'age')).toBeDefined();
+  expect(await findUncopiedKey('prod', 'age')).toBeDefined();
 });
 
 it('says where the key is when it is not here', async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type OpenOptions, openArchive } from '../../../../src/backup/archive/open.ts';
+import { type OpenArchiveOptions, openArchive } from '../../../../src/backup/archive/open.ts';
 import type { ErrorCode } from '../../../../src/core/error-codes.ts';
 import { packFiles } from '../../../../src/core/tar.ts';
 import {
@@ -25,7 +25,7 @@ const GOOD = '{"hash":1,"revision":42,"totalKey":1,"totalSize":65536}';
 let key: AgeKey;
 let other: AgeKey;
 let directory: string;
-let options: OpenOptions;
+let options: OpenArchiveOptions;
 
 beforeAll(async () => {
   [key, other] = await Promise.all([newAgeKey(), newAgeKey()]);
@@ -43,11 +43,16 @@ beforeEach(async () => {
 
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
-const open = (path: string, more: Partial<OpenOptions> = {}) =>
+const open = (path: string, more: Partial<OpenArchiveOptions> = {}) =>
   openArchive(recordingContext(), path, { ...options, ...more });
 
 /** Refused with this error, and nothing of it is left on disk. */
-async function refused(path: string, code: ErrorCode, words: RegExp, more: Partial<OpenOptions> = {}): Promise<void> {
+async function refused(
+  path: string,
+  code: ErrorCode,
+  words: RegExp,
+  more: Partial<OpenArchiveOptions> = {},
+): Promise<void> {
   const error = await open(path, more).then(
     () => undefined,
     (thrown: unknown) => thrown,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createAuthority, type Issuer, openAuthority } from '../../../../src/certificates/pki/certificate.ts';
+import { createCa, type Issuer, loadCa } from '../../../../src/certificates/pki/certificate.ts';
 import {
   canonicalSan,
   daysLeft,
@@ -12,7 +12,7 @@ import { DAY_MS, NOW_MS } from './fixtures.ts';
 let issue: Issuer;
 
 beforeAll(async () => {
-  issue = await openAuthority(await createAuthority('kubernetes', NOW_MS));
+  issue = await loadCa(await createCa('kubernetes', NOW_MS));
 });
 
 const label = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,14}[a-z0-9])?$/);

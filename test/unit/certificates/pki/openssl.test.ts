@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openAuthority } from '../../../../src/certificates/pki/certificate.ts';
+import { loadCa } from '../../../../src/certificates/pki/certificate.ts';
 import { expectedCertificates } from '../../../../src/certificates/pki/expected.ts';
 import { caHash, inspectCertificate } from '../../../../src/certificates/pki/inspect.ts';
-import { AUTHORITY_NAMES, certificatePath } from '../../../../src/certificates/pki/names.ts';
+import { CA_NAMES, certificatePath } from '../../../../src/certificates/pki/names.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../../src/certificates/pki/shared.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { hasProgram } from '../../../helpers/programs.ts';
@@ -45,7 +45,7 @@ describe.skipIf(!hasProgram('openssl'))('openssl (skipped where it is not instal
         ]).status;
       expect(verify('sslclient', issuer)).toBe(usages.includes('client') ? 0 : 2);
       expect(verify('sslserver', issuer)).toBe(usages.includes('server') ? 0 : 2);
-      for (const other of AUTHORITY_NAMES.filter((name) => name !== issuer)) expect(verify('any', other)).toBe(2);
+      for (const other of CA_NAMES.filter((name) => name !== issuer)) expect(verify('any', other)).toBe(2);
     },
   );
 
@@ -143,7 +143,7 @@ describe.skipIf(!hasProgram('openssl'))('openssl (skipped where it is not instal
       crt,
     );
     const authority = { certificate: readFileSync(crt, 'utf8'), privateKey: readFileSync(key, 'utf8') };
-    const issue = await openAuthority(authority);
+    const issue = await loadCa(authority);
     const pair = await issue(
       { commonName: 'x', organizations: [], sans: ['x.example.com'], usages: ['server'] },
       Date.now(),

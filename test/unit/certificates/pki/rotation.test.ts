@@ -1,6 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { openAuthority } from '../../../../src/certificates/pki/certificate.ts';
+import { loadCa } from '../../../../src/certificates/pki/certificate.ts';
 import { certificatesIn, trustDigest } from '../../../../src/certificates/pki/inspect.ts';
 import {
   certificatePath,
@@ -93,7 +93,7 @@ describe('the files of a stage', () => {
 
   it('issue with the first certificate of a bundle', async () => {
     const files = { ...before, ...contents('authorities', 'reissue') };
-    const issue = await openAuthority(parseSharedMaterial(files).authorities.ca);
+    const issue = await loadCa(parseSharedMaterial(files).authorities.ca);
     const request = { commonName: 'x', organizations: [], sans: [], usages: ['client' as const] };
     const leaf = new X509Certificate((await issue(request, Date.now())).certificate);
     const issuer = new X509Certificate(materials.authorities.after[CA] ?? '');

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
-import { askGate } from '../../../../src/change/engine/gate.ts';
+import { checkQuorumGate } from '../../../../src/change/engine/gate.ts';
 import type { Step } from '../../../../src/change/step.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { clusterView } from '../../../../src/cluster/view.ts';
@@ -133,7 +133,7 @@ describe('the quorum gate', () => {
   it('says in a note what it has counted', async () => {
     const ctx = recordingContext();
     const tools = makeToolbox(spec, () => healthy);
-    await askGate(ctx, tools, 'restart it', { machine: 'cp1', kind: 'restart' });
+    await checkQuorumGate(ctx, tools, 'restart it', { machine: 'cp1', kind: 'restart' });
     expect(ctx.events.filter(({ code }) => code === 'note')).toMatchObject([
       { data: { text: 'cp1: 3 voters, 1 planned down, tolerance left 0' } },
     ]);
@@ -160,8 +160,8 @@ describe('the quorum gate', () => {
     let asked = 0;
     const once = makeToolbox(spec, () => (asked++ === 0 ? mute : healthy));
     const never = makeToolbox(spec, () => mute);
-    await askGate(silentContext(), once, 'restart it', about);
-    await expect(askGate(silentContext(), never, 'restart it', about)).rejects.toMatchObject({
+    await checkQuorumGate(silentContext(), once, 'restart it', about);
+    await expect(checkQuorumGate(silentContext(), never, 'restart it', about)).rejects.toMatchObject({
       code: 'ETCD_UNAVAILABLE',
     });
     expect(asked).toBe(2);
@@ -171,7 +171,7 @@ describe('the quorum gate', () => {
     const { etcd: _gone, ...mute } = healthy;
     const ctx = recordingContext();
     const tools = makeToolbox(spec, () => mute);
-    const run = askGate(ctx, tools, 'restart it', { machine: 'cp1', kind: 'restart' });
+    const run = checkQuorumGate(ctx, tools, 'restart it', { machine: 'cp1', kind: 'restart' });
     ctx.abort.abort();
     await expect(run).rejects.toMatchObject({ code: 'ABORTED' });
   });

@@ -1,7 +1,7 @@
 // When a changed worker counts as good: the API alone cannot tell, because a node stays Ready for 40 s after its
 // kubelet has died.
 import { afterEach, describe, expect, it } from 'vitest';
-import { awaitGood, watchForCrashes } from '../../../../src/change/machine/await-node.ts';
+import { waitUntilHealthy, watchForCrashes } from '../../../../src/change/machine/await-node.ts';
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
@@ -48,7 +48,7 @@ async function wait(units: readonly string[], renewals: readonly number[]): Prom
   const tools = makeToolbox(makeSpec(), () => expect.fail('nothing is observed'));
   const fleet = { ...tools.fleet, machine: () => host };
   const toolbox: Toolbox = { ...tools, fleet, kube: async () => api.kube };
-  await awaitGood(ctx, toolbox, { machine: 'w1', kubelet: 'v1.36.3' });
+  await waitUntilHealthy(ctx, toolbox, { machine: 'w1', kubelet: 'v1.36.3' });
   return { looks };
 }
 

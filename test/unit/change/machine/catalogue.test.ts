@@ -5,8 +5,8 @@ import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { carryOutWork } from '../../../../src/change/files/managed-files.ts';
 import { groupInput } from '../../../../src/change/files/node-groups.ts';
 import { copyPath } from '../../../../src/change/files/written.ts';
-import { keepLastGood, restoreLastGood } from '../../../../src/change/machine/last-good.ts';
 import { machineChange } from '../../../../src/change/machine/machine-change.ts';
+import { restoreRollbackState, saveRollbackState } from '../../../../src/change/machine/rollback-state.ts';
 import { wipeMachine } from '../../../../src/change/machine/wipe-machine.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -94,10 +94,10 @@ describe('a change that is rolled back', () => {
         const input = groupInput(of, { ...observed, machines } as Observed, machine) ?? expect.fail();
         const change = machineChange(input);
         fc.pre(change !== undefined);
-        await keepLastGood(ctx, host.machine, { machine: machine.name }, []);
+        await saveRollbackState(ctx, host.machine, { machine: machine.name }, []);
         for (const { work } of change.parts) await carryOutWork(ctx, host.machine, work);
         expect(withoutTimes(host)).not.toEqual(files);
-        await restoreLastGood(ctx, host.machine);
+        await restoreRollbackState(ctx, host.machine);
         expect(withoutTimes(host)).toEqual(files);
         expect(running(host)).toEqual(units);
       },

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { groupInput } from '../../../../src/change/files/node-groups.ts';
 import { changesNode, machineChange, stopsControlPlane } from '../../../../src/change/machine/machine-change.ts';
+import { backupKeySteps } from '../../../../src/change/steps/backup-key.ts';
 import { credentialSteps } from '../../../../src/change/steps/bucket-credentials.ts';
-import { sealingKeySteps } from '../../../../src/change/steps/sealing-key.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { LOCKED_IDENTITY_PATH, RECIPIENTS_PATH, S3_CREDENTIALS_PATH } from '../../../../src/node/paths.ts';
@@ -41,11 +41,11 @@ const put =
     [path]: { sha256, mode: 0o600, mtimeMs },
   });
 const titles = (observed: Observed, wanted: ClusterSpec = spec) =>
-  sealingKeySteps(wanted, observed).map(({ title }) => title);
+  backupKeySteps(wanted, observed).map(({ title }) => title);
 
 describe('recipients', () => {
   it('are one step for a new cluster, none where all have the same', () => {
-    expect(sealingKeySteps(spec, absentCluster(spec))).toMatchObject([
+    expect(backupKeySteps(spec, absentCluster(spec))).toMatchObject([
       { title: 'tell cp1, cp2, cp3 who can open backups', why: 'no control plane knows a key yet' },
     ]);
     expect(titles(healthy)).toEqual([]);

@@ -3,7 +3,7 @@ import { createPrivateKey, webcrypto, X509Certificate } from 'node:crypto';
 import { Pkcs10CertificateRequest, X509CertificateGenerator } from '@peculiar/x509';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { createAuthority, type KeyPair } from '../../../../src/certificates/pki/certificate.ts';
+import { createCa, type KeyPair } from '../../../../src/certificates/pki/certificate.ts';
 import { inspectCertificate } from '../../../../src/certificates/pki/inspect.ts';
 import { renderAccess } from '../../../../src/cli/commands/kubeconfig/list.ts';
 import { kubeconfigFor } from '../../../../src/cli/commands/kubeconfig/print.ts';
@@ -36,7 +36,7 @@ interface SigningRequest extends Stored {
 
 let authority: KeyPair;
 beforeAll(async () => {
-  authority = await createAuthority('kubernetes', Date.now());
+  authority = await createCa('kubernetes', Date.now());
 });
 
 /** An API server with role bindings, and a signer like upstream's: it takes a moment, and needs an approval. */
@@ -285,7 +285,7 @@ describe('people with access', () => {
 
   it('disappear when the authority that signed their certificate is replaced', async () => {
     await give({ for: 'alice' });
-    const { certificate } = await createAuthority('kubernetes', Date.now());
+    const { certificate } = await createCa('kubernetes', Date.now());
     const trust = (bundle: string) => {
       const cluster = api.kube.config.clusters[0] ?? expect.fail('has a cluster');
       api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(bundle).toString('base64') }];

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Result } from '../../../../src/cli/command.ts';
-import { type Standing, standingOf } from '../../../../src/cli/commands/import/standing.ts';
+import { type ExistingMachines, existingMachinesOf } from '../../../../src/cli/commands/import/existing-machines.ts';
 import { importTerraform } from '../../../../src/cli/commands/import/terraform.ts';
 import { openSession } from '../../../../src/cli/session.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
@@ -75,14 +75,14 @@ const planned = (before: readonly Made[], after: readonly Made[]) =>
   save({ output_changes: { quorate: { before: value(before), after: value(after), after_unknown: false } } });
 
 /** A cluster with these nodes. */
-const cluster = (...names: readonly string[]): Standing => ({
+const cluster = (...names: readonly string[]): ExistingMachines => ({
   isBuilt: names.length > 0,
   has: (name) => names.includes(name),
   isSetUp: () => false,
 });
 const ALL = ['cp1', 'cp2', 'cp3', 'cp4', 'cp5', 'worker1'];
 
-async function importFrom(source: string, standing?: Standing, flags: object = {}): Promise<Result> {
+async function importFrom(source: string, standing?: ExistingMachines, flags: object = {}): Promise<Result> {
   const options = { file, output: 'plain', debug: false, color: false, yes: true } as const;
   const { session, close } = openSession(fakeIo().io, options, false);
   const look = async () => standing ?? expect.fail('nothing needs a look at the cluster');
@@ -246,14 +246,14 @@ describe('the machines of a cluster', () => {
 
   it('are those with a node or a member of etcd', async () => {
     const healthy = await healthyCluster(spec);
-    const standing = standingOf(spec, healthy);
+    const standing = existingMachinesOf(spec, healthy);
     expect([standing.isBuilt, standing.has('w1'), standing.has('cp3'), standing.has('cp4')]).toEqual([
       true,
       true,
       true,
       false,
     ]);
-    expect(standingOf(spec, absentCluster(spec)).isBuilt).toBe(false);
+    expect(existingMachinesOf(spec, absentCluster(spec)).isBuilt).toBe(false);
   });
 
   it('are unknown while etcd, the API or all machines are silent', async () => {
@@ -264,7 +264,7 @@ describe('the machines of a cluster', () => {
     );
     const codeOf = (observed: typeof silent) => {
       try {
-        standingOf(spec, observed);
+        existingMachinesOf(spec, observed);
         return undefined;
       } catch (error) {
         return (error as QuorateError).code;

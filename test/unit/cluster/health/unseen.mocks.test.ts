@@ -4,7 +4,7 @@ import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { healthNotes } from '../../../../src/cluster/health/notes.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
-import { lookCloser } from '../../../../src/cluster/observe/closer-look.ts';
+import { inspectCluster } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
 import { NOTHING_SEEN, type Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -32,7 +32,7 @@ async function closerWith(respond: (request: ApiRequest) => ApiAnswer): Promise<
   onTestFinished(() => api.close());
   vi.mocked(connectKube).mockResolvedValue(api.kube);
   const driver = machinesThatPrint('');
-  return lookCloser(
+  return inspectCluster(
     ctx,
     createFleet(spec, () => driver),
     healthy,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BlockedConnections } from '../../../../src/cluster/hubble/blocked.ts';
-import { type Blocked, whyBlocked } from '../../../../src/cluster/hubble/blocked-words.ts';
+import { type Blocked, whyBlocked } from '../../../../src/cluster/hubble/blocked-text.ts';
 import { closingPolicies } from '../../../../src/cluster/hubble/isolation.ts';
 
 const NOW = Date.parse('2026-12-20T22:10:30Z');

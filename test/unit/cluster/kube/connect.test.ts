@@ -1,6 +1,6 @@
 // Which control plane's credentials the operator uses.
 import { expect, it } from 'vitest';
-import { openAuthority } from '../../../../src/certificates/pki/certificate.ts';
+import { loadCa } from '../../../../src/certificates/pki/certificate.ts';
 import { generateSharedMaterial } from '../../../../src/certificates/pki/shared.ts';
 import { readOperatorKubeconfig } from '../../../../src/cluster/kube/connect.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -16,7 +16,7 @@ it('those that have not expired: each machine renews its own', async () => {
   const spec = makeSpec();
   const driver = createFakeDriver({ power: 'running' });
   const material = await generateSharedMaterial(ctx);
-  const issue = await openAuthority(material.authorities.ca);
+  const issue = await loadCa(material.authorities.ca);
   const write = async (name: string, issuedMs: number) => {
     const request = { commonName: name, organizations: [], sans: [], usages: ['client' as const], ttlMs: DAY_MS };
     const { certificate } = await issue(request, issuedMs);

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import { createAuthority, openAuthority } from '../../../../src/certificates/pki/certificate.ts';
+import { createCa, loadCa } from '../../../../src/certificates/pki/certificate.ts';
 import { openFleet } from '../../../../src/change/open-cluster.ts';
 import { kubectl } from '../../../../src/cli/commands/kubectl.ts';
+import { apiRouteTo, isOutside } from '../../../../src/cluster/kube/api-route.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
 import { connects } from '../../../../src/cluster/kube/connects.ts';
 import { probeApiServer } from '../../../../src/cluster/kube/probe.ts';
-import { isOutside, wayTo } from '../../../../src/cluster/kube/way.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { createFleet, type Fleet } from '../../../../src/machines/fleet.ts';
@@ -34,9 +34,9 @@ let api: Server;
 /** One for each request. */
 let sockets: unknown[];
 beforeAll(async () => {
-  const authority = await createAuthority('kubernetes', Date.now());
+  const authority = await createCa('kubernetes', Date.now());
   ca = authority.certificate;
-  const issue = await openAuthority(authority);
+  const issue = await loadCa(authority);
   const request = {
     commonName: 'kube-apiserver',
     organizations: [],
@@ -127,12 +127,12 @@ it('connects to the address itself where an API server answers, and runs nothing
   vi.mocked(connects).mockImplementation(async ({ host }) => {
     if (host !== '10.88.0.13') throw new Error('no answer');
   });
-  expect(await wayTo(ctx, fleetOf(), CP1)).toEqual(CP1);
+  expect(await apiRouteTo(ctx, fleetOf(), CP1)).toEqual(CP1);
   expect(ran).toEqual([]);
 });
 
 it('never looks for another way to machines that quorate has created', async () => {
-  expect(await wayTo(ctx, fleetOf({} as MachineProvider), CP1)).toEqual(CP1);
+  expect(await apiRouteTo(ctx, fleetOf({} as MachineProvider), CP1)).toEqual(CP1);
   expect(connects).not.toHaveBeenCalled();
 });
 
@@ -147,7 +147,7 @@ it("talks to the API over SSH, and checks the server's certificate", async () =>
   const lists = await Promise.all(Array.from({ length: 20 }, list));
   expect(lists.map(({ kind }) => kind)).toEqual(Array(20).fill('DaemonSetList'));
   expect(new Set(sockets).size).toBe(sockets.length);
-  const { certificate: other } = await createAuthority('kubernetes', Date.now());
+  const { certificate: other } = await createCa('kubernetes', Date.now());
   expect(await probeApiServer(ctx, fleet, CP1, other)).toMatchObject({ ready: false });
 });
 
@@ -170,8 +170,8 @@ it('uses a public endpoint directly', async () => {
     if (host !== spec.endpoint.host) throw new Error('no answer');
   });
   const fleet = fleetOf();
-  expect(await wayTo(ctx, fleet, spec.endpoint)).toMatchObject({ host: '10.88.0.10', port: 6443 });
-  expect(await wayTo(ctx, fleet, CP1)).toMatchObject({ host: '127.0.0.1', servername: 'kubernetes' });
+  expect(await apiRouteTo(ctx, fleet, spec.endpoint)).toMatchObject({ host: '10.88.0.10', port: 6443 });
+  expect(await apiRouteTo(ctx, fleet, CP1)).toMatchObject({ host: '127.0.0.1', servername: 'kubernetes' });
 });
 
 it('says why a machine could not connect', async () => {

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createAuthority } from '../../../../src/certificates/pki/certificate.ts';
-import { readAuthority, readCredentials } from '../../../../src/cluster/observe/bucket-credentials.ts';
+import { createCa } from '../../../../src/certificates/pki/certificate.ts';
+import { readCa, readCredentials } from '../../../../src/cluster/observe/bucket-credentials.ts';
 import { encodeText } from '../../../../src/core/user-text.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 
@@ -83,10 +83,10 @@ describe('credentials', () => {
 });
 
 describe('a private authority', () => {
-  const authority = () => readAuthority({ ...S3, credentialsFile: 'c', caFile: path });
+  const authority = () => readCa({ ...S3, credentialsFile: 'c', caFile: path });
 
   it('is read as text, saved by whatever editor, and in binary form', async () => {
-    const { certificate } = await createAuthority('s3', Date.now());
+    const { certificate } = await createCa('s3', Date.now());
     const pem = certificate.trim();
     for (const content of [
       pem,
@@ -97,7 +97,7 @@ describe('a private authority', () => {
       writeFileSync(path, content);
       expect((await authority())?.startsWith(pem)).toBe(true);
     }
-    expect(await readAuthority({ ...S3, credentialsFile: 'c' })).toBeUndefined();
+    expect(await readCa({ ...S3, credentialsFile: 'c' })).toBeUndefined();
   });
 
   it('of another file is an error', async () => {

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DIAL_SCRIPT } from '../../../../src/cluster/observe/dial.ts';
-import { lookAtNetwork } from '../../../../src/cluster/observe/network.ts';
+import { inspectNetwork } from '../../../../src/cluster/observe/network.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
@@ -102,7 +102,7 @@ describe('a look at the network of a Cilium cluster', () => {
     const nodes = spec.machines.map(({ name }) => ({ name, ready: true }));
     const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'running', facts: {} }]));
     const observed = { kube: { nodes }, machines } as unknown as Observed;
-    const paths = await lookAtNetwork(
+    const paths = await inspectNetwork(
       ctx,
       createFleet(spec, () => driver),
       observed,

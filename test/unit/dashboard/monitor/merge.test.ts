@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { composePicture, essence } from '../../../../src/dashboard/monitor/compose.ts';
 import type { MachineSample, MemberSample } from '../../../../src/dashboard/monitor/links/sample.ts';
-import { type Looks, merge } from '../../../../src/dashboard/monitor/merge.ts';
+import { type InspectionRequests, merge } from '../../../../src/dashboard/monitor/merge.ts';
 import type { Picture } from '../../../../src/dashboard/monitor/picture.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -29,7 +29,7 @@ const sample = (more: Partial<MachineSample> = {}): MachineSample => ({
 const leading = sample({ member: member({ isLeader: true }) });
 
 /** All is well: cp1 leads and holds the address. */
-function looks(more: Partial<Looks> = {}): Looks {
+function looks(more: Partial<InspectionRequests> = {}): InspectionRequests {
   const nowMs = whole.takenAtMs + 5_000;
   return {
     nowMs,
@@ -40,7 +40,7 @@ function looks(more: Partial<Looks> = {}): Looks {
     ...more,
   };
 }
-const pictureOf = (seen: Looks): Picture => composePicture(spec, merge(spec, whole, seen));
+const pictureOf = (seen: InspectionRequests): Picture => composePicture(spec, merge(spec, whole, seen));
 const roles = ({ status }: Picture) => Object.fromEntries(status.etcd.map(({ name, role }) => [name, role]));
 
 describe('a whole look, brought up to date', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { History, HistoryRecord } from '../../../../src/drills/history/history.ts';
 import { judgeRun, summarize } from '../../../../src/drills/judging/judge.ts';
-import type { RunReport } from '../../../../src/drills/judging/report-model.ts';
+import type { DrillRunReport } from '../../../../src/drills/judging/report-model.ts';
 import type { Expectation, Scenario } from '../../../../src/drills/scenarios/scenario.ts';
 import { cost, fault, header, history, lease, mark, op, series, state, watch } from '../../../helpers/drills/build.ts';
 import { simulate } from '../../../helpers/drills/simulate.ts';
@@ -154,7 +154,7 @@ describe('what is drawn of a repetition', () => {
 describe('all repetitions of a scenario', () => {
   const base = judgeRun(clean(), scenario);
   /** A repetition in which this was measured; undefined: it could not be. */
-  const measured = (value: number | undefined): RunReport => ({
+  const measured = (value: number | undefined): DrillRunReport => ({
     ...base,
     expectations: base.expectations.map((result) => ({ ...result, measurement: { ...result.measurement, value } })),
   });
@@ -198,7 +198,7 @@ describe('all repetitions of a scenario', () => {
 
   it('fail where what was waited for never came', () => {
     const never = measured(undefined);
-    const missed: RunReport = {
+    const missed: DrillRunReport = {
       ...never,
       expectations: never.expectations.map((one) => ({ ...one, verdict: 'fail' })),
     };

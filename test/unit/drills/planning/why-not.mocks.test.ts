@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { Context } from '../../../../src/core/context.ts';
 import { faultNamed } from '../../../../src/drills/faults/index.ts';
-import { whyNot } from '../../../../src/drills/planning/why-not.ts';
+import { whyNot } from '../../../../src/drills/planning/skip-reasons.ts';
 import type { Target } from '../../../../src/drills/scenarios/scenario.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { makeScenario } from '../../../helpers/drill.ts';

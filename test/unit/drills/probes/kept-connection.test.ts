@@ -1,6 +1,6 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { keptConnection, type Patience } from '../../../../src/drills/probes/http2.ts';
+import { keptConnection, type WaitLimits } from '../../../../src/drills/probes/http2.ts';
 import type { Client } from '../../../../src/drills/probes/operation.ts';
 import { DEADLINE_MS, eventually } from '../../../helpers/eventually.ts';
 import { startH2Api } from './api-h2.ts';
@@ -11,7 +11,7 @@ afterEach(async () => {
   for (const end of ends.splice(0)) await end();
 });
 
-async function serving(behave: (stream: ServerHttp2Stream, path: string) => void, patience?: Patience) {
+async function serving(behave: (stream: ServerHttp2Stream, path: string) => void, patience?: WaitLimits) {
   const api = await startH2Api(behave);
   const client = keptConnection(api.authority, api.dial, patience);
   ends.push(client.close, api.close);

@@ -2,11 +2,11 @@
 import type { OperationType } from '../../../../src/drills/history/history.ts';
 import type {
   ChangeMark,
+  DrillRunReport,
   ExpectationResult,
   FaultSpan,
   MetricQuery,
   OutageWindow,
-  RunReport,
   SeriesTimeline,
 } from '../../../../src/drills/judging/report-model.ts';
 import { type CheckResult, unitOf, worst } from '../../../../src/drills/judging/report-model.ts';
@@ -44,7 +44,7 @@ export interface Recipe {
   readonly durationMs?: number;
   readonly slots?: number;
   /** Changes a repetition after it was made. */
-  readonly spoil?: (run: RunReport) => RunReport;
+  readonly spoil?: (run: DrillRunReport) => DrillRunReport;
 }
 
 const FAULT_AT = 10_400;
@@ -158,7 +158,7 @@ function changesOf({ target, healAfterMs }: Recipe['fault'], outageMs: number, e
 }
 
 /** A repetition of a recipe. */
-export function runOf(recipe: Recipe, profile: Profile, repetition: number): RunReport {
+export function runOf(recipe: Recipe, profile: Profile, repetition: number): DrillRunReport {
   const random = randomOf(repetition * 101 + recipe.name.length * 7 + (profile === 'fast' ? 1 : 0));
   const { fault, durationMs = 45_000, slots = 400 } = recipe;
   const outageMs = recipe.outageMs[profile] * (0.75 + random() * 0.5);
@@ -196,7 +196,7 @@ export function runOf(recipe: Recipe, profile: Profile, repetition: number): Run
       counts: { holders: 2 },
     },
   ];
-  const run: RunReport = {
+  const run: DrillRunReport = {
     run: `2026-10-05T12-00-00-${recipe.name}-${profile}-${repetition}`,
     scenario: recipe.name,
     repetition,

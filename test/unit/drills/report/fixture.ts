@@ -1,11 +1,16 @@
 // A report as drills make it, of repetitions that are made by hand.
 import { spreadOf } from '../../../../src/drills/judging/expectations.ts';
-import type { DrillReport, RunReport, ScenarioReport, Spread } from '../../../../src/drills/judging/report-model.ts';
+import type {
+  DrillReport,
+  DrillRunReport,
+  ScenarioReport,
+  Spread,
+} from '../../../../src/drills/judging/report-model.ts';
 import { type CheckResult, worst } from '../../../../src/drills/judging/report-model.ts';
 import type { Profile } from '../../../../src/drills/scenarios/scenario.ts';
 import { type Recipe, runOf } from './fixture-run.ts';
 
-function spreadsOf(runs: readonly RunReport[], profile: Profile): Spread[] {
+function spreadsOf(runs: readonly DrillRunReport[], profile: Profile): Spread[] {
   return (runs[0]?.expectations ?? []).map(({ expectation }, at) =>
     spreadOf(
       expectation,
@@ -16,7 +21,7 @@ function spreadsOf(runs: readonly RunReport[], profile: Profile): Spread[] {
 }
 
 /** Checks of all repetitions as one each: the worst verdict with its evidence, counts summed. */
-function checksOf(runs: readonly RunReport[]): CheckResult[] {
+function checksOf(runs: readonly DrillRunReport[]): CheckResult[] {
   return (runs[0]?.checks ?? []).map((first, at) => {
     const all = runs.flatMap((run) => run.checks[at] ?? []);
     const verdict = worst(all.map((check) => check.verdict));

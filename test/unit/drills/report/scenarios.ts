@@ -1,5 +1,5 @@
 // The scenarios of the fixture: one of each way to end, and one whose every text is hostile.
-import type { CheckResult, DrillReport, RunReport } from '../../../../src/drills/judging/report-model.ts';
+import type { CheckResult, DrillReport, DrillRunReport } from '../../../../src/drills/judging/report-model.ts';
 import { reportOf, scenarioOf, skippedScenario } from './fixture.ts';
 import type { Recipe } from './fixture-run.ts';
 
@@ -92,7 +92,7 @@ export const partition: Recipe = {
 /** Markup, quotes, escape sequences, text direction and halves of characters. */
 export const HOSTILE = `"><script>alert('x')</script><img src=x onerror=alert(1)>\u001b[2J\u0000&amp;\u202e]]>\ud800`;
 
-const hostileRun = (run: RunReport): RunReport => ({
+const hostileRun = (run: DrillRunReport): DrillRunReport => ({
   ...run,
   error: HOSTILE,
   run: HOSTILE,

@@ -1,6 +1,6 @@
 import { type ChangeOptions, changeCluster } from '../../../../change/change-cluster.ts';
 import type { Defragmented } from '../../../../change/machine/defrag-member.ts';
-import { voterMachine } from '../../../../change/machine/living-member.ts';
+import { voterMachine } from '../../../../change/machine/healthy-member.ts';
 import { openEtcd } from '../../../../change/open-etcd.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../../../change/step.ts';
 import { readEtcd } from '../../../../cluster/etcd/etcdctl.ts';

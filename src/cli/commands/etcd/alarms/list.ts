@@ -1,5 +1,5 @@
 import { openFleet } from '../../../../change/open-cluster.ts';
-import { lookAtEtcd } from '../../../../change/open-etcd.ts';
+import { inspectEtcd } from '../../../../change/open-etcd.ts';
 import type { EtcdAlarm } from '../../../../cluster/etcd-status.ts';
 import { clusterView } from '../../../../cluster/view.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
@@ -17,7 +17,7 @@ export const command: CommandDefinition = {
 
 export async function run({ ctx, spec }: Session): Promise<Result> {
   const cluster = await spec();
-  const { alarms } = clusterView(cluster, { etcd: await lookAtEtcd(ctx, openFleet(ctx, cluster)) });
+  const { alarms } = clusterView(cluster, { etcd: await inspectEtcd(ctx, openFleet(ctx, cluster)) });
   return { data: { alarms }, text: (theme) => renderAlarms(alarms, theme) };
 }
 

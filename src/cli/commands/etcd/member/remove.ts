@@ -1,7 +1,7 @@
 import { Argument, Option } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../../change/change-cluster.ts';
 import { handOverLeadership } from '../../../../change/machine/apply-change.ts';
-import { takeOut, voterMachine } from '../../../../change/machine/living-member.ts';
+import { removeEtcdMember, voterMachine } from '../../../../change/machine/healthy-member.ts';
 import { openEtcd, requireMember } from '../../../../change/open-etcd.ts';
 import { type Phase, SERIAL_LANE } from '../../../../change/step.ts';
 import type { Toolbox } from '../../../../change/toolbox.ts';
@@ -88,7 +88,7 @@ async function remove(ctx: Context, tools: Toolbox, member: MemberView): Promise
   const { machine, status } = member;
   if (machine !== undefined && status !== undefined) await handOverLeadership(ctx, tools.fleet.machine(machine.name));
   const { etcd, via } = await voterMachine(ctx, tools, member.id);
-  await takeOut(ctx, tools, etcd.members, { member, via });
+  await removeEtcdMember(ctx, tools, etcd.members, { member, via });
 }
 
 export async function run(

@@ -2,7 +2,7 @@
 
 import { Argument, Option } from 'commander';
 import type { StoreProblem } from '../../../../backup/archive/store.ts';
-import type { OpenOptions } from '../../../../backup/open-backup.ts';
+import type { OpenBackupOptions } from '../../../../backup/open-backup.ts';
 import { QuorateError } from '../../../../core/errors.ts';
 import type { ErrorData } from '../../../../core/events.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
@@ -26,7 +26,7 @@ export interface OpenFlags extends BundleFlags {
   readonly passphraseFile?: string;
 }
 
-export function openOptions({ identity, passphraseFile, ...flags }: OpenFlags): OpenOptions {
+export function openOptions({ identity, passphraseFile, ...flags }: OpenFlags): OpenBackupOptions {
   return {
     ...(identity === undefined ? {} : { identityFile: identity }),
     ...(passphraseFile === undefined ? {} : { passphraseFile }),

@@ -1,5 +1,5 @@
 import { confirmKeyCopy } from '../../../../../backup/archive/keys.ts';
-import { sealNameOf } from '../../../../../spec/seals.ts';
+import { cipherNameOf } from '../../../../../spec/backup-ciphers.ts';
 import type { CommandDefinition, Result, Session } from '../../../../command.ts';
 
 export const command: CommandDefinition = {
@@ -13,7 +13,7 @@ export const command: CommandDefinition = {
 export async function run(session: Session): Promise<Result> {
   const spec = await session.spec();
   const { name } = spec;
-  await confirmKeyCopy(name, sealNameOf(spec));
+  await confirmKeyCopy(name, cipherNameOf(spec));
   return {
     data: { cluster: name },
     text: ({ style, glyphs }) => `${style.green(glyphs.ok)} recorded: a copy of the key of ${name} is kept elsewhere`,

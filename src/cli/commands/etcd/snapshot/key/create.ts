@@ -1,6 +1,6 @@
 import { Option } from 'commander';
+import { type BackupKeyReport, setBackupKey } from '../../../../../backup/backup-key.ts';
 import { readPassphrase } from '../../../../../backup/key-files.ts';
-import { type SealingKeyReport, setSealingKey } from '../../../../../backup/sealing-key.ts';
 import type { Theme } from '../../../../../core/terminal/theme.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../../../command.ts';
 
@@ -24,11 +24,11 @@ export async function run(
   const spec = await session.spec();
   await session.confirm(`Change who can open new backups of ${spec.name}?`);
   const passphrase = passphraseFile === undefined ? undefined : await readPassphrase(ctx, passphraseFile);
-  const report = await setSealingKey(ctx, spec, passphrase === undefined ? {} : { passphrase });
+  const report = await setBackupKey(ctx, spec, passphrase === undefined ? {} : { passphrase });
   return { data: report, text: (theme) => render(report, theme) };
 }
 
-function render(report: SealingKeyReport, { style, glyphs }: Theme): string {
+function render(report: BackupKeyReport, { style, glyphs }: Theme): string {
   const { recipients, identityPath, isLocked, machines, skipped } = report;
   return [
     `${style.green(glyphs.ok)} new backups are encrypted for ${recipients.join(', ')}`,

@@ -1,6 +1,6 @@
 import { Argument } from 'commander';
 import { exportKey } from '../../../../../backup/archive/keys.ts';
-import { sealNameOf } from '../../../../../spec/seals.ts';
+import { cipherNameOf } from '../../../../../spec/backup-ciphers.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../../../command.ts';
 
 export const command: CommandDefinition = {
@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
 export async function run(session: Session, { args }: Call<object, [string]>): Promise<Result> {
   const spec = await session.spec();
   const { name } = spec;
-  const path = await exportKey(name, sealNameOf(spec), args[0], session.ctx);
+  const path = await exportKey(name, cipherNameOf(spec), args[0], session.ctx);
   return {
     data: { cluster: name, path },
     text: ({ style, glyphs }) =>

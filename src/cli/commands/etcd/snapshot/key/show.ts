@@ -1,4 +1,4 @@
-import { type KeyReport, showKey } from '../../../../../backup/sealing-key.ts';
+import { type KeyReport, showKey } from '../../../../../backup/backup-key.ts';
 import type { Theme } from '../../../../../core/terminal/theme.ts';
 import type { CommandDefinition, Result, Session } from '../../../../command.ts';
 

@@ -7,12 +7,12 @@ import type { Context } from '../../core/context.ts';
 import { lockedIdentityPath, recipientsFile } from '../../node/components/backup.ts';
 import { type RenderedFile, rootFile } from '../../node/file.ts';
 import { RECIPIENTS_PATH } from '../../node/paths.ts';
-import { sealNameOf } from '../../spec/seals.ts';
+import { cipherNameOf } from '../../spec/backup-ciphers.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
-export function sealingKeySteps(spec: ClusterSpec, observed: Observed): Step[] {
+export function backupKeySteps(spec: ClusterSpec, observed: Observed): Step[] {
   const isListed = spec.etcd.snapshots.recipients.length > 0;
   const paths = isListed ? [lockedIdentityPath(spec)] : [RECIPIENTS_PATH, lockedIdentityPath(spec)];
   const sources = paths.map((path) => ({ path, holder: newestHolder(spec, observed, path) }));
@@ -77,5 +77,5 @@ function linesOf(content: Uint8Array): string[] {
 
 /** Creates the key if there is none. `up` and `status` remind the owner to copy it. */
 async function ownRecipient(ctx: Context, spec: ClusterSpec): Promise<string> {
-  return (await makeIdentity(spec.name, sealNameOf(spec), ctx)).recipient;
+  return (await makeIdentity(spec.name, cipherNameOf(spec), ctx)).recipient;
 }

@@ -7,7 +7,7 @@ const PARTS = 20;
  * A time limit for an answer from another process. On a busy host this process may run late and find the answer only
  * then. So the limit passes in parts, and arrived data is read between them. `end` cancels it.
  */
-export function patience(ms: number): { readonly signal: AbortSignal; readonly end: () => void } {
+export function scaledTimeout(ms: number): { readonly signal: AbortSignal; readonly end: () => void } {
   const controller = new AbortController();
   let left = PARTS;
   let timer: NodeJS.Timeout;

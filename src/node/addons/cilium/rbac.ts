@@ -1,6 +1,6 @@
 // What Cilium's agent and operator may do in the API: upstream's rules for the features that quorate uses.
 import type { KubeObject } from '../../object.ts';
-import { clusterRole, clusterRoleBinding, type Rule, role, roleBinding, serviceAccount } from '../rbac.ts';
+import { clusterRole, clusterRoleBinding, type RbacRule, role, roleBinding, serviceAccount } from '../rbac.ts';
 
 const READ = ['get', 'list', 'watch'];
 const CILIUM = ['cilium.io'];
@@ -31,7 +31,7 @@ const WATCHED = [
 /** Those that the operator also defines. */
 const DEFINED = [...WATCHED, 'ciliumbgpclusterconfigs', 'ciliumbgpnodeconfigoverrides', 'ciliumgatewayclassconfigs'];
 
-export function agentRights(namespace: string): readonly KubeObject[] {
+export function agentRbac(namespace: string): readonly KubeObject[] {
   const subject = { kind: 'ServiceAccount', name: 'cilium', namespace } as const;
   return [
     serviceAccount(namespace, 'cilium'),
@@ -62,7 +62,7 @@ export function agentRights(namespace: string): readonly KubeObject[] {
   ];
 }
 
-export function operatorRights(namespace: string): readonly KubeObject[] {
+export function operatorRbac(namespace: string): readonly KubeObject[] {
   const name = 'cilium-operator';
   return [
     serviceAccount(namespace, name),
@@ -71,7 +71,7 @@ export function operatorRights(namespace: string): readonly KubeObject[] {
   ];
 }
 
-function operatorRules(): readonly Rule[] {
+function operatorRules(): readonly RbacRule[] {
   const definitions = { apiGroups: ['apiextensions.k8s.io'], resources: ['customresourcedefinitions'] };
   return [
     { apiGroups: [''], resources: ['namespaces', 'nodes', 'pods', 'serviceaccounts', 'services'], verbs: READ },

@@ -1,12 +1,12 @@
 // Which machines a cluster has, whatever Terraform and cluster.yaml say.
-import { observePatiently, openFleet } from '../../../change/open-cluster.ts';
+import { observeWithRetries, openFleet } from '../../../change/open-cluster.ts';
 import type { Observed } from '../../../cluster/observe/observed.ts';
 import { clusterView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 
-export interface Standing {
+export interface ExistingMachines {
   /** false: no machine has a trace of a cluster. */
   readonly isBuilt: boolean;
   /** It has a node or an etcd member, or is one of the cluster's load balancers. */
@@ -17,13 +17,13 @@ export interface Standing {
   readonly isSetUp: (machine: string) => boolean;
 }
 
-/** Changes nothing. Throws as standingOf. */
-export async function lookAtCluster(ctx: Context, spec: ClusterSpec): Promise<Standing> {
-  return standingOf(spec, await observePatiently(ctx, openFleet(ctx, spec)));
+/** Changes nothing. Throws as existingMachinesOf. */
+export async function inspectExistingMachines(ctx: Context, spec: ClusterSpec): Promise<ExistingMachines> {
+  return existingMachinesOf(spec, await observeWithRetries(ctx, openFleet(ctx, spec)));
 }
 
 /** Throws ETCD_UNAVAILABLE, API_UNREACHABLE and MACHINE_UNREACHABLE, because a silent machine may be a member. */
-export function standingOf(spec: ClusterSpec, observed: Observed): Standing {
+export function existingMachinesOf(spec: ClusterSpec, observed: Observed): ExistingMachines {
   const { life, unseen } = clusterView(spec, observed);
   if (life === 'unknown') {
     const names = unseen.map(({ name }) => name).join(', ');

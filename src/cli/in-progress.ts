@@ -2,13 +2,13 @@
 import type { QuorateEvent } from '../core/events.ts';
 import { formatDuration, UNMET } from '../core/wait.ts';
 
-export interface UnderWay {
+export interface InProgress {
   readonly onEvent: (event: QuorateEvent) => void;
   /** Conditions that were not met and steps that have not finished, oldest first. */
   describe(timeoutMs: number): string;
 }
 
-export function watchUnderWay(): UnderWay {
+export function watchInProgress(): InProgress {
   const conditions = new Map<string, string>();
   const steps = new Map<string, string>();
   return {

@@ -1,8 +1,8 @@
 // The two ways to seal backups (ADR 0012), and which one a cluster uses.
 
-export type SealName = 'age' | 'cms';
+export type CipherName = 'age' | 'cms';
 
-export interface SealFormat {
+export interface CipherFormat {
   /** Opens archives. Its Debian package has the same name. */
   readonly program: string;
   /** Ends the name of an archive. */
@@ -13,7 +13,7 @@ export interface SealFormat {
   readonly recipientTitle: string;
 }
 
-export const SEAL_FORMATS: Readonly<Record<SealName, SealFormat>> = {
+export const CIPHER_FORMATS: Readonly<Record<CipherName, CipherFormat>> = {
   age: { program: 'age', suffix: '.tar.age', recipientPrefix: 'age1', recipientTitle: 'an age recipient (age1…)' },
   cms: {
     program: 'openssl',
@@ -24,9 +24,9 @@ export const SEAL_FORMATS: Readonly<Record<SealName, SealFormat>> = {
 };
 
 /** A cluster lists, opens and removes archives of every kind. */
-export const ARCHIVE_SUFFIXES: readonly string[] = Object.values(SEAL_FORMATS).map(({ suffix }) => suffix);
+export const ARCHIVE_SUFFIXES: readonly string[] = Object.values(CIPHER_FORMATS).map(({ suffix }) => suffix);
 
 /** For new backups. FIPS 140-3 does not approve the algorithms of age. */
-export function sealNameOf({ fips }: { readonly fips?: boolean | null | undefined }): SealName {
+export function cipherNameOf({ fips }: { readonly fips?: boolean | null | undefined }): CipherName {
   return fips ? 'cms' : 'age';
 }

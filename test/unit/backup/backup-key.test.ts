@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { showKey } from '../../../src/backup/sealing-key.ts';
+import { showKey } from '../../../src/backup/backup-key.ts';
 import { openFleet } from '../../../src/change/open-cluster.ts';
-import { sealingKeySteps } from '../../../src/change/steps/sealing-key.ts';
+import { backupKeySteps } from '../../../src/change/steps/backup-key.ts';
 import type { Toolbox } from '../../../src/change/toolbox.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
@@ -32,7 +32,7 @@ it.each([
   }
   const options = { drivers: () => driver };
   const tools = { fleet: openFleet(ctx, spec, options) } as Toolbox;
-  for (const step of sealingKeySteps(spec, absentCluster(spec))) await step.run(ctx, tools);
+  for (const step of backupKeySteps(spec, absentCluster(spec))) await step.run(ctx, tools);
   expect(await showKey(ctx, spec, options)).toMatchObject({
     recipients: [{ recipient: expect.stringMatching(recipient), isHere: true }],
     identityPath: join(dir, 'keys', file),

@@ -1,9 +1,9 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { patience } from '../../../src/core/patience.ts';
+import { scaledTimeout } from '../../../src/core/scaled-timeout.ts';
 
 it('does not give up because this process was kept from reading', async () => {
-  const limit = patience(20);
+  const limit = scaledTimeout(20);
   const end = Date.now() + 100;
   while (Date.now() < end);
   // What arrived meanwhile is read in this turn.
@@ -13,7 +13,7 @@ it('does not give up because this process was kept from reading', async () => {
 });
 
 it('gives up when nothing comes', async () => {
-  const { signal } = patience(1);
+  const { signal } = scaledTimeout(1);
   await new Promise((resolve) => {
     signal.addEventListener('abort', resolve, { once: true });
     // The limit itself keeps no process alive.

@@ -10,7 +10,7 @@ import { renderScript } from '../../node/script.ts';
 import keep from '../../node/scripts/keep-last-good.sh';
 import restore from '../../node/scripts/restore-last-good.sh';
 import { copyPath } from '../files/written.ts';
-import type { GoodState } from './await-node.ts';
+import type { HealthyState } from './await-node.ts';
 
 const WRITTEN = ROLLED.flatMap(pathsOf);
 const KEEP_SCRIPT = renderScript(keep, {
@@ -23,23 +23,23 @@ const RESTORE_SCRIPT = renderScript(restore, { ROLLED_UNITS: ROLLED.flatMap(({ u
  * Keeps what the machine runs, unless an earlier run already did. `binaries` are paths that will be replaced. Returns
  * the state that belongs to the copy.
  */
-export async function keepLastGood(
+export async function saveRollbackState(
   ctx: Context,
   machine: Machine,
-  state: GoodState,
+  state: HealthyState,
   binaries: readonly string[],
-): Promise<GoodState> {
+): Promise<HealthyState> {
   const paths = binaries.map((path) => path.slice(1));
   const argv = ['sh', '-c', KEEP_SCRIPT, 'keep', JSON.stringify(state), ...paths];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 120_000 });
-  return JSON.parse(stdout) as GoodState;
+  return JSON.parse(stdout) as HealthyState;
 }
 
 /** Puts back what was kept and restarts its units. Throws COMMAND_FAILED when nothing was kept. */
-export async function restoreLastGood(ctx: Context, machine: Machine): Promise<void> {
+export async function restoreRollbackState(ctx: Context, machine: Machine): Promise<void> {
   await machine.exec(ctx, ['sh', '-c', RESTORE_SCRIPT, 'restore'], { timeoutMs: 180_000 });
 }
 
-export async function forgetLastGood(ctx: Context, machine: Machine): Promise<void> {
+export async function discardRollbackState(ctx: Context, machine: Machine): Promise<void> {
   await machine.exec(ctx, deleteCommand(LAST_GOOD_DIR));
 }

@@ -1,8 +1,8 @@
 // How this host reaches the API: directly, or over SSH where port 6443 is closed to it, as from outside a VPC. Every
 // client of the API asks here where to connect.
 import type { Context } from '../../core/context.ts';
-import { patience } from '../../core/patience.ts';
 import { perObject } from '../../core/per-object.ts';
+import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -11,7 +11,7 @@ import { type Address, connects } from './connects.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** Where to connect for an address of the API. */
-export interface Way extends Address {
+export interface ApiRoute extends Address {
   /** Only over SSH: the name to look for in the certificate, instead of the host. */
   readonly servername?: string;
   /** Only over SSH: why the last connection failed. */
@@ -29,13 +29,13 @@ const ASK_AGAIN_MS = 5_000;
 
 interface Known {
   isOutside?: Promise<boolean> | undefined;
-  readonly ways: Map<string, Promise<Way>>;
+  readonly ways: Map<string, Promise<ApiRoute>>;
 }
 
 const knownOf = perObject<Fleet, Known>(() => ({ ways: new Map() }));
 
 /** The address itself unless only machines of the cluster reach it. */
-export async function wayTo(ctx: Context, fleet: Fleet, { host, port }: Address): Promise<Way> {
+export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Address): Promise<ApiRoute> {
   if (!(await isOutside(ctx, fleet))) return { host, port };
   const { ways } = knownOf(fleet);
   const key = `${host}:${port}`;
@@ -76,7 +76,7 @@ async function look(ctx: Context, { controlPlanes }: Fleet): Promise<boolean | u
   return isServed ? true : undefined;
 }
 
-async function findWay(ctx: Context, fleet: Fleet, target: Address): Promise<Way> {
+async function findWay(ctx: Context, fleet: Fleet, target: Address): Promise<ApiRoute> {
   const own = fleet.controlPlanes.filter(({ address }) => address === target.host);
   // A load balancer can be public although the machines are not.
   const isPublic = () => anyWorks(ctx, DIRECT_MS, [target], ({ signal }, place) => connects(place, signal));
@@ -98,7 +98,7 @@ async function anyWorks<T>(
   items: readonly T[],
   attempt: (ctx: Context, item: T) => Promise<unknown>,
 ): Promise<boolean> {
-  const limit = patience(deadlineMs);
+  const limit = scaledTimeout(deadlineMs);
   const over = new AbortController();
   const signal = AbortSignal.any([ctx.signal, limit.signal, over.signal]);
   const own: Context = { ...ctx, emit: () => {}, signal };

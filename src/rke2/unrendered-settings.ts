@@ -2,7 +2,7 @@
 import { DEFAULTS } from '../spec/defaults.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
-export interface LeftSetting {
+export interface UnrenderedSetting {
   /** Path below spec in cluster.yaml. */
   readonly setting: string;
   /** Where RKE2 has it. */
@@ -11,7 +11,7 @@ export interface LeftSetting {
 
 type IsSet = (spec: ClusterSpec) => boolean;
 
-const ELSEWHERE: readonly (LeftSetting & { readonly isSet: IsSet })[] = [
+const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
   {
     setting: 'networking.cilium',
     instead: 'a HelmChartConfig for rke2-cilium',
@@ -119,6 +119,6 @@ function hasMoreThanArgs(settings: object = {}): boolean {
   return Object.keys(settings).some((field) => field !== 'extraArgs');
 }
 
-export function leftSettings(spec: ClusterSpec): readonly LeftSetting[] {
+export function unrenderedSettings(spec: ClusterSpec): readonly UnrenderedSetting[] {
   return ELSEWHERE.filter(({ isSet }) => isSet(spec)).map(({ setting, instead }) => ({ setting, instead }));
 }

@@ -4,7 +4,7 @@ import look from '../../node/scripts/look.pl';
 import tryBpf from '../../node/scripts/try-bpf.pl';
 
 /** What to find out on one machine. */
-export interface LookRequest {
+export interface InspectionRequest {
   /** true: only when the machine has no mark of a cluster yet. */
   readonly onlyNew: boolean;
   /** `6443/tcp` */
@@ -21,10 +21,10 @@ export interface LookRequest {
 
 /** silent: no answer. unreachable: the kernel reported an error. unresolved: the name has no address. */
 const SILENCES = ['silent', 'unreachable', 'refused', 'unresolved'] as const;
-export type Silence = (typeof SILENCES)[number];
+export type ConnectFailure = (typeof SILENCES)[number];
 
 /** A part that could not be read is absent or empty. */
-export interface Look {
+export interface HostInspection {
   /** Name servers by the file that lists them. */
   readonly nameServers: Readonly<Record<string, readonly string[]>>;
   /** Firewalls that are switched on: ufw, firewalld. */
@@ -34,7 +34,7 @@ export interface Look {
   /** What listens, by port: a program and its process id if known. */
   readonly listeners: Readonly<Record<string, string>>;
   /** Targets that did not accept a connection. */
-  readonly silences: Readonly<Record<string, Silence>>;
+  readonly silences: Readonly<Record<string, ConnectFailure>>;
   /** How long synchronous writes take, milliseconds. */
   readonly disk?: { readonly writes: number; readonly p50Ms: number; readonly p99Ms: number };
   /** What the machine lacks and quorate cannot install: systemd, apt-get, kernel modules. */
@@ -42,14 +42,14 @@ export interface Look {
 }
 
 /** The environment in which facts.sh runs look.pl. */
-export function lookEnvironment({
+export function inspectionEnvironment({
   onlyNew,
   ports,
   targets,
   diskMs,
   bpf,
   modules = [],
-}: LookRequest): Readonly<Record<string, string>> {
+}: InspectionRequest): Readonly<Record<string, string>> {
   return {
     LOOK: tryBpf + look,
     LOOK_ONLY_NEW: onlyNew ? 'yes' : '',
@@ -62,7 +62,7 @@ export function lookEnvironment({
 }
 
 /** Parses the records of look.pl; undefined if it did not run to its end. */
-export function parseLook(text: string): Look | undefined {
+export function parseInspection(text: string): HostInspection | undefined {
   const records = text.split('\n').map((line) => line.split('\t'));
   const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
   if (of('looked').length === 0) return undefined;

@@ -1,12 +1,12 @@
 // Clusters whose machines are all off. Imports nothing, so the page of the dashboard can use it.
 
-export interface OffWords {
+export interface PoweredOffText {
   readonly headline: string;
   readonly detail: string;
 }
 
 /** Shown instead of a lost quorum. undefined: a machine runs, or does not answer and may run. */
-export function offWords(machines: readonly { readonly state: string }[]): OffWords | undefined {
+export function poweredOffText(machines: readonly { readonly state: string }[]): PoweredOffText | undefined {
   if (machines.every(({ state }) => state === 'absent'))
     return { headline: 'no machine exists', detail: 'to make them, and a cluster of them: quorate up' };
   if (machines.every(({ state }) => state === 'absent' || state === 'stopped'))

@@ -15,7 +15,7 @@ export function cordonOf(nodes: readonly ObservedNode[] = [], machine: MachineSp
 }
 
 /** Cordons a node for a change and moves its pods elsewhere. */
-export async function emptyNode(ctx: Context, tools: Toolbox, name: string, isCordoned: boolean): Promise<void> {
+export async function cordonAndDrain(ctx: Context, tools: Toolbox, name: string, isCordoned: boolean): Promise<void> {
   const kube = await tools.kube(ctx);
   if (!isCordoned) await cordonNode(kube, name, CORDON_MARK);
   await drainNode(ctx, kube, name, { deadlineMs: DRAIN_DEADLINE_MS, force: false });

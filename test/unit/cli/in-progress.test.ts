@@ -1,6 +1,6 @@
 // What a command says when its --timeout ends it.
 import { describe, expect, it } from 'vitest';
-import { watchUnderWay } from '../../../src/cli/under-way.ts';
+import { watchInProgress } from '../../../src/cli/in-progress.ts';
 import { EventBus } from '../../../src/core/events.ts';
 
 const wait = (condition: string, detail?: string) => ({
@@ -13,7 +13,7 @@ const step = { phase: 'form-cluster', step: 'w1/packages', machine: 'w1', title:
 describe('--timeout', () => {
   it('names first what was missing and why, then what was not finished', () => {
     const bus = new EventBus();
-    const underWay = watchUnderWay();
+    const underWay = watchInProgress();
     bus.subscribe(underWay.onEvent);
     bus.emit('step.started', step);
     bus.emit('step.started', { ...step, step: 'w2/packages', machine: 'w2' });
@@ -31,6 +31,6 @@ describe('--timeout', () => {
   });
 
   it('says only that time is up when nothing was under way', () => {
-    expect(watchUnderWay().describe(1_000)).toBe('the command ran past its --timeout of 1.0 s');
+    expect(watchInProgress().describe(1_000)).toBe('the command ran past its --timeout of 1.0 s');
   });
 });

@@ -2,17 +2,17 @@
 import type { V1PolicyRule } from '@kubernetes/client-node';
 import { CLUSTER_ADMINS } from '../certificates/pki/names.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Binding, ownObjects, type Role, type SeenObjects, type Subject } from './objects.ts';
+import { type Binding, ownObjects, type RbacRole, type SeenObjects, type Subject } from './objects.ts';
 
 /** One of the verbs on the resource is enough. */
-export interface Right {
+export interface Permission {
   readonly verbs: readonly string[];
   readonly group: string;
   /** With its subresource: nodes/proxy. */
   readonly resource: string;
 }
 
-export function allows({ apiGroups = [], resources = [], verbs }: V1PolicyRule, right: Right): boolean {
+export function allows({ apiGroups = [], resources = [], verbs }: V1PolicyRule, right: Permission): boolean {
   const [, subresource] = right.resource.split('/');
   const names = [right.resource, '*', ...(subresource === undefined ? [] : [`*/${subresource}`])];
   return (
@@ -42,7 +42,7 @@ function nameOf({ kind, name, namespace }: Subject): string {
 export function boundTo(
   spec: ClusterSpec,
   { bindings, roles }: SeenObjects,
-  passes: (role: Role) => boolean,
+  passes: (role: RbacRole) => boolean,
 ): readonly string[] {
   const own = ownObjects(spec);
   const keyOf = (kind: string, namespace: string, name: string) => `${kind}/${namespace}/${name}`;
@@ -61,7 +61,7 @@ export function boundTo(
 }
 
 /** People and workloads that have one of the rights, in the whole cluster or in a namespace. */
-export function holdersOf(spec: ClusterSpec, objects: SeenObjects, rights: readonly Right[]): readonly string[] {
+export function holdersOf(spec: ClusterSpec, objects: SeenObjects, rights: readonly Permission[]): readonly string[] {
   return boundTo(spec, objects, ({ rules }) =>
     (rules ?? []).some((rule) => rights.some((right) => allows(rule, right))),
   );

@@ -2,7 +2,11 @@
 import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { forgetLastGood, keepLastGood, restoreLastGood } from '../../../../src/change/machine/last-good.ts';
+import {
+  discardRollbackState,
+  restoreRollbackState,
+  saveRollbackState,
+} from '../../../../src/change/machine/rollback-state.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
@@ -35,12 +39,12 @@ afterEach(() => rooted.remove());
 
 describe('what a machine ran', () => {
   it('comes back as it was: content, mode, manifests, and the units that read it', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     put(MANIFEST, 'new manifest');
     put(CONFIG, 'new config');
     rmSync(join(root, KUBELET));
     put(KUBELET, 'new kubelet', 0o700);
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect([get(MANIFEST), get(CONFIG), get(KUBELET)]).toEqual(['old manifest', 'old config', 'old kubelet']);
     expect(statSync(join(root, KUBELET)).mode & 0o777).toBe(0o755);
     expect(rooted.told().filter((line) => !line.includes('enable'))).toEqual([
@@ -60,52 +64,52 @@ describe('what a machine ran', () => {
     const manifest = `/etc/kubernetes/manifests/${name}.yaml`;
     put('/bin/pkill', '#!/bin/sh\necho "$3" >> "$ROOT/stopped"\n', 0o755);
     put(manifest, 'old');
-    await keepLastGood(ctx, machine, STATE, []);
+    await saveRollbackState(ctx, machine, STATE, []);
     put(manifest, 'new');
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect(get('/stopped')?.trim().split('\n') ?? []).toEqual(stopped);
   });
 
   it('lies where root alone can read it: manifests and configuration name secrets', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     expect(statSync(join(root, DIR)).mode & 0o777).toBe(0o700);
   });
 
   it('is kept once: a run that was ended half-way has left a mixture, and what was good is what was before it', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     put(CONFIG, 'half of the new');
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
-    await restoreLastGood(ctx, machine);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
+    await restoreRollbackState(ctx, machine);
     expect(get(CONFIG)).toBe('old config');
   });
 
   it('is kept together with what it was: a later run waits for that, not for what it finds half-way', async () => {
-    expect(await keepLastGood(ctx, machine, STATE, [KUBELET])).toEqual(STATE);
-    expect(await keepLastGood(ctx, machine, { machine: 'cp1', kubelet: 'v1.36.3' }, [KUBELET])).toEqual(STATE);
+    expect(await saveRollbackState(ctx, machine, STATE, [KUBELET])).toEqual(STATE);
+    expect(await saveRollbackState(ctx, machine, { machine: 'cp1', kubelet: 'v1.36.3' }, [KUBELET])).toEqual(STATE);
   });
 
   it('is kept anew when keeping it was itself cut off', async () => {
     put(`${DIR}/files.tar`, 'half an archive');
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     put(CONFIG, 'new config');
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect(get(CONFIG)).toBe('old config');
   });
 
   it('may lack what this machine does not have', async () => {
     rmSync(join(root, MANIFEST));
-    await keepLastGood(ctx, machine, STATE, ['/usr/local/bin/etcd']);
+    await saveRollbackState(ctx, machine, STATE, ['/usr/local/bin/etcd']);
     put(CONFIG, 'new config');
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect([get(CONFIG), get(KUBELET)]).toEqual(['old config', 'old kubelet']);
   });
 
   it('is replaced beside what runs: a program that is in use is unlinked, not written into', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     writeFileSync(join(root, KUBELET), 'new kubelet');
     const running = openSync(join(root, KUBELET), 'r');
     try {
-      await restoreLastGood(ctx, machine);
+      await restoreRollbackState(ctx, machine);
       expect(get(KUBELET)).toBe('old kubelet');
       expect(readFileSync(running, 'utf8')).toBe('new kubelet');
     } finally {
@@ -114,10 +118,10 @@ describe('what a machine ran', () => {
   });
 
   it('is forgotten once the change has proved good; then there is nothing to go back to', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
-    await forgetLastGood(ctx, machine);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
+    await discardRollbackState(ctx, machine);
     expect(existsSync(join(root, DIR))).toBe(false);
-    await expect(restoreLastGood(ctx, machine)).rejects.toThrow('nothing was kept');
+    await expect(restoreRollbackState(ctx, machine)).rejects.toThrow('nothing was kept');
     expect(rooted.told()).toEqual([]);
   });
 });
@@ -131,38 +135,38 @@ describe('programs', () => {
   });
 
   it('are added to what an ended run has kept, as long as none has been replaced', async () => {
-    await keepLastGood(ctx, machine, STATE, []);
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
-    await keepLastGood(ctx, machine, STATE, [ETCDCTL]);
+    await saveRollbackState(ctx, machine, STATE, []);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [ETCDCTL]);
     put(KUBELET, 'new kubelet');
     put(ETCDCTL, 'new etcdctl');
     put(STAMP, '{"new":1}');
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect([get(KUBELET), get(ETCDCTL), get(STAMP)]).toEqual(['old kubelet', 'old etcdctl', '{"old":1}']);
   });
 
   it('are kept once: one that has been replaced is not taken for a good one', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     put(KUBELET, 'new kubelet');
-    await keepLastGood(ctx, machine, STATE, [KUBELET, ETCDCTL]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET, ETCDCTL]);
     put(ETCDCTL, 'new etcdctl');
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect([get(KUBELET), get(ETCDCTL)]).toEqual(['old kubelet', 'old etcdctl']);
   });
 
   it('that came with the change are removed', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET, '/usr/local/bin/crun']);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET, '/usr/local/bin/crun']);
     put('/usr/local/bin/crun', 'new');
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect([get('/usr/local/bin/crun'), get(KUBELET)]).toEqual([undefined, 'old kubelet']);
   });
 
   it('come back from a copy that an earlier version of quorate has made', async () => {
-    await keepLastGood(ctx, machine, STATE, [KUBELET]);
+    await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     rmSync(join(root, DIR, 'paths'));
     put(CONFIG, 'new config');
     put(KUBELET, 'new kubelet');
-    await restoreLastGood(ctx, machine);
+    await restoreRollbackState(ctx, machine);
     expect([get(CONFIG), get(KUBELET)]).toEqual(['old config', 'old kubelet']);
   });
 });

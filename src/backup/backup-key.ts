@@ -9,25 +9,27 @@ import type { Fleet } from '../machines/fleet.ts';
 import { lockedIdentityPath, recipientsFile } from '../node/components/backup.ts';
 import { rootFile } from '../node/file.ts';
 import { RECIPIENTS_PATH } from '../node/paths.ts';
-import { SEAL_FORMATS, sealNameOf } from '../spec/seals.ts';
+import { CIPHER_FORMATS, cipherNameOf } from '../spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import {
   findIdentities,
+  findUncopiedKey,
   identityPath,
-  type LonelyKey,
   lockIdentity,
-  lonelyKey,
   makeIdentity,
   recipientOf,
+  type UncopiedKey,
 } from './archive/keys.ts';
 
 /**
  * The backup key while this host has the only copy. Not asked for where cluster.yaml lists recipients, whose keys are
  * their owners' business, and where backups carry the key behind a passphrase.
  */
-export async function uncopiedKey(spec: ClusterSpec, { machines }: Observed): Promise<LonelyKey | undefined> {
+export async function uncopiedKey(spec: ClusterSpec, { machines }: Observed): Promise<UncopiedKey | undefined> {
   const isLocked = Object.values(machines).some(({ facts }) => facts?.files[lockedIdentityPath(spec)] !== undefined);
-  return isLocked || spec.etcd.snapshots.recipients.length > 0 ? undefined : lonelyKey(spec.name, sealNameOf(spec));
+  return isLocked || spec.etcd.snapshots.recipients.length > 0
+    ? undefined
+    : findUncopiedKey(spec.name, cipherNameOf(spec));
 }
 
 /** Contains no secret. */
@@ -50,7 +52,7 @@ export async function showKey(ctx: Context, spec: ClusterSpec, options: DriverOp
   const listed = spec.etcd.snapshots.recipients;
   const [{ answers, unreachable }, identities] = await Promise.all([
     askMachines(ctx, openFleet(ctx, spec, options)),
-    findIdentities(spec.name, sealNameOf(spec), ctx),
+    findIdentities(spec.name, cipherNameOf(spec), ctx),
   ]);
   const own = await Promise.all(identities.map(recipientOf));
   const recipients = listed.length > 0 ? listed : [...new Set(answers.flatMap((answer) => answer.recipients))];
@@ -58,7 +60,7 @@ export async function showKey(ctx: Context, spec: ClusterSpec, options: DriverOp
     cluster: spec.name,
     source: listed.length > 0 ? 'cluster.yaml' : 'control planes',
     recipients: recipients.map((recipient) => ({ recipient, isHere: own.includes(recipient) })),
-    identityPath: identityPath(spec.name, sealNameOf(spec)),
+    identityPath: identityPath(spec.name, cipherNameOf(spec)),
     identities: identities.length,
     ...(answers.length === 0 ? {} : { isLocked: answers.some(({ isLocked }) => isLocked) }),
     unreachable,
@@ -84,13 +86,13 @@ async function askMachines(ctx: Context, fleet: Fleet) {
   return { answers, unreachable };
 }
 
-export interface SealingKeyOptions extends DriverOptions {
+export interface BackupKeyOptions extends DriverOptions {
   /** Locks the identity, which then travels with every backup. Without it the identity stays on this host. */
   readonly passphrase?: string;
 }
 
 /** Contains no secret. */
-export interface SealingKeyReport {
+export interface BackupKeyReport {
   /** Of this host's identity. */
   readonly recipient: string;
   /** Everyone who can open new backups. */
@@ -108,11 +110,11 @@ export interface SealingKeyReport {
  * MACHINE_UNREACHABLE when no control plane answers, and SEALING_KEY_UNUSABLE when cluster.yaml lists recipients and
  * this host has the identity of none.
  */
-export async function setSealingKey(
+export async function setBackupKey(
   ctx: Context,
   spec: ClusterSpec,
-  { passphrase, ...options }: SealingKeyOptions = {},
-): Promise<SealingKeyReport> {
+  { passphrase, ...options }: BackupKeyOptions = {},
+): Promise<BackupKeyReport> {
   if (passphrase !== undefined) ctx.redactor.add(passphrase);
   return changeCluster(ctx, spec, { ...options, verb: 'etcd snapshot key create' }, async ({ alone }) => {
     const fleet = openFleet(ctx, spec, options);
@@ -134,7 +136,7 @@ export async function setSealingKey(
     return {
       recipient,
       recipients,
-      identityPath: identityPath(spec.name, sealNameOf(spec)),
+      identityPath: identityPath(spec.name, cipherNameOf(spec)),
       isLocked: passphrase !== undefined,
       machines,
       skipped: names.filter((name) => !machines.includes(name)),
@@ -145,7 +147,7 @@ export async function setSealingKey(
 /** This host's identity that is among the recipients; else a new one, as a further recipient. */
 async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[]) {
   const { name, etcd } = fleet.spec;
-  const seal = sealNameOf(fleet.spec);
+  const seal = cipherNameOf(fleet.spec);
   const listed = etcd.snapshots.recipients;
   const before = listed.length > 0 ? listed : await recipientsOn(ctx, fleet, machines);
   for (const identity of await findIdentities(name, seal, ctx)) {
@@ -175,5 +177,5 @@ async function recipientsOn(ctx: Context, fleet: Fleet, machines: readonly strin
 /** Keys of another seal do not count: no new backup is sealed to them. */
 function recipientsIn(spec: ClusterSpec, content: Uint8Array | undefined): readonly string[] {
   const text = Buffer.from(content ?? '').toString();
-  return text.match(new RegExp(`^${SEAL_FORMATS[sealNameOf(spec)].recipientPrefix}\\S+`, 'gm')) ?? [];
+  return text.match(new RegExp(`^${CIPHER_FORMATS[cipherNameOf(spec)].recipientPrefix}\\S+`, 'gm')) ?? [];
 }

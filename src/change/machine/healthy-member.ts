@@ -21,7 +21,7 @@ interface LivingEtcd {
 }
 
 /** Waits until etcd answers. Throws WAIT_TIMED_OUT, ETCD_UNAVAILABLE. */
-export async function livingEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<LivingEtcd> {
+export async function healthyEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<LivingEtcd> {
   const { members } = await awaitEtcd(ctx, tools);
   const own = memberOf(members, machine);
   const via = voterAmong(tools, members, own?.id, machine.name);
@@ -50,7 +50,7 @@ export async function voterMachine(
  * while it writes to a machine without power, 5 s for each stream (rafthttp, Transport.RemovePeer). Throws
  * ETCD_QUORUM_AT_RISK when etcd refuses.
  */
-export async function takeOut(
+export async function removeEtcdMember(
   ctx: Context,
   tools: Toolbox,
   members: ObservedEtcd['members'],

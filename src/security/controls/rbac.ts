@@ -3,7 +3,7 @@ import { SYSTEM_MASTERS } from '../../certificates/pki/names.ts';
 import { count } from '../../core/terminal/format.ts';
 import { type ClusterControl, judged, type SeenCluster, someOf } from '../control.ts';
 import { type Pod, userPods } from '../objects.ts';
-import { boundTo, holdersOf, type Right, wildcardRoles } from '../rights.ts';
+import { boundTo, holdersOf, type Permission, wildcardRoles } from '../permissions.ts';
 import type { Head } from './flags.ts';
 
 interface ClusterQuestion {
@@ -33,7 +33,7 @@ export function nothingFound([cis, id, title]: Head, { expects, fix, none, find 
 
 const UNBIND = 'quorate kubectl get clusterrolebindings,rolebindings -A -o wide';
 
-function rightControl(head: Head, rights: readonly Right[]): ClusterControl {
+function rightControl(head: Head, rights: readonly Permission[]): ClusterControl {
   return nothingFound(head, {
     expects: 'only accounts that need it',
     none: 'no account',
@@ -42,7 +42,7 @@ function rightControl(head: Head, rights: readonly Right[]): ClusterControl {
   });
 }
 
-const to = (verbs: string, resource: string, group = ''): Right => ({ verbs: verbs.split(' '), group, resource });
+const to = (verbs: string, resource: string, group = ''): Permission => ({ verbs: verbs.split(' '), group, resource });
 const RBAC = 'rbac.authorization.k8s.io';
 
 /** The pod's own word counts, then that of its account (kubernetes.io, "Configure Service Accounts for Pods"). */
@@ -70,7 +70,7 @@ const masters: ClusterControl = {
   look: () => judged(false, 'the API does not know who has a certificate of this group'),
 };
 
-export const RIGHTS_CONTROLS: readonly ClusterControl[] = [
+export const RBAC_CONTROLS: readonly ClusterControl[] = [
   nothingFound(['5.1.1', 'cluster-admins', 'Only those who need it are cluster-admin'], {
     expects: 'only accounts that need it',
     none: 'no account',

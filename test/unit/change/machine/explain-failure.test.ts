@@ -1,6 +1,6 @@
 // What an error says about a component that did not take its new settings.
 import { expect, it } from 'vitest';
-import { explainFailure } from '../../../../src/change/machine/last-words.ts';
+import { explainFailure } from '../../../../src/change/machine/explain-failure.ts';
 import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
 import { reasonIn } from '../../../../src/change/machine/try-api-server.ts';
 import { staticPods } from '../../../../src/node/components/static-pods.ts';

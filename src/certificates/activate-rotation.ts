@@ -4,7 +4,6 @@ import { createHash } from 'node:crypto';
 import type { Phase, Step } from '../change/step.ts';
 import type { Toolbox } from '../change/toolbox.ts';
 import { countByEncryption } from '../cluster/etcd/raw-prefixes.ts';
-import { rewriteSecrets } from '../cluster/kube/rewrite-secrets.ts';
 import {
   addonsBehind,
   keyOf,
@@ -13,7 +12,8 @@ import {
   rolloutProblem,
   type Workload,
   workloadsBehind,
-} from '../cluster/kube/trusted-authority.ts';
+} from '../cluster/kube/ca-bundle.ts';
+import { rewriteSecrets } from '../cluster/kube/rewrite-secrets.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { lastLine } from '../core/text.ts';
@@ -29,7 +29,7 @@ const PUBLISH_DEADLINE_MS = 180_000;
 const ROLLOUT_DEADLINE_MS = 900_000;
 
 /** Restarts quorate's own add-ons once every namespace has the authorities; with `restartsOthers` all workloads. */
-export function publishAuthorities(restartsOthers: boolean): Phase {
+export function publishCaBundle(restartsOthers: boolean): Phase {
   const step = (id: string, title: string, run: Step['run']): Step => ({
     id,
     lane: 'publish',

@@ -12,13 +12,13 @@ import type { KubeClient } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type WorkloadTrouble, workloadTroubles } from '../kube/pod-trouble.ts';
 import { readUnenforced } from '../policies/unenforced.ts';
-import { type DialledPath, lookAtNetwork } from './network.ts';
+import { type DialledPath, inspectNetwork } from './network.ts';
 import { observe } from './observe.ts';
 import type { Observed } from './observed.ts';
 import { type ServiceAccess, useServicesOnNodes } from './service-access.ts';
 
 /** A part is absent when it could not be found out. */
-export interface CloserLook {
+export interface ClusterInspection {
   /** By workloadKey: why a workload of quorate's is not whole. */
   readonly workloads?: Readonly<Record<string, WorkloadTrouble>>;
   /** Why the API refuses new pods in kube-system; null: it lets them in. */
@@ -30,17 +30,17 @@ export interface CloserLook {
   readonly services?: ServiceAccess;
   readonly unavailableApis?: readonly UnavailableApi[];
   /** Why parts that were tried are absent. */
-  readonly errors?: Readonly<Partial<Record<CloserPart, string>>>;
+  readonly errors?: Readonly<Partial<Record<InspectionPart, string>>>;
 }
 
-export type CloserPart = Exclude<keyof CloserLook, 'errors'>;
+export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
 
 /**
  * Looks at everything there is to see, for people who ask how the cluster is. Without a quorum, `etcd` has the members
  * that still answer, and none of them leads. Throws only ABORTED.
  */
 export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
-  const observed = await lookCloser(ctx, fleet, await observe(ctx, fleet, { nextBoot: true }));
+  const observed = await inspectCluster(ctx, fleet, await observe(ctx, fleet, { nextBoot: true }));
   if (observed.etcd !== undefined) return observed;
   const carriers = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
   const etcd = await readSurvivors(
@@ -50,7 +50,7 @@ export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
   return etcd === undefined ? observed : { ...observed, etcd };
 }
 
-const PARTS: readonly CloserPart[] = [
+const PARTS: readonly InspectionPart[] = [
   'workloads',
   'refusal',
   'network',
@@ -60,11 +60,11 @@ const PARTS: readonly CloserPart[] = [
 ];
 
 /** Adds these parts of the closer look, if the API can be read. Throws only ABORTED. */
-export async function lookCloser(
+export async function inspectCluster(
   ctx: Context,
   fleet: Fleet,
   observed: Observed,
-  parts: readonly CloserPart[] = PARTS,
+  parts: readonly InspectionPart[] = PARTS,
 ): Promise<Observed> {
   const { kube: seen } = observed;
   if (seen === undefined) return observed;
@@ -73,16 +73,16 @@ export async function lookCloser(
     connection ??= connectKube(ctx, fleet);
     return connection;
   };
-  const read: { readonly [Part in CloserPart]: () => Promise<CloserLook[Part]> } = {
+  const read: { readonly [Part in InspectionPart]: () => Promise<ClusterInspection[Part]> } = {
     workloads: async () => workloadTroubles(await connect(), seen.workloads),
     refusal: async () => tryPod(await connect()),
-    network: async () => lookAtNetwork(ctx, fleet, observed, await connect()),
+    network: async () => inspectNetwork(ctx, fleet, observed, await connect()),
     services: () => useServicesOnNodes(ctx, fleet, observed, connect),
     unavailableApis: async () => readUnavailableApis(await connect()),
     unenforcedPolicies: async () => readUnenforced(await connect(), fleet.spec),
   };
-  let closer: CloserLook = observed.closer ?? {};
-  const add = async (part: CloserPart) => {
+  let closer: ClusterInspection = observed.closer ?? {};
+  const add = async (part: InspectionPart) => {
     try {
       const found = await read[part]();
       if (found !== undefined) closer = { ...closer, [part]: found };

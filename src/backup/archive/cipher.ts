@@ -5,7 +5,7 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { formatDuration } from '../../core/wait.ts';
 
-export interface SealKeys {
+export interface CipherKeys {
   /** Ends the name of a cluster's key file on this host. */
   readonly keyFileSuffix: string;
   newIdentity(): Promise<string>;
@@ -19,14 +19,14 @@ export interface SealKeys {
   unlock(content: Uint8Array, passphrase: string): Promise<string>;
 }
 
-export interface Seal extends SealKeys {
+export interface Cipher extends CipherKeys {
   /** The first bytes of every archive. */
   readonly intro: string;
   /** Throws ARCHIVE_LOCKED, ARCHIVE_DAMAGED, HOST_TOOL_MISSING, DISK_FULL. */
-  unseal(ctx: Context, unsealing: Unsealing): Promise<void>;
+  unseal(ctx: Context, unsealing: Decryption): Promise<void>;
 }
 
-export interface Unsealing {
+export interface Decryption {
   readonly from: string;
   readonly to: string;
   /** Any of them may fit. */
@@ -43,9 +43,9 @@ const BYTES_PER_MS = 10_000;
 const BASE_TIMEOUT_MS = 60_000;
 
 /** Runs a program that decrypts, and returns its other failures. Throws HOST_TOOL_MISSING, DISK_FULL. */
-export async function runOpener(
+export async function runDecryptor(
   ctx: Context,
-  unsealing: Unsealing,
+  unsealing: Decryption,
   argv: readonly [string, ...string[]],
   streams: Pick<ExecOptions, 'stdin' | 'stdoutFile'>,
 ): Promise<ExecResult> {
@@ -65,15 +65,15 @@ export async function runOpener(
   return result;
 }
 
-export function diskFull({ from, directory }: Unsealing): QuorateError {
+export function diskFull({ from, directory }: Decryption): QuorateError {
   return new QuorateError('DISK_FULL', `there is no space left below ${directory} to open ${from}`);
 }
 
-export function damagedArchive({ from }: Unsealing, why: string): QuorateError {
+export function damagedArchive({ from }: Decryption, why: string): QuorateError {
   return new QuorateError('ARCHIVE_DAMAGED', `${from} is damaged or cut off: ${why}`);
 }
 
-export function lockedArchive({ from, recipients }: Unsealing, why = 'no identity fits'): QuorateError {
+export function lockedArchive({ from, recipients }: Decryption, why = 'no identity fits'): QuorateError {
   const forWhom = recipients.length === 0 ? '' : `. It is sealed to ${recipients.join(', ')}`;
   return new QuorateError('ARCHIVE_LOCKED', `${from} cannot be opened: ${why}${forWhom}`, {
     hint:

@@ -1,6 +1,6 @@
 // Why a machine did not recover from a change: what its programs said, and which lines of their settings differ.
 import type { Context } from '../../core/context.ts';
-import { COMPONENTS, type Component, logArguments, withoutPrefix } from '../../machines/log.ts';
+import { COMPONENTS, type LogComponent, logArguments, withoutPrefix } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { LAST_GOOD_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -48,7 +48,7 @@ async function lastWords(
   ctx: Context,
   remote: Machine,
   machine: MachineSpec,
-  component: Component,
+  component: LogComponent,
 ): Promise<string | undefined> {
   const argv = logArguments(machine, { component, lines: READ, follow: false });
   const { stdout } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: 60_000 });

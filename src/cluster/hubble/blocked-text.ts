@@ -1,6 +1,6 @@
 // Blocked connections for people. The dashboard's page uses this file too, so it imports nothing.
 
-export type Side = 'ingress' | 'egress';
+export type FlowSide = 'ingress' | 'egress';
 
 /** A connection that does not come about, however often it is tried. Only what people need to find the cause. */
 export interface Blocked {
@@ -10,7 +10,7 @@ export interface Blocked {
   /** `8080/TCP` */
   readonly port: string;
   /** Where a policy stops it: as it leaves its pod, or as it reaches the other one. Absent for other reasons. */
-  readonly side?: Side;
+  readonly side?: FlowSide;
   /** denied: these policies forbid it. closed: these policies allow others only. dropped: it has another reason. */
   readonly why: 'denied' | 'closed' | 'dropped';
   readonly policies: readonly string[];

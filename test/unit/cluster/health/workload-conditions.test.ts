@@ -7,7 +7,7 @@ import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { cutOffMachines } from '../../../../src/cluster/health/paths.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { workloadKey } from '../../../../src/cluster/kube/pod-trouble.ts';
-import type { CloserLook } from '../../../../src/cluster/observe/closer-look.ts';
+import type { ClusterInspection } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import type { DialledPath } from '../../../../src/cluster/observe/network.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
@@ -28,7 +28,7 @@ const failing = (observed: Observed) =>
   evaluate(HEALTH_CONDITIONS, spec, observed).flatMap(({ id, state, detail }) =>
     state === 'failed' ? [`${id}: ${detail}`] : [],
   );
-const closer = (look: CloserLook): Observed => ({ ...healthy, closer: look });
+const closer = (look: ClusterInspection): Observed => ({ ...healthy, closer: look });
 
 describe('what `quorate up` puts back', () => {
   it('a node that was deleted', () => {
