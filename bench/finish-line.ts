@@ -2,11 +2,11 @@
 // the resilience goals (three voters, three ready API servers, writes through the virtual IP, both leases, all nodes
 // Ready) and, beyond that, a cluster DNS that answers.
 
-import { certificatePath, keyPath } from '../src/certificates/pki/names.ts';
 import type { Context } from '../src/core/context.ts';
 import { QuorateError } from '../src/core/errors.ts';
 import { formatDuration, sleep } from '../src/core/wait.ts';
 import type { Fleet } from '../src/machines/fleet.ts';
+import { certificatePath, keyPath } from '../src/pki/names.ts';
 import { type ClusterSpec, controlPlanes, machinesOf } from '../src/spec/types.ts';
 import { ask, askJson, type Credentials, readCredentials } from './api.ts';
 import { processorMs } from './host.ts';

@@ -3,9 +3,10 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createJournal } from '../../src/change/engine/journal.ts';
-import { plan } from '../../src/cli/commands/plan.ts';
-import { renderStatus, status } from '../../src/cli/commands/status.ts';
-import { up } from '../../src/cli/commands/up.ts';
+import { status } from '../../src/cli/commands/status.ts';
+import { plan } from '../../src/cli/operations/plan.ts';
+import { up } from '../../src/cli/operations/up.ts';
+import { renderStatus } from '../../src/cli/screens/status.ts';
 import type { Context } from '../../src/core/context.ts';
 import { EventBus } from '../../src/core/events.ts';
 import { Redactor } from '../../src/core/redact.ts';

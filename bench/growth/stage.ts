@@ -2,11 +2,11 @@
 // addresses.
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { loadCa } from '../../src/certificates/pki/certificate.ts';
-import { certificatePath, KUBELET_CLIENT_LINK, keyPath } from '../../src/certificates/pki/names.ts';
-import type { SharedMaterial } from '../../src/certificates/pki/shared.ts';
 import type { Observed } from '../../src/cluster/observe/observed.ts';
 import type { MachineFacts } from '../../src/node/facts.ts';
+import { loadCa } from '../../src/pki/certificate.ts';
+import { certificatePath, KUBELET_CLIENT_LINK, keyPath } from '../../src/pki/names.ts';
+import type { SharedMaterial } from '../../src/pki/shared.ts';
 import { API_SERVER_PORT } from '../../src/spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../src/spec/types.ts';
 import { factsText } from '../../test/helpers/facts-text.ts';

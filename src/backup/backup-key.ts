@@ -1,4 +1,14 @@
 // The key of backups (ADR 0012): who can open them, and the identity that travels with them behind a passphrase.
+
+import {
+  findIdentities,
+  findUncopiedKey,
+  identityPath,
+  lockIdentity,
+  makeIdentity,
+  recipientOf,
+  type UncopiedKey,
+} from '../backup-archive/keys.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
@@ -11,15 +21,6 @@ import { rootFile } from '../node/file.ts';
 import { RECIPIENTS_PATH } from '../node/paths.ts';
 import { CIPHER_FORMATS, cipherNameOf } from '../spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import {
-  findIdentities,
-  findUncopiedKey,
-  identityPath,
-  lockIdentity,
-  makeIdentity,
-  recipientOf,
-  type UncopiedKey,
-} from './archive/keys.ts';
 
 /**
  * The backup key while this host has the only copy. Not asked for where cluster.yaml lists recipients, whose keys are

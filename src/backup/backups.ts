@@ -1,14 +1,7 @@
 // Looks at backups: lists them, copies them to this host, checks them, removes old ones.
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { changeCluster } from '../change/change-cluster.ts';
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
-import type { Context } from '../core/context.ts';
-import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../core/errors.ts';
-import type { ErrorData } from '../core/events.ts';
-import type { Fleet } from '../machines/fleet.ts';
-import type { ClusterSpec } from '../spec/types.ts';
-import type { ArchiveLabel, ArchiveMeta } from './archive/format.ts';
+import type { ArchiveLabel, ArchiveMeta } from '../backup-archive/format.ts';
 import {
   type ArchiveList,
   BUCKET,
@@ -19,7 +12,14 @@ import {
   removeArchives,
   type StoredArchive,
   type StoreProblem,
-} from './archive/store.ts';
+} from '../backup-archive/store.ts';
+import { changeCluster } from '../change/change-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import type { Context } from '../core/context.ts';
+import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../core/errors.ts';
+import type { ErrorData } from '../core/events.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import type { ClusterSpec } from '../spec/types.ts';
 import { type FoundBackup, findBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 
 export interface BackupOptions extends DriverOptions, OpenBackupOptions {}

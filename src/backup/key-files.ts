@@ -1,9 +1,9 @@
 // Files of the user that open backups: identities and passphrases.
 import { readFile } from 'node:fs/promises';
+import { findAllIdentities, identitiesIn, isLockedFile, unlockIdentity } from '../backup-archive/keys.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { decodeText, readUserText } from '../core/user-text.ts';
-import { findAllIdentities, identitiesIn, isLockedFile, unlockIdentity } from './archive/keys.ts';
 
 export interface KeyFiles {
   /** age identities, or private keys in PEM. Default: those of the cluster on this host. */

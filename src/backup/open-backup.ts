@@ -2,14 +2,14 @@
 import { stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
+import { type ArchiveLabel, withoutSuffix } from '../backup-archive/format.ts';
+import { type OpenArchive, openArchive, readLabelBeside } from '../backup-archive/open.ts';
+import { chooseArchive, fetchArchive, listArchives, type StoredArchive } from '../backup-archive/store.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { workDir } from '../core/paths.ts';
 import { openScratch } from '../core/scratch.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { type ArchiveLabel, withoutSuffix } from './archive/format.ts';
-import { type OpenArchive, openArchive, readLabelBeside } from './archive/open.ts';
-import { chooseArchive, fetchArchive, listArchives, type StoredArchive } from './archive/store.ts';
 import { type KeyFiles, readKeys } from './key-files.ts';
 import { etcdutlFor } from './programs.ts';
 

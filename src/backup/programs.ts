@@ -5,9 +5,9 @@ import { listArtifacts } from '../artifacts/list.ts';
 import { pullArtifacts } from '../artifacts/pull.ts';
 import { learnRelease } from '../artifacts/releases/learn.ts';
 import type { BinaryArtifact } from '../artifacts/types.ts';
+import { type ArchiveLabel, minorOf } from '../backup-archive/format.ts';
 import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type ArchiveLabel, minorOf } from './archive/format.ts';
 
 /** Paths of the binaries that a rehearsal runs. */
 export type BackupPrograms = Readonly<Record<'etcd' | 'etcdctl' | 'etcdutl' | 'kube-apiserver', string>>;

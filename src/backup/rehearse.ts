@@ -1,5 +1,7 @@
 // `quorate etcd snapshot rehearse`: restores a backup beside the cluster, into an etcd and an API server on this host,
 // and checks what they contain.
+
+import { type Content, differences, readContentHere } from '../backup-archive/content.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-kv.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
@@ -14,7 +16,6 @@ import type { Fleet } from '../machines/fleet.ts';
 import type { RehearsalState } from '../node/facts.ts';
 import { BACKUP_STATE_DIR } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Content, differences, readContentHere } from './archive/content.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { type BackupPrograms, programsToRehearse } from './programs.ts';
 import {

@@ -1,11 +1,7 @@
 // `quorate restore`: replaces the state of the cluster with that of a backup, whatever its machines contain now.
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
-import { createCa } from '../certificates/pki/certificate.ts';
-import { certificatesIn } from '../certificates/pki/inspect.ts';
-import { AUTHORITIES, certificatePath, keyPath, SHARED_PATHS } from '../certificates/pki/names.ts';
-import { encryptionMark } from '../certificates/pki/rotation.ts';
-import { parseSharedMaterial, type SharedMaterial } from '../certificates/pki/shared.ts';
+import { type ArchiveMeta, CLUSTER_ENTRY } from '../backup-archive/format.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
 import { openFleet } from '../change/open-cluster.ts';
 import { finishChange } from '../change/phases/finish-change.ts';
@@ -18,9 +14,13 @@ import { observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
+import { createCa } from '../pki/certificate.ts';
+import { certificatesIn } from '../pki/inspect.ts';
+import { AUTHORITIES, certificatePath, keyPath, SHARED_PATHS } from '../pki/names.ts';
+import { encryptionMark } from '../pki/rotation.ts';
+import { parseSharedMaterial, type SharedMaterial } from '../pki/shared.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions.ts';
-import { type ArchiveMeta, CLUSTER_ENTRY } from './archive/format.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';

@@ -1,5 +1,6 @@
 // `quorate etcd snapshot save`: makes a backup on a control plane, and copies it to this host if asked.
 
+import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
@@ -10,7 +11,6 @@ import type { Timeout } from '../core/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
 import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
-import { healthyMachines, runBackupUnit } from './archive/run-unit.ts';
 import { fetchBackup } from './backups.ts';
 
 export interface SaveOptions extends DriverOptions {

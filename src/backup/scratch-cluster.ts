@@ -4,7 +4,6 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { createCa, type KeyPair, loadCa } from '../certificates/pki/certificate.ts';
 import { databaseDeadlineMs, LARGE_REQUEST, LARGE_REQUEST_FLAG } from '../cluster/etcd/deadline.ts';
 import { type Background, startBackground } from '../core/background.ts';
 import { runCommand } from '../core/command.ts';
@@ -12,6 +11,7 @@ import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { scaled, scaledFlags, timeoutSignal } from '../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
+import { createCa, type KeyPair, loadCa } from '../pki/certificate.ts';
 import type { OpenBackup } from './open-backup.ts';
 import type { BackupPrograms } from './programs.ts';
 

@@ -19,9 +19,9 @@ import { messageOf, QuorateError } from '../core/errors.ts';
 import { lastLine } from '../core/text.ts';
 import { scaled } from '../core/time-factor.ts';
 import { waitFor } from '../core/wait.ts';
+import { ENCRYPTION_CONFIG_PATH } from '../pki/names.ts';
 import { API_SERVER_PORT } from '../spec/ports.ts';
 import { controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
-import { ENCRYPTION_CONFIG_PATH } from './pki/names.ts';
 
 /** The controller-manager publishes once it leads again; a lease that was not released expires after 15 s. */
 const PUBLISH_DEADLINE_MS = 180_000;

@@ -17,11 +17,11 @@ import { count } from '../core/terminal/format.ts';
 import { waitFor } from '../core/wait.ts';
 import { renewingMachines } from '../node/components/renewal.ts';
 import type { MachineFacts } from '../node/facts.ts';
+import { type ExpectedCertificate, leavesOf } from '../pki/expected.ts';
+import { daysLeft, tryParseCertificate } from '../pki/inspect.ts';
+import { CA_NAMES, certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../pki/names.ts';
+import { RENEW_BELOW_DAYS } from '../pki/problems.ts';
 import { type ClusterSpec, isNode, type MachineSpec, machinesOf } from '../spec/types.ts';
-import { type ExpectedCertificate, leavesOf } from './pki/expected.ts';
-import { daysLeft, tryParseCertificate } from './pki/inspect.ts';
-import { CA_NAMES, certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from './pki/names.ts';
-import { RENEW_BELOW_DAYS } from './pki/problems.ts';
 import { type CertificateChoice, refuseUnknownChoice } from './survey.ts';
 
 /** Throws USAGE, MACHINE_NOT_FOUND, PKI_INVALID for an expired authority, and as changeCluster. */

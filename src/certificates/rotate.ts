@@ -12,9 +12,7 @@ import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { formatDuration } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import type { ClusterSpec } from '../spec/types.ts';
-import { awaitEncryptionConfig, encryptSecrets, publishCaBundle } from './activate-rotation.ts';
-import { ENCRYPTION_CONFIG_PATH } from './pki/names.ts';
+import { ENCRYPTION_CONFIG_PATH } from '../pki/names.ts';
 import {
   encryptionMark,
   nextStages,
@@ -25,8 +23,10 @@ import {
   type RotationStage,
   type RotationState,
   stageContents,
-} from './pki/rotation.ts';
-import { sharingMachines } from './pki/shared.ts';
+} from '../pki/rotation.ts';
+import { sharingMachines } from '../pki/shared.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+import { awaitEncryptionConfig, encryptSecrets, publishCaBundle } from './activate-rotation.ts';
 import { afterWriting, completeStage, rotationMaterial, STAGE_TITLES, writeStage } from './rotation-files.ts';
 
 export interface RotateOptions extends Omit<ChangeOptions, 'confirm'> {

@@ -12,8 +12,7 @@ import { count } from '../core/terminal/format.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { renderScript } from '../node/script.ts';
-import type { ClusterSpec } from '../spec/types.ts';
-import { createCa, newPrivateKey, publicKeyOf } from './pki/certificate.ts';
+import { createCa, newPrivateKey, publicKeyOf } from '../pki/certificate.ts';
 import {
   AUTHORITIES,
   CA_NAMES,
@@ -22,7 +21,7 @@ import {
   keyPath,
   SA_KEY_PATH,
   SA_PUB_PATH,
-} from './pki/names.ts';
+} from '../pki/names.ts';
 import {
   encryptionKeys,
   keptPath,
@@ -39,8 +38,9 @@ import {
   stateOfDigest,
   stateText,
   withEncryptionKeys,
-} from './pki/rotation.ts';
-import { sharedPathsOf, sharingMachines } from './pki/shared.ts';
+} from '../pki/rotation.ts';
+import { sharedPathsOf, sharingMachines } from '../pki/shared.ts';
+import type { ClusterSpec } from '../spec/types.ts';
 
 /** The keys of an unfinished rotation, or new ones. Writes nothing. Throws PKI_LOST when some are missing. */
 export async function rotationMaterial(

@@ -11,17 +11,18 @@ import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
-import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
-import { leavesOf } from './pki/expected.ts';
+import { leavesOf } from '../pki/expected.ts';
 import {
   type CertificateRow,
   inventory,
   type MissingCertificate,
   type ServedPort,
   servedPort,
-} from './pki/inventory.ts';
-import { servingPorts } from './pki/serving.ts';
-import { uncheckedOf } from './unchecked.ts';
+} from '../pki/inventory.ts';
+import { ENCRYPTION_CONFIG_PATH, KUBELET_CONF_PATH, keyPath, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
+import { servingPorts } from '../pki/serving.ts';
+import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
+import { isNode } from '../spec/types.ts';
 
 /** Each machine costs this host a process. */
 const MACHINES_AT_ONCE = 16;
@@ -150,4 +151,23 @@ export function judgeSurvey(spec: ClusterSpec, survey: CertificateSurvey): Certi
   const unchecked = uncheckedOf(survey);
   const good = unchecked.length === 0 && conditions.every(({ state }) => state === 'ok');
   return { cluster: spec.name, good, conditions, unchecked };
+}
+
+/** Every control plane has them, whatever the topology of etcd. */
+const ON_CONTROL_PLANES = [keyPath('ca'), SA_KEY_PATH, SA_PUB_PATH, ENCRYPTION_CONFIG_PATH];
+
+export function uncheckedOf({ machines }: CertificateSurvey): readonly string[] {
+  return machines.flatMap((seen) => gapsOf(seen).map((gap) => `${seen.machine.name}: ${gap}`));
+}
+
+function gapsOf({ machine, kubeconfigs, programs, digests }: SurveyedMachine): readonly string[] {
+  const isPlane = machine.role === 'control-plane';
+  const unread = [
+    ...(isNode(machine) && !kubeconfigs.some(({ path }) => path === KUBELET_CONF_PATH) ? [KUBELET_CONF_PATH] : []),
+    ...(isPlane ? ON_CONTROL_PLANES.filter((path) => digests[path] === undefined) : []),
+  ];
+  return [
+    ...unread.map((path) => `${path} cannot be read`),
+    ...(isPlane && Object.keys(programs).length === 0 ? ['no scheduler or controller manager was found'] : []),
+  ];
 }

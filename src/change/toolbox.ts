@@ -1,12 +1,12 @@
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import type { Artifact, CachedArtifact } from '../artifacts/types.ts';
-import type { SharedMaterial } from '../certificates/pki/shared.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import type { ApiProbe } from '../cluster/kube/probe.ts';
 import type { ObservedPart } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
+import type { SharedMaterial } from '../pki/shared.ts';
 import type { Disruption } from './step.ts';
 
 /** What the steps of a run share. Each part is made on first use. */
@@ -24,6 +24,6 @@ export interface Toolbox {
   startingKube(ctx: Context): Promise<KubeClient>;
   observe(ctx: Context, parts?: readonly ObservedPart[]): Promise<Observed>;
   /** Asks the quorum gate again, for a step that has waited since. `what` names the action in errors. */
-  askGate(ctx: Context, what: string, disruption: Disruption): Promise<void>;
+  checkQuorumGate(ctx: Context, what: string, disruption: Disruption): Promise<void>;
   probe(ctx: Context, address: string): Promise<ApiProbe>;
 }

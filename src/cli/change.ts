@@ -1,6 +1,6 @@
 // What the commands that change a cluster share: the plan before the question, and the result after it.
 import type { ComponentOrigins } from '../artifacts/stock.ts';
-import type { UncopiedKey } from '../backup/archive/keys.ts';
+import type { UncopiedKey } from '../backup-archive/keys.ts';
 import type { ChangeReport } from '../change/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
 import { FAMILIES } from '../core/error-codes.ts';

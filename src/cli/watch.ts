@@ -5,8 +5,8 @@ import type { Theme } from '../core/terminal/theme.ts';
 import type { Picture } from '../dashboard/monitor/picture.ts';
 import type { PictureSource } from '../dashboard/monitor/source.ts';
 import { API_VERSION } from './command.ts';
-import type { renderStatus, StatusSection } from './commands/status.ts';
 import type { Io, OutStream } from './io.ts';
+import type { renderStatus, StatusSection } from './screens/status.ts';
 import type { Session } from './session.ts';
 
 /**

@@ -1,7 +1,7 @@
-import { daysLeftByPath } from '../certificates/pki/inspect.ts';
 import { findByName } from '../core/per-object.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { RehearsalState } from '../node/facts.ts';
+import { daysLeftByPath } from '../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type Role } from '../spec/types.ts';
 import { type CheckedCondition, evaluate } from './health/condition.ts';
 import { HEALTH_CONDITIONS } from './health/health.ts';

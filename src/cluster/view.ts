@@ -1,12 +1,12 @@
 // What an observation means: whether etcd has a quorum, who leads, and where each machine stands. Everything that
 // plans, decides or reports reads this, so no two parts of quorate see the same cluster differently. Pure.
 
-import { KUBELET_CONF_PATH } from '../certificates/pki/names.ts';
 import { QuorateError } from '../core/errors.ts';
 import { findByName, perObject } from '../core/per-object.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { FORMED_PATH, STAND_IN_DIR } from '../node/paths.ts';
+import { KUBELET_CONF_PATH } from '../pki/names.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { memberOf } from './etcd/members.ts';
 import type { ObservedNode } from './kube/types.ts';

@@ -25,23 +25,6 @@ export async function mapLimit<T, R>(
   return results;
 }
 
-/** The returned function runs at most `limit` of its calls at a time. The others wait, in their order. */
-export function inTurns(limit: number): <T>(work: () => Promise<T>) => Promise<T> {
-  const waiting: (() => void)[] = [];
-  let free = limit;
-  return async (work) => {
-    if (free > 0) free--;
-    else await new Promise<void>((resolve) => waiting.push(resolve));
-    try {
-      return await work();
-    } finally {
-      const next = waiting.shift();
-      if (next === undefined) free++;
-      else next();
-    }
-  };
-}
-
 /** Runs `work` on the first call and shares its result. After a failure the next call tries again. */
 export function once<A extends readonly unknown[], T>(work: (...args: A) => Promise<T>): (...args: A) => Promise<T> {
   let result: Promise<T> | undefined;

@@ -1,7 +1,4 @@
-// The one table of error codes; those of drills, and of backups, recovery and rotations stand in files of their own.
-// docs/reference/errors.md is generated from it.
-import { DRILL_ERRORS } from './drill-error-codes.ts';
-import { RECOVERY_ERRORS } from './recovery-error-codes.ts';
+// The table of error codes. docs/reference/errors.md is generated from it.
 
 /** Exit code by family: what kind of thing went wrong, for scripts. 1 is a defect of quorate itself. */
 export const FAMILIES = {
@@ -358,8 +355,135 @@ export const ERRORS = {
     meaning: 'stopped on request',
     hint: 'run the same command again to continue',
   },
-  ...RECOVERY_ERRORS,
-  ...DRILL_ERRORS,
+  // Backups, restore, recovery and rotations.
+  QUORUM_RECOVERY_UNFINISHED: {
+    family: 'precondition',
+    meaning: 'a recovery of the quorum was interrupted; temporary members still vote for the lost ones',
+    hint: 'finish it first: quorate recover shows the command',
+  },
+  ETCD_SPLIT: {
+    family: 'etcd',
+    meaning: 'etcd members disagree about who is in the cluster, or etcd has started over without its data',
+    hint: 'nothing was changed; see which data to keep: quorate recover',
+  },
+  RESTORE_UNPROVED: {
+    family: 'etcd',
+    meaning: 'the restored cluster differs from the backup, or a program still uses the old state',
+    hint: 'the old data is kept in /var/lib/etcd/before-restore-*; restore another backup (quorate etcd snapshot list)',
+  },
+  ARCHIVE_DAMAGED: {
+    family: 'artifact',
+    meaning: 'the file is damaged, incomplete, or not a backup',
+    hint: 'use another one: quorate etcd snapshot list',
+  },
+  ARCHIVE_LOCKED: {
+    family: 'precondition',
+    meaning: 'no key on this host opens the backup',
+    hint: 'pass the key with --identity FILE, or its passphrase with --passphrase-file FILE',
+  },
+  ARCHIVE_VERSION: {
+    family: 'precondition',
+    meaning: 'the backup is from another minor version of etcd',
+    hint: 'restore it with the Kubernetes version that it was made with',
+  },
+  ARCHIVE_NOT_FOUND: {
+    family: 'precondition',
+    meaning: 'there is no such backup',
+    hint: 'run: quorate etcd snapshot list',
+  },
+  WRONG_CLUSTER: {
+    family: 'precondition',
+    meaning: 'the backup is from another cluster',
+    hint: 'pass the file of that cluster with -f',
+  },
+  BACKUP_FAILED: {
+    family: 'etcd',
+    meaning: 'a control plane could not make a backup',
+    hint: 'run: quorate machine exec NAME -- journalctl -u quorate-backup.service',
+  },
+  STORE_UNREACHABLE: {
+    family: 'connect',
+    meaning: 'the bucket for backups does not answer, or refuses access',
+    hint: 'check endpoint, bucket and credentialsFile of etcd.snapshots.s3 in cluster.yaml',
+  },
+  SEALING_KEY_UNUSABLE: {
+    family: 'precondition',
+    meaning: 'the key for backups is damaged, or the passphrase is wrong',
+    hint: 'check the passphrase, or use the key file from the host where the cluster was built',
+  },
+  CREDENTIALS_UNREADABLE: {
+    family: 'precondition',
+    meaning:
+      'a file with credentials or certificates that cluster.yaml names cannot be read on this host, and the machines have no copy yet',
+    hint: 'create the file, readable for you, or name another one in cluster.yaml',
+  },
+  ROTATION_UNFINISHED: {
+    family: 'precondition',
+    meaning: 'a rotation of authorities or keys is unfinished',
+    hint: 'run the command in the message: it continues the rotation',
+  },
+  ROTATION_REFUSED: {
+    family: 'precondition',
+    meaning: 'the rotation cannot take this step yet',
+    hint: 'see docs/guides/certificates-and-keys.md',
+  },
+  // Drills. A verdict is not an error: it is a result with exit code 8 or 9.
+  DRILL_NOT_FOUND: {
+    family: 'config',
+    meaning: 'there is no drill scenario, family or suite with this name',
+    hint: 'run: quorate drill list',
+  },
+  DRILL_IMPOSSIBLE: {
+    family: 'precondition',
+    meaning: 'the cluster cannot run any of the chosen scenarios',
+    hint: 'to see what each one needs, run: quorate drill list --probe',
+  },
+  DRILL_NO_TARGET: {
+    family: 'precondition',
+    meaning:
+      'no machine fits the fault: there is no leader or no holder of the virtual IP, or --target names a machine that does not qualify',
+    hint: 'run: quorate status',
+  },
+  DRILL_FAULT_FAILED: {
+    family: 'command',
+    meaning: 'a fault could not be injected',
+    hint: 'run: quorate drill heal',
+  },
+  DRILL_NOT_STEADY: {
+    family: 'precondition',
+    meaning: 'the cluster was not healthy before the drill, so nothing was broken',
+    hint: 'run: quorate health',
+  },
+  DRILL_FAULTS_LEFT: {
+    family: 'precondition',
+    meaning: 'faults of an earlier drill are still there',
+    hint: 'run: quorate drill heal',
+  },
+  DRILL_HEAL_FAILED: {
+    family: 'command',
+    meaning: 'a fault could not be undone after several attempts',
+    hint: 'fix the reason above, then run: quorate drill heal',
+  },
+  DRILL_BEYOND_TOLERANCE: {
+    family: 'precondition',
+    meaning: 'the scenario breaks more than the cluster tolerates: clients will have an outage',
+    hint: 'to run it anyway, pass --beyond-tolerance',
+  },
+  DRILL_JOURNAL_DAMAGED: {
+    family: 'precondition',
+    meaning: 'the record of faults that are still active cannot be read',
+    hint: 'restart the machines that were drilled, which ends most faults; when quorate health passes, delete the file',
+  },
+  DRILL_RUN_NOT_FOUND: {
+    family: 'precondition',
+    meaning: 'this host has no drill run with this id',
+    hint: 'run one with: quorate drill run api-server-kill',
+  },
+  DRILL_RUN_DAMAGED: {
+    family: 'precondition',
+    meaning: 'the record of a drill run cannot be read',
+    hint: 'its histories are separate files; if you do not need them, delete its directory',
+  },
 } as const satisfies ErrorTable;
 
 /** AREA_PROBLEM; stable, for scripts and for tests. Texts are not. */

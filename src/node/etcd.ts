@@ -1,7 +1,7 @@
 // The etcd member of a control plane as a static pod.
 import { imageReference } from '../artifacts/catalog.ts';
-import { trustDigest } from '../certificates/pki/inspect.ts';
-import { certificatePath, ETCD_PKI_DIR } from '../certificates/pki/names.ts';
+import { trustDigest } from '../pki/inspect.ts';
+import { certificatePath, ETCD_PKI_DIR } from '../pki/names.ts';
 import { ETCD_CLIENT_PORT, ETCD_METRICS_PORT, ETCD_PEER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { CIPHER_FLAG } from './cipher-suites.ts';

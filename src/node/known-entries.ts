@@ -1,5 +1,5 @@
 // What the cluster makes in its directories. Where one is a link or a mount point, a wipe deletes only these entries.
-import { KUBERNETES_DIR } from '../certificates/pki/names.ts';
+import { KUBERNETES_DIR } from '../pki/names.ts';
 import { ETCD_DATA_DIR } from './paths.ts';
 
 /** Patterns of the shell, by directory. The files of the catalogue need no entry. */

@@ -1,14 +1,7 @@
 import { dirname } from 'node:path/posix';
 import { imageReference } from '../artifacts/catalog.ts';
-import { trustDigest } from '../certificates/pki/inspect.ts';
-import {
-  certificatePath,
-  ENCRYPTION_CONFIG_PATH,
-  keyPath,
-  PKI_DIR,
-  SA_KEY_PATH,
-  SA_PUB_PATH,
-} from '../certificates/pki/names.ts';
+import { trustDigest } from '../pki/inspect.ts';
+import { certificatePath, ENCRYPTION_CONFIG_PATH, keyPath, PKI_DIR, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
 import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
 import { admissionConfig, auditPolicy, configuredPlugins } from './api-server-config.ts';

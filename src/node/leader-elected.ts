@@ -1,9 +1,9 @@
 // Controller-manager and scheduler: one of each leads, the others stand by.
 
 import { imageReference } from '../artifacts/catalog.ts';
-import { certificatesIn, trustDigest } from '../certificates/pki/inspect.ts';
-import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../certificates/pki/names.ts';
-import { SIGNING_CERTIFICATE_PATH } from '../certificates/pki/rotation.ts';
+import { certificatesIn, trustDigest } from '../pki/inspect.ts';
+import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../pki/names.ts';
+import { SIGNING_CERTIFICATE_PATH } from '../pki/rotation.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { merged } from '../spec/values.ts';

@@ -1,7 +1,8 @@
 // Scripts for machines: the files in scripts/, with quorate's constants as variables.
-import { READ_AT_START } from '../certificates/pki/serving.ts';
+
 import { shellQuote } from '../core/text.ts';
 import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
+import { READ_AT_START } from '../pki/serving.ts';
 import { BINARIES_STAMP, PINNED_LABEL } from './facts.ts';
 import * as paths from './paths.ts';
 import certificates from './scripts/lib/certificates.sh';

@@ -1,12 +1,12 @@
 // What the controls see of one machine, read in one command.
 import { isMap, parseDocument } from 'yaml';
-import { KUBERNETES_DIR } from '../certificates/pki/names.ts';
 import type { Context } from '../core/context.ts';
 import { fromBase64 } from '../core/text.ts';
 import type { Machine } from '../machines/machine.ts';
 import { ETCD_DATA_DIR, UNITS_DIR } from '../node/paths.ts';
 import { renderScript } from '../node/script.ts';
 import script from '../node/scripts/security.sh';
+import { KUBERNETES_DIR } from '../pki/names.ts';
 
 export type ProgramName =
   | 'etcd'

@@ -1,6 +1,6 @@
 // Who may do what, besides Kubernetes itself and quorate.
 import type { V1PolicyRule } from '@kubernetes/client-node';
-import { CLUSTER_ADMINS } from '../certificates/pki/names.ts';
+import { CLUSTER_ADMINS } from '../pki/names.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type Binding, ownObjects, type RbacRole, type SeenObjects, type Subject } from './objects.ts';
 

@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ArtifactReport } from '../../src/cli/commands/artifacts/list.ts';
+import type { ArtifactReport } from '../../src/cli/commands/artifacts/shared.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { buildStore, type CachedImage } from '../../src/machines/local/images-store.ts';
 import { unpackDockerRegistry } from '../helpers/docker-registry.ts';

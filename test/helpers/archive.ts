@@ -11,7 +11,7 @@ import {
   LABEL_SUFFIX,
   META_ENTRY,
   SNAPSHOT_ENTRY,
-} from '../../src/backup/archive/format.ts';
+} from '../../src/backup-archive/format.ts';
 import { packFiles } from '../../src/core/tar.ts';
 import { CIPHER_FORMATS } from '../../src/spec/backup-ciphers.ts';
 

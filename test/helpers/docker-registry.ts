@@ -5,7 +5,7 @@ import { randomUUID, sign, X509Certificate } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createCa } from '../../src/certificates/pki/certificate.ts';
+import { createCa } from '../../src/pki/certificate.ts';
 import { digestOf, type RemoteImage } from './registry.ts';
 
 const SERVICE = 'registry.test';

@@ -5,7 +5,7 @@ import http, { type RequestListener, type Server } from 'node:http';
 import https from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { createCa, loadCa } from '../../src/certificates/pki/certificate.ts';
+import { createCa, loadCa } from '../../src/pki/certificate.ts';
 
 /** Something that listens, and how it ends. */
 export interface Place {

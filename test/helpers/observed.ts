@@ -2,15 +2,6 @@
 
 import { createHash } from 'node:crypto';
 import { componentVersions, requiredArtifacts } from '../../src/artifacts/catalog.ts';
-import { expectedCertificates } from '../../src/certificates/pki/expected.ts';
-import { controlPlaneKubeletConf, issueCertificates } from '../../src/certificates/pki/issue.ts';
-import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/certificates/pki/names.ts';
-import {
-  generateSharedMaterial,
-  type SharedMaterial,
-  sharedFiles,
-  sharedPathsOf,
-} from '../../src/certificates/pki/shared.ts';
 import { copyPath } from '../../src/change/files/written.ts';
 import { addonDigest, addonKey } from '../../src/cluster/kube/addons.ts';
 import type { Observed, ObservedMachine } from '../../src/cluster/observe/observed.ts';
@@ -31,6 +22,10 @@ import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/aler
 import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
 import { FORMED_PATH } from '../../src/node/paths.ts';
+import { expectedCertificates } from '../../src/pki/expected.ts';
+import { controlPlaneKubeletConf, issueCertificates } from '../../src/pki/issue.ts';
+import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/pki/names.ts';
+import { generateSharedMaterial, type SharedMaterial, sharedFiles, sharedPathsOf } from '../../src/pki/shared.ts';
 import {
   type ClusterSpec,
   controlPlanes,

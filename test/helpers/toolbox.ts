@@ -18,7 +18,7 @@ export function makeToolbox(spec: ClusterSpec, observe: () => Observed): Toolbox
     kube: notUsed,
     startingKube: notUsed,
     observe: async () => observe(),
-    askGate: async () => {},
+    checkQuorumGate: async () => {},
     probe: notUsed,
   };
 }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openArchive } from '../../src/backup/archive/open.ts';
+import { openArchive } from '../../src/backup-archive/open.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { type AgeKey, contents, newAgeKey, sealArchive } from '../helpers/archive.ts';
 import { artifactPath } from '../support/artifacts.ts';

@@ -1,9 +1,9 @@
 // HAProxy, keepalived and NGINX check the configuration that quorate renders for them.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { certificatePath } from '../../src/certificates/pki/names.ts';
 import { haproxy, haproxyConfig } from '../../src/node/components/haproxy.ts';
 import { keepalived, keepalivedConfig } from '../../src/node/components/keepalived.ts';
 import { nginx, nginxConfig } from '../../src/node/components/nginx.ts';
+import { certificatePath } from '../../src/pki/names.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { makeSpec } from '../helpers/spec.ts';
 import { filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';

@@ -1,11 +1,11 @@
 // A cluster whose certificates expired while it was off: the same ones, issued two years ago.
 
-import { leavesOf } from '../../src/certificates/pki/expected.ts';
-import { issueCertificates } from '../../src/certificates/pki/issue.ts';
-import { SHARED_PATHS } from '../../src/certificates/pki/names.ts';
-import { parseSharedMaterial } from '../../src/certificates/pki/shared.ts';
 import { openFleet } from '../../src/change/open-cluster.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { leavesOf } from '../../src/pki/expected.ts';
+import { issueCertificates } from '../../src/pki/issue.ts';
+import { SHARED_PATHS } from '../../src/pki/names.ts';
+import { parseSharedMaterial } from '../../src/pki/shared.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { CLUSTER_FILE } from './cli.ts';
 

@@ -1,7 +1,6 @@
 // Every file that quorate writes on a machine, read by the programs of each release that has to understand it. Ubuntu
 // 22.04 and 24.04 have versions between those of Debian 11 and 13.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { certificatePath } from '../../src/certificates/pki/names.ts';
 import { INSTALL_SCRIPT } from '../../src/machines/packages.ts';
 import { UTC_TIMESTAMPS } from '../../src/machines/systemd.ts';
 import { APPROVE_PATH } from '../../src/node/components/approval.ts';
@@ -10,6 +9,7 @@ import { etcdService } from '../../src/node/components/etcd-service.ts';
 import { exporter } from '../../src/node/components/node-exporter.ts';
 import type { RenderedFile } from '../../src/node/file.ts';
 import { SYSCTL_PATH } from '../../src/node/kernel-settings.ts';
+import { certificatePath } from '../../src/pki/names.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { makeSpec } from '../helpers/spec.ts';
 import { describeBalancerConfigs } from '../support/balancer-configs.ts';

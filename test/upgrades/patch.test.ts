@@ -1,6 +1,6 @@
 // A cluster goes to the next patch release while a client reads and writes. First with an API server that crashes.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { StoredArchive } from '../../src/backup/archive/store.ts';
+import type { StoredArchive } from '../../src/backup-archive/store.ts';
 import { CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, quorate } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';

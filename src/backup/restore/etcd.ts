@@ -1,5 +1,7 @@
 // The second part of a restore: gives every etcd member the same snapshot, starts only the members, and compares their
 // data with the backup before anything can write to it.
+
+import { contentDifferences, readContent } from '../../backup-archive/content.ts';
 import { type GroupInput, groupInput } from '../../change/files/node-groups.ts';
 import { startMemberAlone } from '../../change/machine/start-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
@@ -15,7 +17,6 @@ import { UNPROVED_MARK } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import restoreMember from '../../node/scripts/restore-member.sh';
 import { etcdMachines } from '../../spec/types.ts';
-import { contentDifferences, readContent } from '../archive/content.ts';
 import { newRevision, RESTORE_DEADLINE_MS, type RestoreSource } from './fence.ts';
 
 export function restoreMembers(source: RestoreSource): Phase {

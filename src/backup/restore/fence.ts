@@ -1,13 +1,7 @@
 // The first part of a restore: stops the old control plane everywhere, keeps its data aside, and finds the highest
 // revision that clients may have seen.
-import {
-  BOOTSTRAP_KUBELET_CONF_PATH,
-  certificatePath,
-  KUBELET_CONF_PATH,
-  KUBERNETES_DIR,
-} from '../../certificates/pki/names.ts';
-import { ROTATION_DIR } from '../../certificates/pki/rotation.ts';
-import { type SharedMaterial, sharedFiles, sharedPathsOf, sharingMachines } from '../../certificates/pki/shared.ts';
+
+import type { ArchiveMeta } from '../../backup-archive/format.ts';
 import type { Phase, Step } from '../../change/step.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { carriesEtcd } from '../../cluster/view.ts';
@@ -15,8 +9,10 @@ import { QuorateError } from '../../core/errors.ts';
 import { RESTORED_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import fenceControlPlane from '../../node/scripts/fence-control-plane.sh';
+import { BOOTSTRAP_KUBELET_CONF_PATH, certificatePath, KUBELET_CONF_PATH, KUBERNETES_DIR } from '../../pki/names.ts';
+import { ROTATION_DIR } from '../../pki/rotation.ts';
+import { type SharedMaterial, sharedFiles, sharedPathsOf, sharingMachines } from '../../pki/shared.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
-import type { ArchiveMeta } from '../archive/format.ts';
 
 /** What is restored. */
 export interface RestoreSource {

@@ -14,11 +14,10 @@ import {
 import { commentsOf } from '../../spec/edit.ts';
 import type { SpecPath } from '../../spec/problem.ts';
 import { flagAsField, readFlagValue } from '../../spec/upstream/kubelet-flags.ts';
-import { NEWEST_MINOR } from '../../spec/upstream/table.ts';
+import { find, NEWEST_MINOR, UPSTREAM } from '../../spec/upstream/table.ts';
 import { type Fields, isMap } from '../../spec/values.ts';
 import { changedLines } from '../files/changed-lines.ts';
 import type { HandChange } from './find.ts';
-import { flagLines, flagsOf, type ParsedFlags, wordsOf } from './flags.ts';
 
 /** A setting that a person has made on one machine. */
 export interface Setting {
@@ -275,4 +274,34 @@ function admission(written: string, current: string): Translation {
 function whole(current: string, path: SpecPath): Translation {
   const { apiVersion: _version, kind: _kind, ...value } = parse(current) as Fields;
   return { settings: [{ path, value }], rest: [] };
+}
+
+/** Values by name. */
+export type ParsedFlags = ReadonlyMap<string, readonly string[]>;
+
+/** `--a=b`, `--a b`, and `--a` for true. Of a flag that takes a single value, the last counts. */
+export function flagsOf(words: readonly unknown[], component: string): ParsedFlags {
+  const flags = new Map<string, readonly string[]>();
+  const texts = words.map(String);
+  for (let index = 0; index < texts.length; index++) {
+    const [word = '', next] = texts.slice(index, index + 2);
+    const [, written = word, own] = /^--?([^=]+)(?:=([\s\S]*))?$/.exec(word) ?? [];
+    const takesNext = own === undefined && word.startsWith('-') && next !== undefined && !/^--?[a-z]/.test(next);
+    if (takesNext) index += 1;
+    const [name, value] = [written.replaceAll('_', '-'), own ?? (takesNext ? next : 'true')];
+    const { kind = 'any' } = find(UPSTREAM.flags[component], name, NEWEST_MINOR);
+    flags.set(name, kind === 'list' || kind === 'any' ? [...(flags.get(name) ?? []), value] : [value]);
+  }
+  return flags;
+}
+
+/** As systemd splits a command line: quotes keep spaces, and a backslash continues the line. */
+export function wordsOf(line: string): readonly string[] {
+  const words = line.replace(/\\\r?\n/g, ' ').match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
+  return words.map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2'));
+}
+
+/** `+ --a=b` for each value. */
+export function flagLines(sign: '+' | '-', name: string, values: readonly string[]): readonly string[] {
+  return values.map((value) => `${sign} --${name}=${value}`);
 }

@@ -1,13 +1,5 @@
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { pullArtifacts } from '../../artifacts/pull.ts';
-import { KUBELET_CONF_PATH, SHARED_PATHS } from '../../certificates/pki/names.ts';
-import {
-  generateSharedMaterial,
-  parseSharedMaterial,
-  type SharedMaterial,
-  sharedPathsOf,
-  sharingMachines,
-} from '../../certificates/pki/shared.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { awaitKube } from '../../cluster/kube/connect.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
@@ -17,6 +9,14 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
+import { KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
+import {
+  generateSharedMaterial,
+  parseSharedMaterial,
+  type SharedMaterial,
+  sharedPathsOf,
+  sharingMachines,
+} from '../../pki/shared.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
@@ -40,7 +40,7 @@ export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolb
     kube: sharedClient((ctx) => awaitKube(ctx, fleet, API_DEADLINE_MS)),
     startingKube: sharedClient((ctx) => awaitKube(ctx, fleet, API_DEADLINE_MS, 'starting')),
     observe: look,
-    askGate: (ctx, what, disruption) => checkQuorumGate(ctx, { fleet, observe: look }, what, disruption),
+    checkQuorumGate: (ctx, what, disruption) => checkQuorumGate(ctx, { fleet, observe: look }, what, disruption),
     probe: async (ctx, host) => {
       const { ca } = (await shared(ctx)).authorities;
       return probeApiServer(ctx, fleet, { host, port: API_SERVER_PORT }, ca.certificate);

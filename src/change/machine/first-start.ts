@@ -1,6 +1,5 @@
 // The first start of an etcd member: the only time at which it may found or join a cluster (ADR 0021).
-import { certificatePath } from '../../certificates/pki/names.ts';
-import { etcdClusterToken } from '../../certificates/pki/shared.ts';
+
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedMember } from '../../cluster/etcd/types.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -11,6 +10,8 @@ import { FIRST_START_DONE_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import allowScript from '../../node/scripts/allow-first-start.sh';
 import { flagArguments } from '../../node/static-pod.ts';
+import { certificatePath } from '../../pki/names.ts';
+import { etcdClusterToken } from '../../pki/shared.ts';
 import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { GroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';

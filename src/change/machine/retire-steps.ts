@@ -1,6 +1,5 @@
 // How a machine leaves the cluster.
 
-import { sharedPathsOf } from '../../certificates/pki/shared.ts';
 import { CORDON_MARK, cordonNode, deleteNode } from '../../cluster/kube/cordon.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -9,6 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { sleep } from '../../core/wait.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
+import { sharedPathsOf } from '../../pki/shared.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';

@@ -45,7 +45,7 @@ export function rollStep(input: GroupInput, change: MachineChange, lane: string)
       ...(await explainPods(ctx, tools, input, change)),
       ...(files.some(({ path }) => path === ADMISSION_CONFIG_PATH) ? await explainRefusals(ctx, tools, spec) : []),
     ],
-    run: (ctx, tools) => roll(ctx, tools, input, change),
+    run: (ctx, tools) => rollMachine(ctx, tools, input, change),
   };
 }
 
@@ -93,54 +93,86 @@ function whyOf({ binaries, isResumed }: MachineChange): string {
   return binaries.length > 0 ? 'missing or of another version' : 'differs from cluster.yaml';
 }
 
-async function roll(ctx: Context, tools: Toolbox, input: GroupInput, change: MachineChange): Promise<void> {
+async function rollMachine(ctx: Context, tools: Toolbox, input: GroupInput, change: MachineChange): Promise<void> {
   const { spec, machine } = input;
   const remote = tools.fleet.machine(machine.name);
-  if (machine.role === 'worker') await requireNewPlanes(ctx, tools, spec);
+  if (machine.role === 'worker') await requireUpgradedControlPlanes(ctx, tools, spec);
   if (machine.role === 'control-plane') await tryApiServer(ctx, remote, input, change);
   const reset = await findKubeletReset(ctx, remote, input, change);
-  const isDrained = movesPods(input, change, reset);
-  // Its owner may have cordoned it since the plan was made.
-  const nodes = isDrained ? await readNodes(await tools.kube(ctx)) : input.observed.kube?.nodes;
-  const cordon = cordonOf(nodes, machine);
-  if (isDrained) await cordonAndDrain(ctx, tools, machine.name, cordon === 'owner');
+  const mustUncordon = await drainIfNeeded(ctx, tools, input, change, reset);
+  // Only after the drain: until then nothing has changed, so there is nothing to resume.
+  const former = await saveRollbackState(
+    ctx,
+    remote,
+    formerState(input),
+    change.binaries.map(({ installPath }) => installPath),
+  );
+  const apply = () => applyOrRollBack(ctx, tools, input, change, { reset, former, mustUncordon });
+  const isBalanced = machine.role === 'control-plane' && stopsControlPlane(change);
+  await (isBalanced ? outOfRotation(ctx, tools, machine.name, apply) : apply());
+  if (mustUncordon) await uncordonNode(await tools.kube(ctx), machine.name);
+}
+
+/** Returns whether the cordon is quorate's, from this run or an interrupted one, and must be lifted afterwards. */
+async function drainIfNeeded(
+  ctx: Context,
+  tools: Toolbox,
+  input: GroupInput,
+  change: MachineChange,
+  reset: KubeletReset,
+): Promise<boolean> {
+  const { spec, observed, machine } = input;
+  if (!movesPods(input, change, reset)) return cordonOf(observed.kube?.nodes, machine) === 'change';
+  // A user may have cordoned the node since the plan was made.
+  const cordon = cordonOf(await readNodes(await tools.kube(ctx)), machine);
+  await cordonAndDrain(ctx, tools, machine.name, cordon === 'owner');
   const disruption = disruptionOf(spec, machine, change);
   // Another member may have failed while pods moved.
-  if (isDrained && disruption !== undefined) await tools.askGate(ctx, titleOf(input, change), disruption);
-  // Only after the drain: until then nothing has changed, so there is nothing to continue.
-  const replaced = change.binaries.map(({ installPath }) => installPath);
-  const former = await saveRollbackState(ctx, remote, formerState(input), replaced);
-  const isToUncordon = cordon === 'change' || (isDrained && cordon === 'none');
-  const work = async () => {
-    try {
-      const wanted = goodState(spec, machine, input);
-      await admitMember(ctx, tools, input, wanted);
-      await applyChange(ctx, tools, input, change, reset.files);
-      await waitUntilHealthy(ctx, tools, wanted);
-    } catch (error) {
-      const details = ctx.signal.aborted ? [] : await explainFailure(ctx, remote, machine, change);
-      // A killed run may have let the kubelet write any of them.
-      const stale = change.isResumed && isNode(machine) ? STATE_FILES : reset.files;
-      await rollBack(ctx, tools, input, { former, stale }, error);
-      if (isToUncordon) await uncordonNode(await tools.kube(ctx), machine.name).catch(() => {});
-      throw new QuorateError(
-        'ROLLED_BACK',
-        [messageOf(error), ...details, `${machine.name} was put back as it was`].join('\n'),
-        {
-          cause: error,
-          data: { machine: machine.name },
-        },
-      );
-    }
-    await discardRollbackState(ctx, remote);
-  };
-  const isBalanced = machine.role === 'control-plane' && stopsControlPlane(change);
-  await (isBalanced ? outOfRotation(ctx, tools, machine.name, work) : work());
-  if (isToUncordon) await uncordonNode(await tools.kube(ctx), machine.name);
+  if (disruption !== undefined) await tools.checkQuorumGate(ctx, titleOf(input, change), disruption);
+  return cordon !== 'owner';
+}
+
+interface PreparedMachine {
+  readonly reset: KubeletReset;
+  readonly former: HealthyState;
+  readonly mustUncordon: boolean;
+}
+
+/** Throws ROLLED_BACK if the machine is unhealthy after the change. */
+async function applyOrRollBack(
+  ctx: Context,
+  tools: Toolbox,
+  input: GroupInput,
+  change: MachineChange,
+  { reset, former, mustUncordon }: PreparedMachine,
+): Promise<void> {
+  const { spec, machine } = input;
+  const remote = tools.fleet.machine(machine.name);
+  try {
+    const wanted = wantedState(spec, machine, input);
+    await allowEtcdVersion(ctx, tools, input, wanted);
+    await applyChange(ctx, tools, input, change, reset.files);
+    await waitUntilHealthy(ctx, tools, wanted);
+  } catch (error) {
+    const details = ctx.signal.aborted ? [] : await explainFailure(ctx, remote, machine, change);
+    // An interrupted run may have let the kubelet write any of its state files.
+    const stale = change.isResumed && isNode(machine) ? STATE_FILES : reset.files;
+    await rollBack(ctx, tools, input, { former, stale }, error);
+    if (mustUncordon) await uncordonNode(await tools.kube(ctx), machine.name).catch(() => {});
+    throw new QuorateError(
+      'ROLLED_BACK',
+      [messageOf(error), ...details, `${machine.name} was put back as it was`].join('\n'),
+      {
+        cause: error,
+        data: { machine: machine.name },
+      },
+    );
+  }
+  await discardRollbackState(ctx, remote);
 }
 
 /** No kubelet may be newer than any API server. Throws VERSION_SKEW. */
-async function requireNewPlanes(ctx: Context, tools: Toolbox, spec: ClusterSpec): Promise<void> {
+async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox, spec: ClusterSpec): Promise<void> {
   const wanted = parseVersion(spec.kubernetesVersion);
   const planes = new Set(controlPlanes(spec).map(({ name }) => name));
   const old = (await readNodes(await tools.kube(ctx))).filter(({ name, version }) => {
@@ -154,7 +186,7 @@ async function requireNewPlanes(ctx: Context, tools: Toolbox, spec: ClusterSpec)
   });
 }
 
-function goodState(spec: ClusterSpec, machine: MachineSpec, input: GroupInput): HealthyState {
+function wantedState(spec: ClusterSpec, machine: MachineSpec, input: GroupInput): HealthyState {
   const isPlane = machine.role === 'control-plane';
   const pods = isPlane ? staticPodDigests(input) : undefined;
   return {
@@ -180,7 +212,7 @@ function formerState({ spec, observed, machine }: GroupInput): HealthyState {
 }
 
 /** Only an upgrade to another minor version of etcd, or the way back, has something to do here. */
-async function admitMember(
+async function allowEtcdVersion(
   ctx: Context,
   { fleet }: Toolbox,
   { spec, observed }: GroupInput,
@@ -208,7 +240,7 @@ async function rollBack(
   ctx.emit('warning', { text: `${name} is not good after its change and is put back as it was: ${reason}` });
   const remote = tools.fleet.machine(name);
   try {
-    await admitMember(ctx, tools, input, former);
+    await allowEtcdVersion(ctx, tools, input, former);
     // The old kubelet does not start with the state of the new one.
     await removeKubeletState(ctx, remote, stale);
     await restoreRollbackState(ctx, remote);

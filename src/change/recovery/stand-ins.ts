@@ -1,6 +1,5 @@
 // Stand-ins for permanently lost etcd members, on the machine of a member that is left (ADR 0013).
 import { componentVersions, requiredArtifacts } from '../../artifacts/catalog.ts';
-import { loadCa } from '../../certificates/pki/certificate.ts';
 import { peerAddress } from '../../cluster/etcd/members.ts';
 import { moveLeader, removeMember } from '../../cluster/etcd/membership.ts';
 import { readSurvivor, type SurvivingMember } from '../../cluster/etcd/survivors.ts';
@@ -13,6 +12,7 @@ import { STAND_IN_DATA_DIR, STAND_IN_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import endScript from '../../node/scripts/end-stand-ins.sh';
 import redirectToStandIns from '../../node/scripts/redirect-to-stand-ins.sh';
+import { loadCa } from '../../pki/certificate.ts';
 import { ETCD_PEER_PORT } from '../../spec/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';

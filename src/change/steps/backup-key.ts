@@ -1,6 +1,6 @@
 // Who can open backups: the recipients in cluster.yaml, else those that control planes already have, else the key of
 // the operator's host.
-import { makeIdentity } from '../../backup/archive/keys.ts';
+import { makeIdentity } from '../../backup-archive/keys.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';

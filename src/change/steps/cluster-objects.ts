@@ -1,10 +1,8 @@
-import { certificatePath } from '../../certificates/pki/names.ts';
 import { addonDigest, addonKey, stampAddon } from '../../cluster/kube/addons.ts';
 import { applyObject } from '../../cluster/kube/client.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
 import { joinedByHand } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { hasEnvoy } from '../../cluster/policies/envoy.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
@@ -18,7 +16,8 @@ import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
 import { monitoringObjects } from '../../node/monitoring/index.ts';
 import type { KubeObject } from '../../node/object.ts';
 import { scaledWorkload } from '../../node/slow-machines.ts';
-import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
+import { certificatePath } from '../../pki/names.ts';
+import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { SERVING_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { alertmanagerConfigSteps, expectedConfig, MONITORING_LANE } from './alertmanager-config.ts';
@@ -155,4 +154,18 @@ function kindsOf(objects: readonly KubeObject[]): string {
     .filter(({ kind }) => kind === 'DaemonSet' || kind === 'Deployment')
     .map(({ metadata }) => metadata?.name ?? '');
   return names.length === 0 ? [...new Set(objects.map(({ kind }) => kind))].join(', ') : `with ${names.join(', ')}`;
+}
+
+/** true: on all nodes. false: some node lacks it, or will. undefined: not known, so everything stays as it is. */
+export function hasEnvoy({ machines: planned, networking }: ClusterSpec, observed: Observed): boolean | undefined {
+  if (networking.cilium === undefined) return undefined;
+  const nodes = planned.filter(isNode).map(({ name }) => {
+    const { state, facts } = observed.machines[name] ?? {};
+    if (facts?.hasEnvoy !== undefined) return facts.hasEnvoy;
+    // Without an agent yet, it gets the image of this host.
+    const answers = facts !== undefined || state === 'absent';
+    return answers && observed.cachedEnvoy === false ? false : undefined;
+  });
+  if (nodes.includes(false)) return false;
+  return nodes.includes(undefined) ? undefined : true;
 }

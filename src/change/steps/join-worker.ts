@@ -1,12 +1,12 @@
-import { kubeletClient } from '../../certificates/pki/expected.ts';
-import { daysLeftByPath, expiredWords } from '../../certificates/pki/inspect.ts';
-import { kubeletConf } from '../../certificates/pki/kubeconfig.ts';
-import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../certificates/pki/names.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
+import { kubeletClient } from '../../pki/expected.ts';
+import { daysLeftByPath, expiredWords } from '../../pki/inspect.ts';
+import { kubeletConf } from '../../pki/kubeconfig.ts';
+import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { componentSteps, type GroupInput, groupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';

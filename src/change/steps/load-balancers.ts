@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { certificatePath } from '../../certificates/pki/names.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Component } from '../../node/component.ts';
@@ -8,6 +7,7 @@ import { keepalived } from '../../node/components/keepalived.ts';
 import { nginx } from '../../node/components/nginx.ts';
 import { ownServer } from '../../node/components/own-server.ts';
 import type { MachineFacts } from '../../node/facts.ts';
+import { certificatePath } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { componentSteps, groupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';

@@ -1,19 +1,14 @@
 // Updates the kubelets of joined nodes when the cluster's authorities change. Kubelets renew their own certificates,
 // but not with an authority that is about to lose its trust.
 
-import { type ExpectedCertificate, kubeletCertificates } from '../../certificates/pki/expected.ts';
-import { isIssuedBy, trustDigest } from '../../certificates/pki/inspect.ts';
-import { issueCertificates } from '../../certificates/pki/issue.ts';
-import { kubeletConf } from '../../certificates/pki/kubeconfig.ts';
-import {
-  certificatePath,
-  KUBELET_CLIENT_LINK,
-  KUBELET_CONF_PATH,
-  KUBELET_SERVER_LINK,
-} from '../../certificates/pki/names.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { MachineFacts } from '../../node/facts.ts';
+import { type ExpectedCertificate, kubeletCertificates } from '../../pki/expected.ts';
+import { isIssuedBy, trustDigest } from '../../pki/inspect.ts';
+import { issueCertificates } from '../../pki/issue.ts';
+import { kubeletConf } from '../../pki/kubeconfig.ts';
+import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';

@@ -1,5 +1,5 @@
 // Deletes snapshots of etcd that are not encrypted, once an encrypted backup is newer.
-import { firstIntact, listArchives } from '../../backup/archive/store.ts';
+import { firstIntact, listArchives } from '../../backup-archive/store.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';

@@ -1,6 +1,5 @@
 // Registers a node again whose object was deleted while its machine runs.
 import type { V1Pod } from '@kubernetes/client-node';
-import { KUBELET_SERVER_LINK } from '../../certificates/pki/names.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { deletePod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
@@ -9,6 +8,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import { podNetworkOf } from '../../node/cni.ts';
+import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';

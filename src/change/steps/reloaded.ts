@@ -1,13 +1,13 @@
 // Waits until new certificates are in use: ports present them, and programs that read theirs only once have
 // restarted.
 
-import type { ExpectedCertificate } from '../../certificates/pki/expected.ts';
-import { servedPort } from '../../certificates/pki/inventory.ts';
-import { READ_AT_START, servingPorts } from '../../certificates/pki/serving.ts';
 import { readServing } from '../../cluster/observe/served.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
+import type { ExpectedCertificate } from '../../pki/expected.ts';
+import { servedPort } from '../../pki/inventory.ts';
+import { READ_AT_START, servingPorts } from '../../pki/serving.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 

@@ -1,5 +1,8 @@
 // How far a rotation is, according to the files on machines.
 
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { MachineFacts } from '../../node/facts.ts';
 import {
   furthest,
   keptPath,
@@ -9,11 +12,8 @@ import {
   type RotationState,
   rotatedPaths,
   stateOfDigest,
-} from '../../certificates/pki/rotation.ts';
-import { sharedPathsOf, sharingMachines } from '../../certificates/pki/shared.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
-import { QuorateError } from '../../core/errors.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+} from '../../pki/rotation.ts';
+import { sharedPathsOf, sharingMachines } from '../../pki/shared.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export const ROTATION_COMMANDS: Readonly<Record<RotationKind, string>> = {

@@ -1,6 +1,4 @@
 import type { V1CertificateSigningRequest } from '@kubernetes/client-node';
-import { daysLeftByPath } from '../../certificates/pki/inspect.ts';
-import { KUBELET_SERVER_LINK } from '../../certificates/pki/names.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -9,6 +7,8 @@ import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import approveScript from '../../node/scripts/approve-kubelet-serving-certificates.sh';
+import { daysLeftByPath } from '../../pki/inspect.ts';
+import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import { SERVING_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';

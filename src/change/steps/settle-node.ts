@@ -1,15 +1,15 @@
-import type { V1Pod } from '@kubernetes/client-node';
-import { BOOTSTRAP_KUBELET_CONF_PATH, KUBELET_CONF_PATH } from '../../certificates/pki/names.ts';
+import type { V1Pod, V1Toleration } from '@kubernetes/client-node';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import { markText, patchNode, wrongMarks } from '../../cluster/kube/nodes.ts';
-import { isEndedBy, podsEndedBy } from '../../cluster/kube/taints.ts';
+import { fateOf, isOfDaemonSet, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isSameTaint, nodeLabels, nodeTaints, unwantedMarks } from '../../node/node-labels.ts';
+import { BOOTSTRAP_KUBELET_CONF_PATH, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { MachineSpec, Taint } from '../../spec/types.ts';
 import { endingLines } from '../machine/moving-pods.ts';
 import type { Step } from '../step.ts';
@@ -99,4 +99,30 @@ function tokenSteps(machine: MachineSpec, observed: Observed): Step[] {
       },
     },
   ];
+}
+
+/** True when a pod does not bear one of these taints, or only for a while. Taints of other effects end no pod. */
+export function isEndedBy({ spec }: V1Pod, taints: readonly Taint[]): boolean {
+  return taints.some(
+    (taint) => taint.effect === 'NoExecute' && !spec?.tolerations?.some((toleration) => tolerates(toleration, taint)),
+  );
+}
+
+/** k8s.io/component-helpers scheduling/corev1/helpers.go, and core/v1/toleration.go, ToleratesTaint. */
+function tolerates({ key, operator, value, effect, tolerationSeconds }: V1Toleration, taint: Taint): boolean {
+  if (tolerationSeconds !== undefined) return false;
+  if (effect && effect !== taint.effect) return false;
+  if (key && key !== taint.key) return false;
+  return operator === 'Exists' || (Boolean(key) && (value ?? '') === (taint.value ?? ''));
+}
+
+/**
+ * The pods of a node that these taints would end, those of DaemonSets included: an eviction moves the others first.
+ * Throws KUBE_FAILED, API_UNREACHABLE.
+ */
+export async function podsEndedBy(kube: KubeClient, node: string, taints: readonly Taint[]): Promise<readonly V1Pod[]> {
+  if (!taints.some(({ effect }) => effect === 'NoExecute')) return [];
+  return (await podsOnNode(kube, node)).filter(
+    (pod) => (fateOf(pod) !== 'skip' || isOfDaemonSet(pod)) && isEndedBy(pod, taints),
+  );
 }

@@ -1,7 +1,7 @@
 // The backup before an upgrade: the way back when a rollback is not possible any more.
-import { withoutSuffix } from '../../backup/archive/format.ts';
-import { healthyMachines, runBackupUnit } from '../../backup/archive/run-unit.ts';
-import { listArchives } from '../../backup/archive/store.ts';
+import { withoutSuffix } from '../../backup-archive/format.ts';
+import { healthyMachines, runBackupUnit } from '../../backup-archive/run-unit.ts';
+import { listArchives } from '../../backup-archive/store.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../core/errors.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
-import { run as runUp, UP_OPTIONS, WHAT_UP_DOES } from './up.ts';
+import { runUp, UP_OPTIONS, WHAT_UP_DOES } from '../operations/run-up.ts';
 
 export const command: CommandDefinition = {
   kind: 'Up',

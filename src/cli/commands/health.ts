@@ -15,6 +15,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
 import { parseDuration } from '../duration.ts';
 import { noteLines } from '../render/notes.ts';
+import { renderConditions } from '../screens/conditions.ts';
 
 interface HealthFlags {
   readonly wait?: number | true;
@@ -87,14 +88,4 @@ function render({ cluster, conditions, healthy, notes }: HealthReport, theme: Th
     ? theme.style.green(`cluster ${cluster} is healthy`)
     : theme.style.red(`cluster ${cluster} is not healthy: ${failures} of ${conditions.length} conditions fail`);
   return [renderConditions(conditions, theme), ...noteLines(notes, theme), '', verdict].join('\n');
-}
-
-/** One condition a line. */
-export function renderConditions(conditions: readonly CheckedCondition[], { style, glyphs }: Theme): string {
-  const signs = {
-    ok: style.green(glyphs.ok),
-    failed: style.red(glyphs.failed),
-    skipped: style.dim(glyphs.skipped),
-  } as const;
-  return conditions.map(({ state, title, detail }) => `${signs[state]} ${title}  ${style.dim(detail)}`).join('\n');
 }

@@ -1,7 +1,8 @@
 // Every command, in the order of the help. A command is one module, read from top to bottom:
 //   `command`    its help, arguments and options; its name and summary are in the list below
-//   a function   does the work and returns data, without a terminal; tests and other commands call it
+//   a function   does the work and returns data, without a terminal; tests call it
 //   `run`        calls that function with what the user typed, and says how the result is printed
+// No command imports another: shared work is in ../operations/, and shared drawing in ../screens/.
 // Commands behind a common word are a folder, whose index.ts lists them as this file does (etcd/index.ts).
 // A module is loaded only when its command is called or its help is shown, so it imports all it needs statically.
 import type { CommandNode } from '../command.ts';

@@ -1,15 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { InvalidArgumentError, Option } from 'commander';
 import { replaceUserFile } from '../../core/atomic-file.ts';
-import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
-import { thisHost } from '../../doctor/host/index.ts';
-import { readRoutes } from '../../doctor/host/networks.ts';
-import { listLocalClusters } from '../../machines/local/index.ts';
 import { freeSubnet, type InitOptions, renderClusterYaml } from '../../spec/init.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
 import { DEFAULT_FILE } from '../global-options.ts';
+import { usedNetworks } from '../operations/used-networks.ts';
 import { SCHEMA_FILE } from '../version.ts';
 
 export const command: CommandDefinition = {
@@ -87,14 +84,4 @@ async function writeNew(file: string, content: string, force: boolean): Promise<
       cause,
     });
   }
-}
-
-/** Networks that this host has a route to, and those of its stopped clusters. */
-export async function usedNetworks(ctx: Context): Promise<string[]> {
-  const routes = (await readRoutes(ctx, thisHost())) ?? [];
-  const clusters = await listLocalClusters();
-  return [
-    ...routes.map(({ destination }) => destination),
-    ...clusters.flatMap(({ spec }) => spec.machineNetwork?.subnet ?? []),
-  ];
 }

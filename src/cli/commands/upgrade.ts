@@ -17,8 +17,8 @@ import { withV } from '../../spec/versions.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
 import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import { up } from '../operations/up.ts';
 import { type UpgradeTarget, upgradeTargets } from '../upgrade-targets.ts';
-import { up } from './up.ts';
 
 export const command: CommandDefinition = {
   kind: 'Upgrade',

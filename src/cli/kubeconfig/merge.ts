@@ -4,11 +4,11 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parse } from 'yaml';
-import { contextName } from '../../certificates/pki/kubeconfig.ts';
 import { replaceUserFile } from '../../core/atomic-file.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { decodeText, readUserText } from '../../core/user-text.ts';
+import { contextName } from '../../pki/kubeconfig.ts';
 import { KubeconfigDocument, SECTIONS } from './document.ts';
 import type { Kubeconfig } from './of-cluster.ts';
 

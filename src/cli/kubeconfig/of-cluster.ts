@@ -1,10 +1,10 @@
 import { parse } from 'yaml';
-import { contextName } from '../../certificates/pki/kubeconfig.ts';
 import { openFleet } from '../../change/open-cluster.ts';
 import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { writeYaml } from '../../core/yaml.ts';
+import { contextName } from '../../pki/kubeconfig.ts';
 import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
 
 /** kubeadm's kubeconfig for people, which RBAC applies to, unlike super-admin.conf. */

@@ -1,11 +1,11 @@
 // The options of `quorate kubeconfig --for`, and the kubeconfig that they make.
 import { Option } from 'commander';
-import type { KeyPair } from '../../certificates/pki/certificate.ts';
-import { certificateUser, contextName } from '../../certificates/pki/kubeconfig.ts';
 import { type Access, type AccessRequest, GROUP_PREFIX, isInternal } from '../../cluster/kube/access.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { SHORTEST_TTL_MS } from '../../cluster/kube/client-certificate.ts';
 import { QuorateError } from '../../core/errors.ts';
+import type { KeyPair } from '../../pki/certificate.ts';
+import { certificateUser, contextName } from '../../pki/kubeconfig.ts';
 import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
 import { parseDuration } from '../duration.ts';
 import { writeKubeconfig } from './of-cluster.ts';

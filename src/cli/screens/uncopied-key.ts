@@ -1,4 +1,4 @@
-import type { UncopiedKey } from '../../backup/archive/keys.ts';
+import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 
 /** What the owner of a key without a copy has to read, and the commands. */

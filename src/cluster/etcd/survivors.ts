@@ -1,10 +1,11 @@
 // Members asked one by one, when there is no quorum.
-import { certificatePath, keyPath } from '../../certificates/pki/names.ts';
+
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/etcd.ts';
+import { certificatePath, keyPath } from '../../pki/names.ts';
 import { type EndpointStatus, etcdctl, parseJson, toHex, toStatus } from './etcdctl.ts';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 

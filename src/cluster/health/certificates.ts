@@ -1,12 +1,12 @@
 // The conditions of certificates that will go on working: what `quorate certs check` asks, from a survey of all
 // machines. Pure.
 
-import { leavesOf, localServer } from '../../certificates/pki/expected.ts';
-import { trustDigest } from '../../certificates/pki/inspect.ts';
-import type { CertificateRow, MissingCertificate, ServedPort } from '../../certificates/pki/inventory.ts';
-import { certificatePath, KUBELET_CONF_PATH, SHARED_PATHS } from '../../certificates/pki/names.ts';
-import { type CertificateProblem, RENEW_BELOW_DAYS } from '../../certificates/pki/problems.ts';
 import type { RenewalState } from '../../node/facts.ts';
+import { leavesOf, localServer } from '../../pki/expected.ts';
+import { trustDigest } from '../../pki/inspect.ts';
+import type { CertificateRow, MissingCertificate, ServedPort } from '../../pki/inventory.ts';
+import { certificatePath, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
+import { type CertificateProblem, RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { KubeconfigFacts } from '../observe/served.ts';
 import { type CheckedCondition, type ConditionResult, expectNone, failed, skipped } from './condition.ts';

@@ -1,10 +1,10 @@
 // The conditions of a healthy cluster, from the machines up. The first that fails usually causes those after it.
 
-import { daysLeftByPath, expiredWords } from '../../certificates/pki/inspect.ts';
-import { RENEW_BELOW_DAYS } from '../../certificates/pki/problems.ts';
 import { findByName } from '../../core/per-object.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import { driftOn, idleUnitsOn } from '../../node/catalogue.ts';
+import { daysLeftByPath, expiredWords } from '../../pki/inspect.ts';
+import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';

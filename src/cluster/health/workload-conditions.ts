@@ -1,11 +1,11 @@
 // What goes wrong while etcd is healthy, with the command that fixes it.
 
 import { createHash } from 'node:crypto';
-import { daysLeftByPath } from '../../certificates/pki/inspect.ts';
 import { findByName } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
+import { daysLeftByPath } from '../../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { wayPast } from '../kube/admission.ts';
 import { CORDON_MARK } from '../kube/cordon.ts';

@@ -5,12 +5,12 @@
 import { randomBytes } from 'node:crypto';
 import type { V1ClusterRoleBinding, V1RoleBinding } from '@kubernetes/client-node';
 import { z } from 'zod';
-import type { KeyPair } from '../../certificates/pki/certificate.ts';
-import { caHash, certificatesIn, inspectCertificate, isIssuedBy } from '../../certificates/pki/inspect.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { clusterRoleBinding } from '../../node/addons/rbac.ts';
 import type { KubeObject } from '../../node/object.ts';
+import type { KeyPair } from '../../pki/certificate.ts';
+import { caHash, certificatesIn, inspectCertificate, isIssuedBy } from '../../pki/inspect.ts';
 import { didYouMean } from '../../spec/suggest.ts';
 import { applyObject, httpStatus, type KubeClient } from './client.ts';
 import { newClientCertificate } from './client-certificate.ts';

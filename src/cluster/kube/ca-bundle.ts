@@ -1,7 +1,7 @@
 // What pods trust: the ConfigMap kube-root-ca.crt of every namespace, which the controller-manager keeps, and who
 // read it before it changed.
 import type { V1OwnerReference, V1Pod } from '@kubernetes/client-node';
-import { trustDigest } from '../../certificates/pki/inspect.ts';
+import { trustDigest } from '../../pki/inspect.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
 import type { KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';

@@ -1,14 +1,9 @@
 // Client certificates that the cluster signs (API group certificates.k8s.io). Only public keys are sent.
 import type { V1CertificateSigningRequest } from '@kubernetes/client-node';
-import {
-  certificateRequest,
-  type KeyPair,
-  type LeafRequest,
-  newPrivateKey,
-} from '../../certificates/pki/certificate.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
+import { certificateRequest, type KeyPair, type LeafRequest, newPrivateKey } from '../../pki/certificate.ts';
 import type { KubeClient } from './client.ts';
 
 const SIGNER = 'kubernetes.io/kube-apiserver-client';

@@ -3,10 +3,10 @@
 import https from 'node:https';
 import tls from 'node:tls';
 import type { KubeConfig, KubernetesObject, KubernetesObjectApi } from '@kubernetes/client-node';
-import { inTurns } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
+import { Semaphore } from '../../core/semaphore.ts';
 import { abortError, sleep } from '../../core/wait.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { ApiRoute } from './api-route.ts';
@@ -75,7 +75,7 @@ export async function createKubeClient(
       },
     ],
   });
-  const inTurn = inTurns(isOverSsh ? REQUESTS_OVER_SSH : Number.POSITIVE_INFINITY);
+  const requests = new Semaphore(isOverSsh ? REQUESTS_OVER_SSH : Number.POSITIVE_INFINITY);
   let isBroken = false;
   return {
     server,
@@ -86,7 +86,7 @@ export async function createKubeClient(
     isBroken: () => isBroken,
     request: async (what, work) => {
       try {
-        return await inTurn(() => request(ctx, server, what, work));
+        return await requests.use({}, () => request(ctx, server, what, work));
       } catch (error) {
         isBroken ||= hasCode(error, 'API_UNREACHABLE');
         throw error;

@@ -1,9 +1,9 @@
-import { daysLeftByPath, expiredWords } from '../../certificates/pki/inspect.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { daysLeftByPath, expiredWords } from '../../pki/inspect.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { apiRouteTo } from './api-route.ts';
 import { createKubeClient, type KubeClient } from './client.ts';

@@ -2,12 +2,12 @@
 // ports are open to peers only, and those of scheduler and controller-manager are asked where no firewall is in
 // between.
 
-import type { ServingPort } from '../../certificates/pki/serving.ts';
 import type { Context } from '../../core/context.ts';
 import { fromBase64 } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import serving from '../../node/scripts/serving.sh';
+import type { ServingPort } from '../../pki/serving.ts';
 
 /** A kubeconfig on a machine, without what is secret in it. */
 export interface KubeconfigFacts {

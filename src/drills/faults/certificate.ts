@@ -1,9 +1,9 @@
 // A component serves with an expired certificate.
 import { basename } from 'node:path';
-import { expectedCertificates } from '../../certificates/pki/expected.ts';
-import { issueCertificates } from '../../certificates/pki/issue.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
 import type { Context } from '../../core/context.ts';
+import { expectedCertificates } from '../../pki/expected.ts';
+import { issueCertificates } from '../../pki/issue.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import certificateExpiredScript from '../scripts/certificate-expired.sh';
 import { type ActiveFault, type Fault, type FaultOptions, textOption } from './fault.ts';

@@ -1,7 +1,6 @@
 // Registers and a set in etcd, written and read on each member. During a drill through etcd's JSON gateway (bytes are
 // base64, 64-bit numbers are strings); before and after it with etcdctl.
 import tls from 'node:tls';
-import { certificatePath, keyPath } from '../../certificates/pki/names.ts';
 import { LARGE_REQUEST } from '../../cluster/etcd/deadline.ts';
 import { etcdctl, fromFirstMember, toHex } from '../../cluster/etcd/etcdctl.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../../cluster/etcd/hash-kv.ts';
@@ -9,6 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { certificatePath, keyPath } from '../../pki/names.ts';
 import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';

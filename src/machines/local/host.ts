@@ -1,4 +1,6 @@
 // Prepares this host for a cluster with local machines, and undoes it.
+
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { runCommand } from '../../core/command.ts';
@@ -7,10 +9,9 @@ import { QuorateError } from '../../core/errors.ts';
 import { withLock } from '../../core/lock.ts';
 import { runtimeDir } from '../../core/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { mountTree, unmountTree } from './cgroup-tree.ts';
 import { removeClusterGroups } from './cgroups.ts';
 import { removeTree } from './disk.ts';
-import { readHostFacts } from './host-facts.ts';
+import { OWN_TREE, readHostFacts, v2Root } from './host-facts.ts';
 import {
   hostModules,
   isRoot,
@@ -107,4 +108,20 @@ export async function tearDownHost(ctx: Context, cluster: string): Promise<void>
     await restoreSysctls(ctx);
     await unmountTree(ctx);
   });
+}
+
+const treePath = () => join(runtimeDir(), 'cgroup');
+
+/** Idempotent. Kernels without cgroup v2 stay as they are; `doctor` refuses Cilium there. */
+export async function mountTree(ctx: Context): Promise<void> {
+  if (v2Root((await readHostFacts()).cgroup) !== undefined) return;
+  await mkdir(treePath(), { recursive: true });
+  await runCommand(ctx, ['mount', '-t', 'cgroup2', OWN_TREE, treePath()], { allowFailure: true });
+}
+
+/** Idempotent. */
+export async function unmountTree(ctx: Context): Promise<void> {
+  const { cgroup } = await readHostFacts();
+  if (cgroup.version === 'v1' && cgroup.hierarchies.some(({ name }) => name === OWN_TREE))
+    await runCommand(ctx, ['umount', treePath()], { allowFailure: true });
 }

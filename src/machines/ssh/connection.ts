@@ -3,13 +3,13 @@ import { dirname } from 'node:path';
 import { type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { Semaphore } from '../../core/semaphore.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { CONNECT_TIMEOUT_S, configArgv, controlArgv, isStrict, sshArgv } from './client.ts';
 import { loginError, unreachable } from './failures.ts';
 import { LOGIN_PROBE, SSH_FAILED, START_MARK } from './remote-command.ts';
-import { Slots } from './slots.ts';
 import { makeSocketDirectory, type SshTarget, socketPath } from './target.ts';
 
 /** sshd allows 10 sessions on a connection (sshd_config(5)), and another quorate may share it. */
@@ -23,14 +23,14 @@ const LOCAL_DEADLINE_MS = 10_000;
 /** Logs in on first use, and again when the connection is dead. */
 export class Connection {
   readonly target: SshTarget;
-  readonly #sessions = new Slots(SESSIONS_PER_HOST);
-  readonly #processes: Slots;
+  readonly #sessions = new Semaphore(SESSIONS_PER_HOST);
+  readonly #processes: Semaphore;
   #answeredMs = 0;
   #login: Promise<void> | undefined;
   #knownHostsOnly: boolean | undefined;
 
   /** `processes` limits the ssh processes of all connections. */
-  constructor(target: SshTarget, processes: Slots) {
+  constructor(target: SshTarget, processes: Semaphore) {
     this.target = target;
     this.#processes = processes;
   }

@@ -1,7 +1,8 @@
 // Machines that others own, reached with OpenSSH. quorate has no power over them.
+
+import { Semaphore } from '../../core/semaphore.ts';
 import type { MachineDriver } from '../machine.ts';
 import { Connection } from './connection.ts';
-import { Slots } from './slots.ts';
 import { sshMachine } from './ssh-machine.ts';
 import { socketPath, sshTarget } from './target.ts';
 
@@ -9,7 +10,7 @@ import { socketPath, sshTarget } from './target.ts';
 const MAX_PROCESSES = 32;
 
 export function createSshDriver(): MachineDriver {
-  const processes = new Slots(MAX_PROCESSES);
+  const processes = new Semaphore(MAX_PROCESSES);
   const connections = new Map<string, Connection>();
   return {
     kind: 'ssh',

@@ -1,5 +1,5 @@
 // What kubeadm's phases bootstrap-token, upload-config and kubelet-finalize write, with the same names.
-import { CLUSTER_ADMINS } from '../../certificates/pki/names.ts';
+import { CLUSTER_ADMINS } from '../../pki/names.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { TOKEN_GROUP } from '../bootstrap-token.ts';
 import { clusterKubeletConfiguration } from '../components/kubelet.ts';

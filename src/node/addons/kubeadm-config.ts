@@ -1,5 +1,5 @@
 import { imageReference } from '../../artifacts/catalog.ts';
-import { certificatePath, keyPath } from '../../certificates/pki/names.ts';
+import { certificatePath, keyPath } from '../../pki/names.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import { clientURL, etcdExtraFlags } from '../etcd.ts';
 import { apiServerExtraFlags, apiServerExtraMounts } from '../kube-apiserver.ts';

@@ -1,9 +1,9 @@
 // Backups that control planes make by themselves (ADR 0012).
 import { imageReference } from '../../artifacts/catalog.ts';
-import { certificatePath, keyPath } from '../../certificates/pki/names.ts';
-import { sharedPathsOf } from '../../certificates/pki/shared.ts';
 import { perObject } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';
+import { certificatePath, keyPath } from '../../pki/names.ts';
+import { sharedPathsOf } from '../../pki/shared.ts';
 import { ARCHIVE_SUFFIXES, CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
 import { clusterFileText } from '../../spec/export.ts';
 import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';

@@ -1,5 +1,5 @@
 // The user that etcd runs as, and what that user has to read.
-import { ETCD_PKI_DIR } from '../../certificates/pki/names.ts';
+import { ETCD_PKI_DIR } from '../../pki/names.ts';
 import { type Component, PLACES, unitPath } from '../component.ts';
 import { ETCD_ID } from '../etcd.ts';
 import { scriptFile, textFile } from '../file.ts';

@@ -1,5 +1,5 @@
 // etcd as a systemd service, with the flags of the static pod but for the paths of its certificates.
-import { certificatePath } from '../../certificates/pki/names.ts';
+import { certificatePath } from '../../pki/names.ts';
 import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
 import { etcdFlags } from '../etcd.ts';
 import { textFile } from '../file.ts';

@@ -1,6 +1,6 @@
 // The load balancer for the API servers: TCP passthrough at the virtual IP.
 
-import { certificatePath } from '../../certificates/pki/names.ts';
+import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT, HAPROXY_METRICS_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { balancerDropIn, CONNECT_TIMEOUT_MS, maxConnections, virtualIp } from '../balancing.ts';

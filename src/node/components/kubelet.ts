@@ -6,7 +6,7 @@ import {
   KUBELET_CLIENT_LINK,
   KUBELET_CONF_PATH,
   KUBELET_SERVER_LINK,
-} from '../../certificates/pki/names.ts';
+} from '../../pki/names.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
 import { KUBELET_SHUTDOWN, SHARED_DISK } from '../../spec/kubelet-values.ts';
 import { differsIn } from '../../spec/local-differences.ts';

@@ -1,7 +1,7 @@
 // A control plane's way to the API past a load balancer that cannot send a client back to itself. It serves everything
 // that uses the endpoint there: kube-proxy, flannel, Cilium, kubectl. The kubelet, the controller manager and the
 // scheduler have the address of their own API server anyway.
-import { certificatePath } from '../../certificates/pki/names.ts';
+import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';

@@ -1,8 +1,8 @@
 // Renewal without quorate: the machines that hold authorities' keys renew their own certificates before they expire.
-import { expectedCertificates } from '../../certificates/pki/expected.ts';
-import { certificatePath, PKI_DIR } from '../../certificates/pki/names.ts';
-import { RENEW_BELOW_DAYS } from '../../certificates/pki/problems.ts';
-import { servingPorts } from '../../certificates/pki/serving.ts';
+import { expectedCertificates } from '../../pki/expected.ts';
+import { certificatePath, PKI_DIR } from '../../pki/names.ts';
+import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
+import { servingPorts } from '../../pki/serving.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACES, timerUnit, unitPath } from '../component.ts';

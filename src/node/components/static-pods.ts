@@ -1,5 +1,5 @@
 // etcd, API server, controller-manager and scheduler of a control plane, which its kubelet runs from manifests.
-import { KUBERNETES_DIR } from '../../certificates/pki/names.ts';
+import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { admissionConfig, auditPolicy, authenticationConfig } from '../api-server-config.ts';
 import { type Component, type NodeInput, PLACES } from '../component.ts';
 import { etcdPod } from '../etcd.ts';

@@ -1,6 +1,6 @@
 // Controls of section 2: etcd.
 
-import { certificatePath } from '../../certificates/pki/names.ts';
+import { certificatePath } from '../../pki/names.ts';
 import { controlPlanes } from '../../spec/types.ts';
 import { ETCD_MACHINES, judged, type MachineControl, unseen } from '../control.ts';
 import { areSet, isNotSetTo, isSetTo } from './flags.ts';

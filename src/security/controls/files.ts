@@ -1,7 +1,8 @@
 // Controls 1.1 and 4.1: who can read and change files on machines.
-import { certificatePath, KUBELET_CONF_PATH, PKI_DIR } from '../../certificates/pki/names.ts';
+
 import { shellJoin } from '../../core/text.ts';
 import { ETCD_DATA_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
+import { certificatePath, KUBELET_CONF_PATH, PKI_DIR } from '../../pki/names.ts';
 import {
   CONTROL_PLANES,
   type ControlPlace,

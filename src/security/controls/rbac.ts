@@ -1,6 +1,7 @@
 // Controls 5.1: rights of people and workloads. Those of Kubernetes and of quorate do not count.
-import { SYSTEM_MASTERS } from '../../certificates/pki/names.ts';
+
 import { count } from '../../core/terminal/format.ts';
+import { SYSTEM_MASTERS } from '../../pki/names.ts';
 import { type ClusterControl, judged, type SeenCluster, someOf } from '../control.ts';
 import { type Pod, userPods } from '../objects.ts';
 import { boundTo, holdersOf, type Permission, wildcardRoles } from '../permissions.ts';

@@ -6,7 +6,7 @@ import { hasIPv6 } from '../syntax.ts';
 import { isHostName } from './names.ts';
 import { insideNetwork } from './networks.ts';
 import { isExternal } from './roles.ts';
-import { ENDPOINT, type MachineView, type SpecView, VIRTUAL_IP } from './view.ts';
+import { type CheckedMachine, ENDPOINT, type SpecView, VIRTUAL_IP } from './view.ts';
 
 export function* checkEndpoint(view: SpecView): Iterable<Finding> {
   const { endpoint, vip } = view;
@@ -78,7 +78,7 @@ function* checkVip(view: SpecView, vip: string): Iterable<Finding> {
 
 /** Each machine needs an address of its own. */
 export function* checkAddresses(view: SpecView): Iterable<Finding> {
-  const owners = new Map<string, MachineView>();
+  const owners = new Map<string, CheckedMachine>();
   const suggest = addressSuggester(view);
   for (const machine of view.machines) {
     const { address, path, driver, draft } = machine;
@@ -103,13 +103,13 @@ export function* checkAddresses(view: SpecView): Iterable<Finding> {
   }
 }
 
-function clash(machine: MachineView, owner: MachineView, address: string): string {
+function clash(machine: CheckedMachine, owner: CheckedMachine, address: string): string {
   const how =
     owner.isAddressWritten || owner.driver === 'ssh' ? '' : ', which got it because it has no address in the file';
   return `address ${address} of ${machine.title} is already the address of ${owner.title}${how}`;
 }
 
-function* missingAddress(view: SpecView, machine: MachineView): Iterable<Finding> {
+function* missingAddress(view: SpecView, machine: CheckedMachine): Iterable<Finding> {
   const { driver, path, title, role } = machine;
   if (driver === 'ssh' && typeof machine.draft.ssh?.host === 'string') {
     const { host } = machine.draft.ssh;

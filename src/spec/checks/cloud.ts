@@ -1,5 +1,5 @@
 import { type Finding, invalid, type SpecPath } from '../problem.ts';
-import { listNames, type MachineView, type SpecView } from './view.ts';
+import { type CheckedMachine, listNames, type SpecView } from './view.ts';
 
 const CLOUD: SpecPath = ['spec', 'cloud'];
 const INSTANCE = /^aws:\/\/\/([^/]+)\/i-[0-9a-f]+$/;
@@ -24,7 +24,7 @@ export function* checkCloud({ spec, machines }: SpecView): Iterable<Finding> {
   for (const node of nodes) yield* checkInstance(node);
 }
 
-function* checkInstance({ draft, path, title }: MachineView): Iterable<Finding> {
+function* checkInstance({ draft, path, title }: CheckedMachine): Iterable<Finding> {
   if (typeof draft.providerID !== 'string') return;
   const zone = INSTANCE.exec(draft.providerID)?.[1];
   if (zone === undefined) {

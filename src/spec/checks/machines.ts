@@ -1,6 +1,6 @@
 import { type Finding, invalid, warning } from '../problem.ts';
 import { isQualifiedName, parseMemory } from '../syntax.ts';
-import { driversOf, groupBy, listNames, MACHINES, type MachineView, type SpecView } from './view.ts';
+import { type CheckedMachine, driversOf, groupBy, listNames, MACHINES, type SpecView } from './view.ts';
 
 /** Each machine has one driver, and all have the same. */
 export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {
@@ -38,7 +38,7 @@ const OWN_FIELDS: ReadonlyMap<string, string> = new Map([
   ['kubernetes.io/hostname', 'name'],
 ]);
 
-function* checkLabels({ draft, path, title }: MachineView): Iterable<Finding> {
+function* checkLabels({ draft, path, title }: CheckedMachine): Iterable<Finding> {
   for (const key of Object.keys(draft.labels ?? {})) {
     const place = [...path, 'labels', key];
     const field = OWN_FIELDS.get(key);
@@ -54,7 +54,7 @@ function* checkLabels({ draft, path, title }: MachineView): Iterable<Finding> {
 
 const KEY_FIX = 'write name or example.com/name: a name of at most 63 letters, digits, -, _ and .';
 
-function* checkTaints({ draft, path, title }: MachineView): Iterable<Finding> {
+function* checkTaints({ draft, path, title }: CheckedMachine): Iterable<Finding> {
   const seen = new Set<string>();
   for (const [index, taint] of (draft.taints ?? []).entries()) {
     if (typeof taint?.key !== 'string') continue;

@@ -2,7 +2,7 @@
 import { count as counted } from '../../core/terminal/format.ts';
 import { type Finding, invalid, warning } from '../problem.ts';
 import { MAX_VOTERS, quorum, tolerance } from '../voters.ts';
-import { groupBy, listNames, MACHINES, type MachineView, PREFER_LOCAL, type SpecView } from './view.ts';
+import { type CheckedMachine, groupBy, listNames, MACHINES, PREFER_LOCAL, type SpecView } from './view.ts';
 
 /** With stacked etcd, each control plane is a voter. */
 export function* checkControlPlaneCount(view: SpecView): Iterable<Finding> {
@@ -74,7 +74,7 @@ export function* checkZones(view: SpecView): Iterable<Finding> {
   }
 }
 
-function controlPlanesOf(view: SpecView): readonly MachineView[] {
+function controlPlanesOf(view: SpecView): readonly CheckedMachine[] {
   return view.machines.filter(({ role }) => role === 'control-plane');
 }
 
@@ -127,9 +127,9 @@ export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkBalancerZones(balancers: readonly MachineView[], { machines }: SpecView): Iterable<Finding> {
+function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }: SpecView): Iterable<Finding> {
   const planes = machines.filter(({ role }) => role === 'control-plane');
-  const zonesOf = (group: readonly MachineView[]) => groupBy(group, ({ draft }) => draft.zone ?? undefined);
+  const zonesOf = (group: readonly CheckedMachine[]) => groupBy(group, ({ draft }) => draft.zone ?? undefined);
   const [zone, ...others] = zonesOf(balancers).keys();
   if (zone === undefined || others.length > 0 || zonesOf(planes).size < 2) return;
   const message =

@@ -12,7 +12,7 @@ type SpecDraft = NonNullable<Draft<ClusterInput['spec']>>;
 type MachineDraft = NonNullable<Draft<ClusterInput['spec']['machines'][number]>>;
 
 /** An entry of spec.machines. */
-export interface MachineView {
+export interface CheckedMachine {
   readonly path: SpecPath;
   /** Its name, or its number in the list. */
   readonly title: string;
@@ -37,7 +37,7 @@ export interface SpecView {
   /** The /24 of local and fake machines. */
   readonly machineNetwork: Cidr | undefined;
   readonly gateway: string | undefined;
-  readonly machines: readonly MachineView[];
+  readonly machines: readonly CheckedMachine[];
   /** The role of every machine is known, so they can be counted. */
   readonly areRolesKnown: boolean;
   /** 2026-12-20; undefined if it does not matter. */
@@ -117,7 +117,7 @@ function machineView(
   index: number,
   driver: DriverKind | undefined,
   address: string | undefined,
-): MachineView {
+): CheckedMachine {
   return {
     path: [...MACHINES, index],
     title: draft.name ?? `machine ${index + 1}`,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readRegistryAccess } from '../../../src/artifacts/download/registry-access.ts';
-import { createCa } from '../../../src/certificates/pki/certificate.ts';
+import { createCa } from '../../../src/pki/certificate.ts';
 import type { RegistriesSpec } from '../../../src/spec/types.ts';
 import { recordingContext } from '../../helpers/context.ts';
 

@@ -12,7 +12,7 @@ import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { recipeOfBinary } from '../../../src/artifacts/recipes.ts';
 import { trustedRoot } from '../../../src/artifacts/signatures/trusted-root.ts';
 import type { Artifact, BinaryArtifact, ImageArtifact } from '../../../src/artifacts/types.ts';
-import { show } from '../../../src/cli/commands/artifacts/list.ts';
+import { show } from '../../../src/cli/commands/artifacts/shared.ts';
 import { packFiles } from '../../../src/core/tar.ts';
 import type { RegistriesSpec } from '../../../src/spec/types.ts';
 import { type Place, startServer } from '../../helpers/downloads.ts';

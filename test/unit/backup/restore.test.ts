@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { bumpFor, highestRevision, REVISION_BUMP } from '../../../src/backup/restore/fence.ts';
 import { phantoms } from '../../../src/backup/restore/start.ts';
 import { requireApprovedSecrets } from '../../../src/backup/restore.ts';
-import { generateSharedMaterial } from '../../../src/certificates/pki/shared.ts';
 import type { PodIdentity } from '../../../src/cluster/kube/reconcile.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { generateSharedMaterial } from '../../../src/pki/shared.ts';
 
 describe('the bump of a restore', () => {
   it.each([

@@ -2,8 +2,8 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ApiAccess, countObjects } from '../../../src/backup/scratch-cluster.ts';
-import { createCa, loadCa } from '../../../src/certificates/pki/certificate.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { createCa, loadCa } from '../../../src/pki/certificate.ts';
 
 const NAMES = Array.from({ length: 250 }, (_, i) => `secret-${i}`);
 /** Paths and what was accepted, in order. */

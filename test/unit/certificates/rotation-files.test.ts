@@ -1,17 +1,17 @@
 // What a stage of a rotation makes of the usual plan, and what other verbs say to one that was ended.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { ENCRYPTION_CONFIG_PATH } from '../../../src/certificates/pki/names.ts';
+import { afterWriting, completeStage, writeStage } from '../../../src/certificates/rotation-files.ts';
+import { makePlan } from '../../../src/change/engine/plan.ts';
+import { rotationOf } from '../../../src/change/steps/rotation-state.ts';
+import type { Observed } from '../../../src/cluster/observe/observed.ts';
+import { ENCRYPTION_CONFIG_PATH } from '../../../src/pki/names.ts';
 import {
   type RotationMaterial,
   type RotationStage,
   type RotationState,
   rotatedPaths,
-} from '../../../src/certificates/pki/rotation.ts';
-import { generateSharedMaterial, sharedFiles } from '../../../src/certificates/pki/shared.ts';
-import { afterWriting, completeStage, writeStage } from '../../../src/certificates/rotation-files.ts';
-import { makePlan } from '../../../src/change/engine/plan.ts';
-import { rotationOf } from '../../../src/change/steps/rotation-state.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
+} from '../../../src/pki/rotation.ts';
+import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { healthyFleet } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';

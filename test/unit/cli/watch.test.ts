@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { renderStatus } from '../../../src/cli/commands/status.ts';
 import type { Io } from '../../../src/cli/io.ts';
+import { renderStatus } from '../../../src/cli/screens/status.ts';
 import type { Session } from '../../../src/cli/session.ts';
 import { showPictures } from '../../../src/cli/watch.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';

@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { cms } from '../../../src/backup/archive/cms.ts';
-import { type OpenArchiveOptions, openArchive } from '../../../src/backup/archive/open.ts';
-import { LIST_SCRIPT, merge, parseListing } from '../../../src/backup/archive/store.ts';
+import { cms } from '../../../src/backup-archive/cms.ts';
+import { type OpenArchiveOptions, openArchive } from '../../../src/backup-archive/open.ts';
+import { LIST_SCRIPT, merge, parseListing } from '../../../src/backup-archive/store.ts';
 import { fakeSnapshot, flipped, sha256 } from '../../helpers/archive.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import {

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { parseLabel, parseMeta } from '../../../src/backup/archive/format.ts';
+import { parseLabel, parseMeta } from '../../../src/backup-archive/format.ts';
 import {
   backup,
   dir,

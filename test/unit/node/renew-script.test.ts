@@ -5,13 +5,13 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { expectedCertificates } from '../../../src/certificates/pki/expected.ts';
-import { inspectCertificate } from '../../../src/certificates/pki/inspect.ts';
-import { issueCertificates } from '../../../src/certificates/pki/issue.ts';
-import { generateSharedMaterial, sharedFiles } from '../../../src/certificates/pki/shared.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { RENEW_PATH, RENEW_TIMER, renewal } from '../../../src/node/components/renewal.ts';
 import type { RenewalState } from '../../../src/node/facts.ts';
+import { expectedCertificates } from '../../../src/pki/expected.ts';
+import { inspectCertificate } from '../../../src/pki/inspect.ts';
+import { issueCertificates } from '../../../src/pki/issue.ts';
+import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn } from './helpers.ts';

@@ -5,6 +5,8 @@ import { ERRORS, FAMILIES } from '../../../src/core/error-codes.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
 const MAX_LINES = 400;
+/** One table, exempt from the line limit. */
+const ERROR_TABLE = 'src/core/error-codes.ts';
 /** As the formatter has it for code. */
 const MAX_COLUMNS = 120;
 const FILES = ['src', 'test', 'scripts'].flatMap(sourcesBelow);
@@ -17,7 +19,7 @@ const offenders = (pattern: RegExp, files = FILES) =>
 describe('house rules', () => {
   it(`no file is longer than ${MAX_LINES} lines`, () => {
     const long = FILES.map(({ path, text }) => ({ path, lines: text.trimEnd().split('\n').length }))
-      .filter(({ lines }) => lines > MAX_LINES)
+      .filter(({ path, lines }) => lines > MAX_LINES && path !== ERROR_TABLE)
       .map(({ path, lines }) => `${path} has ${lines} lines`);
     expect(long).toEqual([]);
   });

@@ -52,6 +52,23 @@ describe('the folders of src/', () => {
     expect(taken).toEqual([]);
   });
 
+  it('have no command that imports another command', () => {
+    const commands = SOURCES.filter(
+      ({ path, text }) => path.startsWith('src/cli/') && /^export const command\b/m.test(text),
+    );
+    const paths = new Set(commands.map(({ path }) => path));
+    const imported = commands.flatMap((file) =>
+      importsOf(file)
+        .filter(({ specifier }) => paths.has(resolveImport(file, specifier) ?? ''))
+        .map(
+          ({ specifier, line }) =>
+            `${file.path}:${line} imports ${specifier}; share it in cli/operations/ or cli/screens/`,
+        ),
+    );
+    expect(paths).toContain('src/cli/commands/up.ts');
+    expect(imported).toEqual([]);
+  });
+
   it('import nothing outside src but the package manifest', () => {
     const outside = SOURCES.flatMap((file) =>
       importsOf(file)

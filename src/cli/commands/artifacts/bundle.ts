@@ -11,7 +11,7 @@ import { HOST_SYSTEMS } from '../../../machines/debian.ts';
 import { type BundleReport, makeBundle, reportOf } from '../../bundle/assemble.ts';
 import { bundleKeyOption } from '../../bundle/options.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { SELECTION, type SelectionFlags, select } from './list.ts';
+import { SELECTION, type SelectionFlags, select } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'Bundle',

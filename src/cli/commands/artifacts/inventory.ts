@@ -5,7 +5,7 @@ import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { type InstalledComponent, readInventory } from '../../../machines/inventory.ts';
 import type { Result, Session } from '../../command.ts';
-import { shortDigest } from './list.ts';
+import { shortDigest } from './shared.ts';
 
 /** What `-o json` prints. */
 export interface InventoryReport {

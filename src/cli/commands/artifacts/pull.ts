@@ -4,7 +4,7 @@ import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { makeBundle } from '../../bundle/assemble.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../../bundle/options.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { SELECTION, type SelectionFlags, select, show } from './list.ts';
+import { SELECTION, type SelectionFlags, select, show } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'ArtifactList',

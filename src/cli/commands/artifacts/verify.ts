@@ -1,6 +1,6 @@
 import { verifyArtifacts } from '../../../artifacts/list.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { SELECTION, type SelectionFlags, select, show } from './list.ts';
+import { SELECTION, type SelectionFlags, select, show } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'ArtifactList',

@@ -1,9 +1,9 @@
 import { Option } from 'commander';
-import type { CertificateRow, ServedPort } from '../../../certificates/pki/inventory.ts';
-import { RENEW_BELOW_DAYS } from '../../../certificates/pki/problems.ts';
 import { type CertificateList, listCertificates } from '../../../certificates/survey.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
+import type { CertificateRow, ServedPort } from '../../../pki/inventory.ts';
+import { RENEW_BELOW_DAYS } from '../../../pki/problems.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { parseDays } from '../../duration.ts';
 

@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import type { RotationStage } from '../../../certificates/pki/rotation.ts';
+import type { RotationStage } from '../../../pki/rotation.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { runRotation } from './rotation.ts';
 

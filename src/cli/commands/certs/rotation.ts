@@ -1,9 +1,10 @@
 // What the commands that rotate keys share.
-import type { RotationKind, RotationStage } from '../../../certificates/pki/rotation.ts';
+
 import { type RotateOptions, type RotateReport, rotate } from '../../../certificates/rotate.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
+import type { RotationKind, RotationStage } from '../../../pki/rotation.ts';
 import { briefingOf } from '../../change.ts';
 import type { Result, Session } from '../../command.ts';
 

@@ -2,7 +2,7 @@ import { FAMILIES } from '../../../core/error-codes.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { type HealReport, healDrills } from '../../../drills/heal.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
-import { renderConditions } from '../health.ts';
+import { renderConditions } from '../../screens/conditions.ts';
 
 export const command: CommandDefinition = {
   kind: 'DrillHealing',

@@ -1,14 +1,12 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
-import { voterMachine } from '../../../change/machine/healthy-member.ts';
 import { openEtcd } from '../../../change/open-etcd.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../../../change/step.ts';
-import { compactTo } from '../../../cluster/etcd/maintenance.ts';
-import type { Observed } from '../../../cluster/observe/observed.ts';
+import type { Phase } from '../../../change/step.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { type Compacted, compactSteps } from '../../operations/etcd-compact.ts';
 
 /** Enough for clients that read a long list in pages. */
 const DEFAULT_KEEP = 1000;
@@ -69,36 +67,6 @@ export function compact(
       durationMs: report.durationMs,
     };
   });
-}
-
-export interface Compacted {
-  readonly revision: number;
-  /** false: etcd was compacted that far already. */
-  readonly isNew: boolean;
-}
-
-export function compactSteps(observed: Observed, keep: number): Step<Compacted>[] {
-  const revision = compactionTarget(observed, keep);
-  if (revision === undefined) return [];
-  return [
-    {
-      id: 'compact',
-      lane: SERIAL_LANE,
-      title: `delete revisions before ${revision}`,
-      why: keep === 0 ? 'etcd needs their space' : `the newest ${keep} are kept`,
-      run: async (ctx, tools) => {
-        const { via } = await voterMachine(ctx, tools);
-        return { revision, isNew: await compactTo(ctx, via, revision) };
-      },
-    },
-  ];
-}
-
-/** The oldest revision to keep; undefined when there are fewer than `keep`. */
-export function compactionTarget(observed: Observed, keep: number): number | undefined {
-  const revisions = (observed.etcd?.members ?? []).map(({ status }) => status?.revision ?? 0);
-  const target = Math.max(0, ...revisions) - keep;
-  return target > 0 ? target : undefined;
 }
 
 export async function run(session: Session, { options }: Call<{ readonly keep: number }>): Promise<Result> {

@@ -1,18 +1,21 @@
 import { Argument, Option } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
-import { type Defragmented, defragMember } from '../../../change/machine/defrag-member.ts';
-import { openEtcd, requireMember } from '../../../change/open-etcd.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../../../change/step.ts';
-import { whyNotDefragment } from '../../../cluster/etcd/space.ts';
-import type { Observed } from '../../../cluster/observe/observed.ts';
-import { clusterView, type MemberView } from '../../../cluster/view.ts';
+import type { Defragmented } from '../../../change/machine/defrag-member.ts';
+import { openEtcd } from '../../../change/open-etcd.ts';
+import type { Phase } from '../../../change/step.ts';
 import type { Context } from '../../../core/context.ts';
-import { bytes } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
-import type { ClusterSpec, MachineSpec } from '../../../spec/types.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
 import { confirmPlan } from '../../change.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import {
+  chooseToDefrag,
+  defragmentedLines,
+  defragSteps,
+  type SkippedMember,
+  skippedLines,
+} from '../../operations/etcd-defrag.ts';
 
 export const command: CommandDefinition = {
   kind: 'EtcdDefrag',
@@ -34,12 +37,6 @@ export interface DefragReport {
   readonly defragmented: readonly Defragmented[];
   readonly skipped: readonly SkippedMember[];
   readonly durationMs: number;
-}
-
-export interface SkippedMember {
-  readonly name: string;
-  readonly id: string;
-  readonly reason: string;
 }
 
 /** Defragments the members named, or all. Throws ETCD_MEMBER_NOT_FOUND, ETCD_UNAVAILABLE, and as changeCluster. */
@@ -70,44 +67,6 @@ export function defragPhase(words: readonly string[], force: boolean): Phase<Def
   };
 }
 
-export function defragSteps(machines: readonly MachineSpec[], why: string): Step<Defragmented>[] {
-  return machines.map((machine) => ({
-    id: `${machine.name}/defragment`,
-    lane: SERIAL_LANE,
-    machine: machine.name,
-    title: 'defragment its member of etcd',
-    why,
-    disruption: { machine: machine.name, kind: 'restart' },
-    run: (ctx, tools) => defragMember(ctx, tools, machine),
-  }));
-}
-
-/** The machines whose members are defragmented, the leader last, and the members that are skipped. Pure. */
-export function chooseToDefrag(
-  spec: ClusterSpec,
-  observed: Observed,
-  words: readonly string[],
-  force: boolean,
-): { readonly machines: readonly MachineSpec[]; readonly skipped: readonly SkippedMember[] } {
-  const view = clusterView(spec, observed);
-  const wanted = words.length === 0 ? view.members : words.map((word) => requireMember(spec, view.members, word));
-  const machines = new Set<MachineSpec>();
-  const skipped: SkippedMember[] = [];
-  for (const member of wanted) {
-    const reason = whySkipped(spec, member, force);
-    if (reason !== undefined) skipped.push({ name: member.name, id: member.id, reason });
-    else if (member.machine) machines.add(member.machine);
-  }
-  return { machines: view.leaderLast([...machines]), skipped };
-}
-
-function whySkipped(spec: ClusterSpec, { machine, status, isLearner }: MemberView, force: boolean): string | undefined {
-  if (machine === undefined || !spec.machines.includes(machine)) return 'its machine is not in cluster.yaml';
-  if (status === undefined) return 'it does not answer';
-  if (isLearner) return 'it is a learner, and those cannot be defragmented';
-  return force ? undefined : whyNotDefragment(status);
-}
-
 export async function run(
   session: Session,
   { args: [members], options: { force = false } }: Call<{ readonly force?: boolean }, [members: string[]]>,
@@ -124,16 +83,4 @@ function render({ defragmented, skipped, durationMs }: DefragReport, theme: Them
       ? `  ${style.dim(formatDuration(durationMs))}`
       : `${glyphs.ok} nothing to do; --force defragments them anyway`;
   return [...defragmentedLines(defragmented, theme), ...skippedLines(skipped, theme), end].join('\n');
-}
-
-/** Members with the sizes of their files before and after. */
-export function defragmentedLines(members: readonly Defragmented[], { style, glyphs }: Theme): string[] {
-  return members.map(({ name, beforeBytes, afterBytes, durationMs }) => {
-    const took = style.dim(`unavailable for ${formatDuration(durationMs)}`);
-    return `${style.green(glyphs.ok)} ${name}: ${bytes(beforeBytes)} before, ${bytes(afterBytes)} after  ${took}`;
-  });
-}
-
-export function skippedLines(skipped: readonly SkippedMember[], { style }: Theme): string[] {
-  return skipped.map(({ name, reason }) => style.dim(`  ${name} skipped: ${reason}`));
 }

@@ -5,7 +5,7 @@ import { bytes, percent } from '../../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
-import { renderAlarms } from './alarms/list.ts';
+import { renderAlarms } from '../../screens/etcd-alarms.ts';
 
 export const command: CommandDefinition = {
   kind: 'EtcdStatus',

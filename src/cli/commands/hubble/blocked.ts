@@ -10,7 +10,7 @@ import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
-import { warnOfUnreachable } from './observe.ts';
+import { warnOfUnreachable } from './flags.ts';
 
 export const command: CommandDefinition = {
   kind: 'HubbleBlocked',

@@ -1,5 +1,7 @@
 // The flags of upstream's `hubble observe`. quorate hands them on, and reads those that concern all nodes together.
 import { Option } from 'commander';
+import type { UnreachableNode } from '../../../cluster/hubble/observe.ts';
+import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 
 const WHICH = 'Which flows:';
@@ -152,4 +154,12 @@ function flagOf(word: string): Omit<Flag, 'value'> & { readonly value: string | 
   const [, dashes = '', name = word, value] =
     /^(--)([^=]+)(?:=(.*))?$/s.exec(word) ?? /^(-)([^-])(?:=?(.+))?$/s.exec(word) ?? [];
   return { name: dashes === '-' ? (LONG[name] ?? name) : name, value, words: [word] };
+}
+
+/** One line for each reason. */
+export function warnOfUnreachable(ctx: Context, silent: readonly UnreachableNode[]): void {
+  for (const reason of new Set(silent.map((one) => one.reason))) {
+    const nodes = silent.filter((one) => one.reason === reason).map(({ node }) => node);
+    ctx.emit('warning', { text: `flows are missing from ${nodes.join(', ')}: ${reason}` });
+  }
 }

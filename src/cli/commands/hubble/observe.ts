@@ -9,7 +9,7 @@ import { FAMILIES } from '../../../core/error-codes.ts';
 import { wantsColour } from '../../../core/terminal/style.ts';
 import type { Call, CommandDefinition, Session } from '../../command.ts';
 import { abortOnSignals } from '../../signals.ts';
-import { OBSERVE_FLAGS, type Observe, readFlags } from './flags.ts';
+import { OBSERVE_FLAGS, type Observe, readFlags, warnOfUnreachable } from './flags.ts';
 
 export const command: CommandDefinition = {
   kind: 'HubbleObserve',
@@ -87,12 +87,4 @@ async function follow(ctx: Context, hubble: Hubble, asked: Observe, output: Outp
   const failed = output.done.then(() => new Promise<never>(() => {}));
   await Promise.race([followFlows(ctx, hubble, asked, { onFlows: output.print, onSilent }), failed]);
   return FAMILIES.aborted;
-}
-
-/** One line for each reason. */
-export function warnOfUnreachable(ctx: Context, silent: readonly UnreachableNode[]): void {
-  for (const reason of new Set(silent.map((one) => one.reason))) {
-    const nodes = silent.filter((one) => one.reason === reason).map(({ node }) => node);
-    ctx.emit('warning', { text: `flows are missing from ${nodes.join(', ')}: ${reason}` });
-  }
 }

@@ -8,6 +8,7 @@ import type { TerraformOutputs, TerraformPlan } from '../../../cloud/terraform.t
 import { replaceUserFile } from '../../../core/atomic-file.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../../core/errors.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
 import { shellJoin } from '../../../core/text.ts';
 import { decodeText } from '../../../core/user-text.ts';
 import { throwIfAborted } from '../../../core/wait.ts';
@@ -19,7 +20,6 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 import { DEFAULT_FILE } from '../../global-options.ts';
 import { type ExistingMachines, inspectExistingMachines } from './existing-machines.ts';
 import { type Again, leavingChanges, refuseDestroyed, refusePlan, refuseStrangers } from './safe-order.ts';
-import { renderImport, type TerraformReport } from './terraform-screen.ts';
 import { describeResource, unexplainedError, unexplainedOf } from './unexplained.ts';
 
 export const command: CommandDefinition = {
@@ -235,4 +235,38 @@ async function exists(path: string): Promise<boolean> {
     () => true,
     () => false,
   );
+}
+
+export interface TerraformReport {
+  readonly cluster: string;
+  readonly file: string;
+  /** false: nothing to write, or --dry-run. */
+  readonly written: boolean;
+  readonly changes: readonly TerraformChange[];
+  readonly notes: readonly string[];
+  /** Of a plan: it destroys no machine that is in the cluster. */
+  readonly mayApply?: boolean;
+  /** The next command. */
+  readonly next?: string;
+}
+
+export function renderImport({ file, written, changes, notes, mayApply, next }: TerraformReport, theme: Theme): string {
+  const { style, glyphs } = theme;
+  const done = written ? `${style.green(glyphs.ok)} wrote ${file}` : style.cyan(`For ${file}`);
+  const nothing = mayApply ? 'the plan may be applied' : `${file} has the machines of Terraform`;
+  return [
+    ...(changes.length === 0 ? [`${style.green(glyphs.ok)} ${nothing}`] : [done]),
+    ...changes.map((change) => changeLine(change, theme)),
+    ...notes.map((note) => `  ${note}`),
+    ...(next === undefined ? [] : [`next: ${style.bold(next)}`]),
+  ].join('\n');
+}
+
+function changeLine({ change, machine = '', fields }: TerraformChange, { style }: Theme): string {
+  const values = fields.map(({ field, from, to }) => {
+    const text = `${field}: ${String(to)}`;
+    return change !== 'update' || from === undefined ? text : `${text} (was ${String(from)})`;
+  });
+  const mark = { add: style.green('+'), update: style.yellow('~'), remove: style.red('-') }[change];
+  return `  ${mark} ${machine === '' ? '' : `${machine}  `}${values.join(', ')}`;
 }

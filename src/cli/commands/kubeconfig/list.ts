@@ -1,10 +1,11 @@
 import { openFleet } from '../../../change/open-cluster.ts';
-import { type Access, type AccessReport, type ActiveAccess, listAccess } from '../../../cluster/kube/access.ts';
+import { type Access, type AccessReport, listAccess } from '../../../cluster/kube/access.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
+import { renderActiveAccess } from '../../screens/access.ts';
 
 export const command: CommandDefinition = {
   kind: 'AccessList',
@@ -39,19 +40,4 @@ export function renderAccess({ access, standing }: AccessReport, theme: Theme, n
     access.length === 0 ? 'no certificate from quorate kubeconfig --for is valid' : people,
     ...(standing.length === 0 ? [] : ['', 'until the binding is deleted:', renderActiveAccess(standing, theme)]),
   ].join('\n');
-}
-
-/** Bindings that quorate did not make. */
-export function renderActiveAccess(standing: readonly ActiveAccess[], theme: Theme): string {
-  return renderTable<ActiveAccess>(
-    [
-      { header: 'KIND', value: ({ kind }) => kind },
-      { header: 'NAME', value: ({ name }) => name },
-      { header: 'ROLE', value: ({ role }) => role },
-      { header: 'NAMESPACE', value: ({ namespace }) => namespace ?? 'all' },
-      { header: 'BINDING', value: ({ binding }) => binding, shrinks: true },
-    ],
-    standing,
-    theme,
-  );
 }

@@ -5,7 +5,7 @@ import { type EndedAccess, revokeAccess } from '../../../cluster/kube/access.ts'
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { renderActiveAccess } from './list.ts';
+import { renderActiveAccess } from '../../screens/access.ts';
 
 export const command: CommandDefinition = {
   kind: 'AccessRevocation',

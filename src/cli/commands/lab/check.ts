@@ -4,7 +4,7 @@ import { formatDuration } from '../../../core/wait.ts';
 import { checkLab, type LabCheck } from '../../../lab/check.ts';
 import { chooseReadyLab } from '../../../lab/record.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { renderConditions } from '../health.ts';
+import { renderConditions } from '../../screens/conditions.ts';
 import { exerciseNamed, STARTED_LAB } from './choice.ts';
 
 export const command: CommandDefinition = {

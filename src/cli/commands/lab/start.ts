@@ -6,10 +6,10 @@ import { findLab, type Lab } from '../../../lab/record.ts';
 import { startLab } from '../../../lab/start.ts';
 import { freeSubnet } from '../../../spec/init.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { usedNetworks } from '../init.ts';
+import { removeLab } from '../../operations/down.ts';
+import { usedNetworks } from '../../operations/used-networks.ts';
 import { powerMachines } from '../machine/power.ts';
 import { exerciseNamed, LAB_TO_START } from './choice.ts';
-import { removeLab } from './stop.ts';
 
 export const command: CommandDefinition = {
   kind: 'Lab',

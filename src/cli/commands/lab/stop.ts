@@ -1,8 +1,7 @@
-import type { Context } from '../../../core/context.ts';
 import { formatDuration } from '../../../core/wait.ts';
-import { chooseLab, type Lab } from '../../../lab/record.ts';
+import { chooseLab } from '../../../lab/record.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { type DownReport, down, forgetContext } from '../down.ts';
+import { removeLab } from '../../operations/down.ts';
 import { exerciseNamed, STARTED_LAB } from './choice.ts';
 
 export const command: CommandDefinition = {
@@ -16,13 +15,6 @@ export const command: CommandDefinition = {
   takes: ['timeout'],
   arguments: [STARTED_LAB],
 };
-
-/** Throws LOCKED. */
-export async function removeLab(ctx: Context, { spec }: Lab): Promise<DownReport> {
-  const report = await down(ctx, spec, { confirm: async () => {} });
-  await forgetContext(ctx, spec.name);
-  return report;
-}
 
 export async function run({ ctx }: Session, { args: [name] }: Call<object, [name?: string]>): Promise<Result> {
   const lab = await chooseLab(exerciseNamed(name));

@@ -1,4 +1,4 @@
-import { BUCKET, listArchives } from '../../../backup/archive/store.ts';
+import { BUCKET, listArchives } from '../../../backup-archive/store.ts';
 import { type DriverOptions, openFleet } from '../../../change/open-cluster.ts';
 import { type CheckedCondition, evaluate } from '../../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../cluster/health/health.ts';

@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import type { RunOutcome, RunSummary } from '../../../change/engine/run-report.ts';
+import type { RunSummary } from '../../../change/engine/run-report.ts';
 import { listRuns } from '../../../change/engine/runs.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { age } from '../../../core/terminal/format.ts';
@@ -7,6 +7,7 @@ import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { paintOutcome } from '../../screens/run-outcome.ts';
 import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
 
 /** Fits on a terminal. */
@@ -53,9 +54,4 @@ export function renderRuns(runs: readonly RunSummary[], theme: Theme, nowMs = Da
     runs,
     theme,
   );
-}
-
-export function paintOutcome(outcome: RunOutcome, text: string, { style }: Theme): string {
-  if (outcome === 'ok') return style.green(text);
-  return outcome === 'failed' ? style.red(text) : style.yellow(text);
 }

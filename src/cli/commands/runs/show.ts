@@ -5,8 +5,8 @@ import { clock } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { paintOutcome } from '../../screens/run-outcome.ts';
 import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
-import { paintOutcome } from './list.ts';
 
 export const command: CommandDefinition = {
   kind: 'Run',

@@ -1,5 +1,4 @@
 import { Option } from 'commander';
-import { caHash } from '../../../certificates/pki/inspect.ts';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
@@ -9,6 +8,7 @@ import type { Context } from '../../../core/context.ts';
 import { shellJoin } from '../../../core/text.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import { formatBootstrapToken } from '../../../node/bootstrap-token.ts';
+import { caHash } from '../../../pki/inspect.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';

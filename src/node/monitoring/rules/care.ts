@@ -1,6 +1,6 @@
 // Alerts about certificates, backups and rehearsals.
-import { AUTHORITY_TTL_MS } from '../../../certificates/pki/certificate.ts';
-import { RENEW_BELOW_DAYS } from '../../../certificates/pki/problems.ts';
+import { AUTHORITY_TTL_MS } from '../../../pki/certificate.ts';
+import { RENEW_BELOW_DAYS } from '../../../pki/problems.ts';
 import { cronPeriodMs } from '../../../spec/cron.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';

@@ -3,10 +3,10 @@ import { KUBELET_SHUTDOWN, SHARED_DISK } from '../../kubelet-values.ts';
 import { differsIn } from '../../local-differences.ts';
 import type { SpecPath } from '../../problem.ts';
 import { type Fields, isMap, merged, valueIn } from '../../values.ts';
-import type { MachineView, SpecView } from '../view.ts';
+import type { CheckedMachine, SpecView } from '../view.ts';
 
 export interface NodeSettings {
-  readonly machine: MachineView;
+  readonly machine: CheckedMachine;
   readonly config: Fields;
   /** Where the first of these fields that cluster.yaml has is written. */
   readonly placeOf: (...fields: readonly string[]) => SpecPath;

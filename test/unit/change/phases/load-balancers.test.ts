@@ -1,8 +1,6 @@
 // Machines that balance: what is planned for them, and that a configuration is tested before it replaces one that
 // works.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { certificatePath } from '../../../../src/certificates/pki/names.ts';
-import type { SharedMaterial } from '../../../../src/certificates/pki/shared.ts';
 import type { Step } from '../../../../src/change/step.ts';
 import { balancerSteps } from '../../../../src/change/steps/load-balancers.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
@@ -11,6 +9,8 @@ import { dropInPath } from '../../../../src/node/component.ts';
 import { haproxy } from '../../../../src/node/components/haproxy.ts';
 import { keepalived } from '../../../../src/node/components/keepalived.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
+import { certificatePath } from '../../../../src/pki/names.ts';
+import type { SharedMaterial } from '../../../../src/pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';

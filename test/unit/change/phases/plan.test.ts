@@ -1,5 +1,4 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { SHARED_PATHS } from '../../../../src/certificates/pki/names.ts';
 import { explainPlan, makePlan, planReport, skippedMachines } from '../../../../src/change/engine/plan.ts';
 import { copyPath } from '../../../../src/change/files/written.ts';
 import { renderPlan } from '../../../../src/cli/screens/plan-screen.ts';
@@ -9,6 +8,7 @@ import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { FORMED_PATH, PREPARE_ETCD_PATH } from '../../../../src/node/paths.ts';
+import { SHARED_PATHS } from '../../../../src/pki/names.ts';
 import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 

@@ -1,7 +1,7 @@
 // The backup before an upgrade, and what may be deleted because there is a backup.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { LIST_SCRIPT, type StoredArchive } from '../../../../src/backup/archive/store.ts';
 import { withoutLastCopies } from '../../../../src/backup/backups.ts';
+import { LIST_SCRIPT, type StoredArchive } from '../../../../src/backup-archive/store.ts';
 import type { Step } from '../../../../src/change/step.ts';
 import { plainSnapshotSteps } from '../../../../src/change/steps/plain-snapshots.ts';
 import { upgradeBackupSteps } from '../../../../src/change/steps/upgrade-backup.ts';

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { caHash } from '../../../../src/certificates/pki/inspect.ts';
-import { generateSharedMaterial } from '../../../../src/certificates/pki/shared.ts';
 import { newToken } from '../../../../src/cli/commands/token/create.ts';
 import { renderTokens } from '../../../../src/cli/commands/token/list.ts';
 import { revokeTokens } from '../../../../src/cli/commands/token/revoke.ts';
 import { listTokens } from '../../../../src/cluster/kube/tokens.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
+import { caHash } from '../../../../src/pki/inspect.ts';
+import { generateSharedMaterial } from '../../../../src/pki/shared.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 import { makeSpec } from '../../../helpers/spec.ts';

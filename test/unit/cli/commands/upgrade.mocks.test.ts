@@ -24,7 +24,7 @@ vi.mock('../../../../src/artifacts/list.ts', () => ({
   listArtifacts: async (artifacts: readonly Artifact[]) =>
     artifacts.map(({ name, fips }) => ({ state: fips || name === 'prometheus' ? 'missing' : 'cached' })),
 }));
-vi.mock('../../../../src/cli/commands/up.ts', () => ({
+vi.mock('../../../../src/cli/operations/up.ts', () => ({
   up: async (_ctx: unknown, { kubernetesVersion }: ClusterSpec, { confirm }: ChangeOptions) => {
     seen.wanted.push(kubernetesVersion);
     if (seen.changes > 0) await confirm?.({} as never);

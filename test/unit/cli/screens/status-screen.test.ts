@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { renderStatus } from '../../../../src/cli/commands/status.ts';
+import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';

@@ -1,10 +1,10 @@
 // Which control plane's credentials the operator uses.
 import { expect, it } from 'vitest';
-import { loadCa } from '../../../../src/certificates/pki/certificate.ts';
-import { generateSharedMaterial } from '../../../../src/certificates/pki/shared.ts';
 import { readOperatorKubeconfig } from '../../../../src/cluster/kube/connect.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
+import { loadCa } from '../../../../src/pki/certificate.ts';
+import { generateSharedMaterial } from '../../../../src/pki/shared.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 

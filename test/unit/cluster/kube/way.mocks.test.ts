@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import { createCa, loadCa } from '../../../../src/certificates/pki/certificate.ts';
 import { openFleet } from '../../../../src/change/open-cluster.ts';
 import { kubectl } from '../../../../src/cli/commands/kubectl.ts';
 import { apiRouteTo, isOutside } from '../../../../src/cluster/kube/api-route.ts';
@@ -18,6 +17,7 @@ import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { createFleet, type Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine, MachineDriver, MachineProvider } from '../../../../src/machines/machine.ts';
+import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 // Nothing here connects to the addresses of machines.

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { renderStatus } from '../../../../src/cli/commands/status.ts';
+import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { backupsMade } from '../../../../src/cluster/health/health.ts';
 import { clusterBackups } from '../../../../src/cluster/observe/backup-attempts.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';

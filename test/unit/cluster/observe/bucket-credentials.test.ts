@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createCa } from '../../../../src/certificates/pki/certificate.ts';
 import { readCa, readCredentials } from '../../../../src/cluster/observe/bucket-credentials.ts';
 import { encodeText } from '../../../../src/core/user-text.ts';
+import { createCa } from '../../../../src/pki/certificate.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 
 let path: string;

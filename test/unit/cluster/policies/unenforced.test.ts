@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { renderStatus } from '../../../../src/cli/commands/status.ts';
+import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { notesOf } from '../../../../src/cluster/policies/notes.ts';
 import { readUnenforced } from '../../../../src/cluster/policies/unenforced.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';

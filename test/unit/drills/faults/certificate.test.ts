@@ -2,10 +2,10 @@
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { generateSharedMaterial } from '../../../../src/certificates/pki/shared.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { certificateExpired } from '../../../../src/drills/faults/certificate.ts';
 import { PREPARE_ETCD_PATH, SCRIPTS_DIR } from '../../../../src/node/paths.ts';
+import { generateSharedMaterial } from '../../../../src/pki/shared.ts';
 import { type FaultsHere, faultsHere } from '../../../helpers/faults-here.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 

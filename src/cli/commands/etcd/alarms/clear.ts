@@ -15,8 +15,14 @@ import { formatDuration } from '../../../../core/wait.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { confirmPlan } from '../../../change.ts';
 import type { CommandDefinition, Result, Session } from '../../../command.ts';
-import { type Compacted, compactSteps } from '../compact.ts';
-import { chooseToDefrag, defragmentedLines, defragSteps, type SkippedMember, skippedLines } from '../defrag.ts';
+import { type Compacted, compactSteps } from '../../../operations/etcd-compact.ts';
+import {
+  chooseToDefrag,
+  defragmentedLines,
+  defragSteps,
+  type SkippedMember,
+  skippedLines,
+} from '../../../operations/etcd-defrag.ts';
 
 export const command: CommandDefinition = {
   kind: 'EtcdAlarmsCleared',

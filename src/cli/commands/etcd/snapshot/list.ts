@@ -1,5 +1,5 @@
-import type { ArchiveList, StoredArchive } from '../../../../backup/archive/store.ts';
 import { listBackups } from '../../../../backup/backups.ts';
+import type { ArchiveList, StoredArchive } from '../../../../backup-archive/store.ts';
 import { FAMILIES } from '../../../../core/error-codes.ts';
 import { age, bytes } from '../../../../core/terminal/format.ts';
 import { renderTable } from '../../../../core/terminal/table.ts';

@@ -4,7 +4,7 @@ import { age, bytes } from '../../../../core/terminal/format.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../../core/wait.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
-import { renderConditions } from '../../health.ts';
+import { renderConditions } from '../../../screens/conditions.ts';
 import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions } from './shared.ts';
 
 export const command: CommandDefinition = {

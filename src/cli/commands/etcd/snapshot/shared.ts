@@ -1,8 +1,8 @@
 // What commands about backups share.
 
 import { Argument, Option } from 'commander';
-import type { StoreProblem } from '../../../../backup/archive/store.ts';
 import type { OpenBackupOptions } from '../../../../backup/open-backup.ts';
+import type { StoreProblem } from '../../../../backup-archive/store.ts';
 import { QuorateError } from '../../../../core/errors.ts';
 import type { ErrorData } from '../../../../core/events.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';

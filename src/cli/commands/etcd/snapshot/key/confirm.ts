@@ -1,4 +1,4 @@
-import { confirmKeyCopy } from '../../../../../backup/archive/keys.ts';
+import { confirmKeyCopy } from '../../../../../backup-archive/keys.ts';
 import { cipherNameOf } from '../../../../../spec/backup-ciphers.ts';
 import type { CommandDefinition, Result, Session } from '../../../../command.ts';
 

@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import { exportKey } from '../../../../../backup/archive/keys.ts';
+import { exportKey } from '../../../../../backup-archive/keys.ts';
 import { cipherNameOf } from '../../../../../spec/backup-ciphers.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../../../command.ts';
 

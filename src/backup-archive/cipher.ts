@@ -1,0 +1,85 @@
+// What a way to seal backups does on this host. An identity is a private key, and a recipient its public half.
+import { type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
+import type { Context } from '../core/context.ts';
+import { hasCode, QuorateError } from '../core/errors.ts';
+import { scaled } from '../core/time-factor.ts';
+import { formatDuration } from '../core/wait.ts';
+
+export interface CipherKeys {
+  /** Ends the name of a cluster's key file on this host. */
+  readonly keyFileSuffix: string;
+  newIdentity(): Promise<string>;
+  /** The identities of this kind in the text of a key file. */
+  identitiesIn(text: string): readonly string[];
+  recipientOf(identity: string): Promise<string>;
+  /** Returns text that stock tools open with the passphrase. */
+  lock(identity: string, passphrase: string): Promise<string>;
+  isLocked(content: Uint8Array): boolean;
+  /** Returns the text of a key file. Throws for a wrong passphrase. */
+  unlock(content: Uint8Array, passphrase: string): Promise<string>;
+}
+
+export interface Cipher extends CipherKeys {
+  /** The first bytes of every archive. */
+  readonly intro: string;
+  /** Throws ARCHIVE_LOCKED, ARCHIVE_DAMAGED, HOST_TOOL_MISSING, DISK_FULL. */
+  unseal(ctx: Context, unsealing: Decryption): Promise<void>;
+}
+
+export interface Decryption {
+  readonly from: string;
+  readonly to: string;
+  /** Any of them may fit. */
+  readonly identities: readonly string[];
+  /** A private directory that holds the identities for a moment. */
+  readonly directory: string;
+  /** Named in the error when no identity fits. */
+  readonly recipients: readonly string[];
+  readonly sizeBytes: number;
+}
+
+/** Half of what slow disks write: 8 GiB take 14 minutes. */
+const BYTES_PER_MS = 10_000;
+const BASE_TIMEOUT_MS = 60_000;
+
+/** Runs a program that decrypts, and returns its other failures. Throws HOST_TOOL_MISSING, DISK_FULL. */
+export async function runDecryptor(
+  ctx: Context,
+  unsealing: Decryption,
+  argv: readonly [string, ...string[]],
+  streams: Pick<ExecOptions, 'stdin' | 'stdoutFile'>,
+): Promise<ExecResult> {
+  const timeoutMs = BASE_TIMEOUT_MS + unsealing.sizeBytes / BYTES_PER_MS;
+  const result = await runCommand(ctx, argv, { ...streams, timeoutMs, allowFailure: true }).catch((cause: unknown) => {
+    if (hasCode(cause, 'COMMAND_NOT_FOUND')) {
+      throw new QuorateError('HOST_TOOL_MISSING', `${argv[0]} is not installed on this host; it opens archives`, {
+        hint: `install it with: apt-get install ${argv[0]}`,
+        cause,
+      });
+    }
+    if (!hasCode(cause, 'COMMAND_TIMED_OUT')) throw cause;
+    const text = `the archive was not opened within ${formatDuration(scaled(timeoutMs))}`;
+    throw new QuorateError('COMMAND_TIMED_OUT', text, { cause });
+  });
+  if (/no space left on device/i.test(result.stderr)) throw diskFull(unsealing);
+  return result;
+}
+
+export function diskFull({ from, directory }: Decryption): QuorateError {
+  return new QuorateError('DISK_FULL', `there is no space left below ${directory} to open ${from}`);
+}
+
+export function damagedArchive({ from }: Decryption, why: string): QuorateError {
+  return new QuorateError('ARCHIVE_DAMAGED', `${from} is damaged or cut off: ${why}`);
+}
+
+export function lockedArchive({ from, recipients }: Decryption, why = 'no identity fits'): QuorateError {
+  const forWhom = recipients.length === 0 ? '' : `. It is sealed to ${recipients.join(', ')}`;
+  return new QuorateError('ARCHIVE_LOCKED', `${from} cannot be opened: ${why}${forWhom}`, {
+    hint:
+      recipients.length === 0
+        ? 'pass the identity with --identity FILE; if it is the right one, the head of the file is damaged'
+        : 'pass an identity of one of them with --identity FILE',
+    data: { recipients },
+  });
+}

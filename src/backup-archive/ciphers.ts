@@ -1,0 +1,38 @@
+// Chooses the seal. cluster.yaml decides only for new keys: an archive shows its own.
+import { createReadStream } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import type { Context } from '../core/context.ts';
+import { QuorateError } from '../core/errors.ts';
+import type { CipherName } from '../spec/backup-ciphers.ts';
+import { age } from './age.ts';
+import { type Cipher, type Decryption, lockedArchive } from './cipher.ts';
+import { cms } from './cms.ts';
+
+export const CIPHERS: Readonly<Record<CipherName, Cipher>> = { age, cms };
+export const ALL_CIPHERS: readonly Cipher[] = Object.values(CIPHERS);
+
+/** Reads only the first bytes. Throws ARCHIVE_DAMAGED. */
+export async function cipherOfArchive(path: string): Promise<Cipher> {
+  const end = Math.max(...ALL_CIPHERS.map(({ intro }) => intro.length));
+  const head = (await buffer(createReadStream(path, { end }))).toString('latin1');
+  if (head === '') throw new QuorateError('ARCHIVE_DAMAGED', `${path} is empty`);
+  const seal = ALL_CIPHERS.find(({ intro }) => head.startsWith(intro));
+  if (seal !== undefined) return seal;
+  const why = 'it does not begin like an age file or a tar of CMS messages';
+  throw new QuorateError('ARCHIVE_DAMAGED', `${path} is not a sealed archive: ${why}`);
+}
+
+/** Throws SEALING_KEY_UNUSABLE. */
+export function cipherOfIdentity(identity: string): Cipher {
+  const seal = ALL_CIPHERS.find(({ identitiesIn }) => identitiesIn(identity).length > 0);
+  if (seal !== undefined) return seal;
+  throw new QuorateError('SEALING_KEY_UNUSABLE', 'the key is neither an age identity nor a private key in PEM');
+}
+
+/** Leaves out the identities of other seals. Throws as Seal.unseal. */
+export async function decryptArchive(ctx: Context, seal: Cipher, unsealing: Decryption): Promise<void> {
+  const identities = unsealing.identities.flatMap(seal.identitiesIn);
+  if (identities.length === 0) throw lockedArchive(unsealing, 'there is no identity for it on this host');
+  for (const identity of identities) ctx.redactor.add(identity);
+  await seal.unseal(ctx, { ...unsealing, identities });
+}

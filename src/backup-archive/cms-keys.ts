@@ -1,0 +1,65 @@
+// The keys of CMS archives: P-384 in PEM, as openssl reads and writes them.
+import { createCipheriv, createPrivateKey, createPublicKey, generateKeyPair, pbkdf2, randomBytes } from 'node:crypto';
+import { promisify } from 'node:util';
+import { QuorateError } from '../core/errors.ts';
+import { decodeText } from '../core/user-text.ts';
+import type { CipherKeys } from './cipher.ts';
+import { integer, NULL, objectId, octets, sequence } from './der.ts';
+
+const PEM = { type: 'pkcs8', format: 'pem' } as const;
+const LOCKED = 'ENCRYPTED PRIVATE KEY';
+/** Labels are not secret, so every guess of the passphrase has to be slow. */
+const ITERATIONS = 600_000;
+/** The least that NIST SP 800-132 allows. */
+const SALT_BYTES = 16;
+/** openssl reads no more of a passphrase. */
+const MAX_PASSPHRASE_BYTES = 1023;
+const PBES2 = objectId('2a864886f70d01050d');
+const PBKDF2 = objectId('2a864886f70d01050c');
+const HMAC_SHA256 = objectId('2a864886f70d0209');
+const AES_256_CBC = objectId('60864801650304012a');
+
+export const cmsKeys: CipherKeys = {
+  keyFileSuffix: '.pem',
+  newIdentity,
+  identitiesIn: (text) => text.match(/-----BEGIN (EC |)PRIVATE KEY-----[^-]+-----END \1PRIVATE KEY-----/g) ?? [],
+  recipientOf,
+  lock,
+  isLocked: (content) => decodeText(content).text.includes(`-----BEGIN ${LOCKED}-----`),
+  unlock: async (content, passphrase) =>
+    `${createPrivateKey({ key: decodeText(content).text, passphrase }).export(PEM)}`,
+};
+
+async function newIdentity(): Promise<string> {
+  const { privateKey } = await promisify(generateKeyPair)('ec', { namedCurve: 'P-384' });
+  return privateKey.export(PEM).toString().trim();
+}
+
+async function recipientOf(identity: string): Promise<string> {
+  try {
+    return createPublicKey(identity).export({ type: 'spki', format: 'der' }).toString('base64');
+  } catch (cause) {
+    throw new QuorateError('SEALING_KEY_UNUSABLE', 'the private key of the backups is damaged', { cause });
+  }
+}
+
+/** PKCS #8 with PBES2 (RFC 8018). Node.js and OpenSSL 3.0 read it, but write it only with a salt of 8 bytes. */
+async function lock(identity: string, passphrase: string): Promise<string> {
+  if (Buffer.byteLength(passphrase) > MAX_PASSPHRASE_BYTES) {
+    throw new QuorateError(
+      'USAGE',
+      `the passphrase is longer than the ${MAX_PASSPHRASE_BYTES} bytes that openssl reads`,
+      {
+        hint: 'use a shorter one: quorate etcd snapshot key create --passphrase-file FILE',
+      },
+    );
+  }
+  const [salt, iv] = [randomBytes(SALT_BYTES), randomBytes(16)];
+  const cipher = createCipheriv('aes-256-cbc', await promisify(pbkdf2)(passphrase, salt, ITERATIONS, 32, 'sha256'), iv);
+  const key = createPrivateKey(identity).export({ type: 'pkcs8', format: 'der' });
+  const derivation = sequence(PBKDF2, sequence(octets(salt), integer(ITERATIONS), sequence(HMAC_SHA256, NULL)));
+  const scheme = sequence(PBES2, sequence(derivation, sequence(AES_256_CBC, octets(iv))));
+  const locked = sequence(scheme, octets(Buffer.concat([cipher.update(key), cipher.final()])));
+  const lines = locked.toString('base64').replace(/.{1,64}/g, '$&\n');
+  return `-----BEGIN ${LOCKED}-----\n${lines}-----END ${LOCKED}-----\n`;
+}

@@ -1,0 +1,76 @@
+// One hash over all keys of etcd, and the number of objects (ADR 0012). A restore changes neither.
+import { LARGE_REQUEST } from '../cluster/etcd/deadline.ts';
+import { etcdctl } from '../cluster/etcd/etcdctl.ts';
+import { runCommand } from '../core/command.ts';
+import type { Context } from '../core/context.ts';
+import { QuorateError } from '../core/errors.ts';
+import { lastLine, shellJoin } from '../core/text.ts';
+import type { Machine } from '../machines/machine.ts';
+import { CONTENT_AWK, CONTENT_QUERY } from '../node/etcd-keys.ts';
+
+/** Covers all keys without a lease. */
+export interface Content {
+  /** Lower-case hex SHA-256 (format.ts, contentHash). */
+  readonly contentHash: string;
+  readonly keys: number;
+  /** By resource: `pods`, `apiregistration.k8s.io/apiservices`. */
+  readonly objects: Readonly<Record<string, number>>;
+}
+
+/** `etcdctl`: its argv up to the command. Revision 0 is the current one. */
+function contentCommand(etcdctl: readonly string[], revision = 0): readonly string[] {
+  const ask = `ask=${shellJoin(etcdctl)} ${CONTENT_QUERY}`;
+  return ['env', 'LC_ALL=C', ask, `revision=${revision}`, 'awk', CONTENT_AWK];
+}
+
+/** Computed on the machine, so that millions of keys never travel. Throws ETCD_UNAVAILABLE for an incomplete list. */
+export async function readContent(ctx: Context, machine: Machine, revision?: number): Promise<Content> {
+  const { stdout, stderr } = await machine.exec(ctx, contentCommand(etcdctl(), revision), LARGE_REQUEST);
+  return requireContent(stdout, stderr, machine.name);
+}
+
+/** The same with a client on this host. */
+export async function readContentHere(ctx: Context, client: readonly string[], revision: number): Promise<Content> {
+  const { stdout, stderr } = await runCommand(ctx, contentCommand(client, revision), LARGE_REQUEST);
+  return requireContent(stdout, stderr, 'this host');
+}
+
+function requireContent(stdout: string, stderr: string, where: string): Content {
+  const content = parseContent(stdout);
+  if (content !== undefined) return content;
+  const why = lastLine(stderr) || 'the list of keys is not complete';
+  throw new QuorateError('ETCD_UNAVAILABLE', `the keys of etcd could not be read on ${where}: ${why}`);
+}
+
+/** Parses the output of CONTENT_AWK; undefined when the list was incomplete. */
+function parseContent(text: string): Content | undefined {
+  const lines = text.split('\n');
+  const hash = lines.map((line) => /^([0-9a-f]{64}) /.exec(line)?.[1]).find((found) => found !== undefined);
+  const keys = lines.map((line) => /^keys\t(\d+)$/.exec(line)?.[1]).find((found) => found !== undefined);
+  if (hash === undefined || keys === undefined) return undefined;
+  const objects = lines.flatMap((line): [string, number][] => {
+    const [kind, name = '', count] = line.split('\t');
+    return kind === 'object' ? [[name, Number(count)]] : [];
+  });
+  return { contentHash: hash, keys: Number(keys), objects: Object.fromEntries(objects.sort(byName)) };
+}
+
+function byName([a]: [string, number], [b]: [string, number]): number {
+  return a < b ? -1 : 1;
+}
+
+/** `pods: 12 instead of 13` for each resource that differs. */
+export function differences(wanted: Content['objects'], found: Content['objects']): readonly string[] {
+  return [...new Set([...Object.keys(wanted), ...Object.keys(found)])]
+    .filter((name) => wanted[name] !== found[name])
+    .sort()
+    .map((name) => `${name}: ${found[name] ?? 0} instead of ${wanted[name] ?? 0}`);
+}
+
+export function contentDifferences(wanted: Content, found: Content): readonly string[] {
+  return [
+    ...differences(wanted.objects, found.objects),
+    ...(wanted.keys === found.keys ? [] : [`${found.keys} keys instead of ${wanted.keys}`]),
+    ...(wanted.contentHash === found.contentHash ? [] : ['another content hash']),
+  ];
+}

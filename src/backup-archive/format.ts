@@ -1,0 +1,159 @@
+// What a backup is (ADR 0012): a sealed tar, and a label beside it. Control planes write them (node/backup.ts); the
+// functions here read the label and meta.json and compare them.
+import { z } from 'zod';
+import { QuorateError } from '../core/errors.ts';
+import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
+
+/** Raised when older readers cannot read an archive any more. */
+const ARCHIVE_FORMAT = 1;
+export const LABEL_SUFFIX = '.json';
+/** The first entry of the tar. */
+export const META_ENTRY = 'meta.json';
+/** etcd's snapshot. */
+export const SNAPSHOT_ENTRY = 'snapshot.db';
+/** A complete cluster.yaml. */
+export const CLUSTER_ENTRY = 'cluster.yaml';
+
+/** A name or path without the suffix of archives; undefined if it has none. */
+export function withoutSuffix(file: string): string | undefined {
+  const suffix = ARCHIVE_SUFFIXES.find((known) => file.endsWith(known));
+  return suffix && file.slice(0, -suffix.length);
+}
+
+const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
+
+const facts = {
+  format: z.literal(ARCHIVE_FORMAT),
+  /** metadata.name of cluster.yaml. */
+  cluster: z.string().min(1),
+  /** The control plane that made it. */
+  machine: z.string().min(1),
+  /** When the snapshot was taken: 2026-11-21T11:45:00Z. */
+  takenAt: z.iso.datetime(),
+  /** With v: v1.36.3. */
+  kubernetesVersion: z.string(),
+  /** Without v: 3.6.16. */
+  etcdVersion: z.string(),
+  /** etcd's revision. */
+  revision: z.int().positive(),
+  snapshotBytes: z.int().positive(),
+  /** Over `key TAB mod revision TAB version LF` of every key without a lease. */
+  contentHash: sha256,
+  /** How many keys contentHash covers. */
+  keys: z.int().nonnegative(),
+  /** Keys without a lease by resource: `pods`, `apiregistration.k8s.io/apiservices`. */
+  objects: z.record(z.string(), z.int().nonnegative()),
+  /** etcd's HashKV at the revision, which covers values too. Decimal strings: 64 bits. */
+  hashKV: z.object({ hash: z.string(), compactRevision: z.string() }).optional(),
+};
+
+/** meta.json: the facts, and the SHA-256 of every other entry by its name. */
+const archiveMeta = z.object({ ...facts, files: z.record(z.string(), sha256) });
+
+/** The label: the facts, and what shows without a key whether the sealed file is complete. */
+const archiveLabel = z.object({
+  ...facts,
+  /** File name of the archive. */
+  archive: z
+    .string()
+    .refine((file) => withoutSuffix(file) !== undefined, `must end with ${ARCHIVE_SUFFIXES.join(' or ')}`),
+  sizeBytes: z.int().positive(),
+  sha256,
+  /** The public keys that it is sealed to. */
+  recipients: z.array(z.string()),
+  /** An identity, locked with a passphrase, as text. */
+  lockedIdentity: z.string().optional(),
+});
+
+export type ArchiveMeta = z.infer<typeof archiveMeta>;
+export type ArchiveLabel = z.infer<typeof archiveLabel>;
+
+/** Throws ARCHIVE_DAMAGED, and ARCHIVE_VERSION for a format that this release does not know. */
+export function parseLabel(text: string, where: string): ArchiveLabel {
+  return parse(archiveLabel, text, `the label ${where}`);
+}
+
+/** Throws as parseLabel. */
+export function parseMeta(text: string): ArchiveMeta {
+  return parse(archiveMeta, text, 'meta.json in the archive');
+}
+
+function parse<T>(schema: z.ZodType<T>, text: string, what: string): T {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    throw new QuorateError('ARCHIVE_DAMAGED', `${what} is not JSON`);
+  }
+  const format = (value as { format?: unknown } | null)?.format;
+  if (typeof format === 'number' && format !== ARCHIVE_FORMAT) {
+    throw new QuorateError('ARCHIVE_VERSION', `${what} has format ${format}; this release reads ${ARCHIVE_FORMAT}`, {
+      hint: 'use the release of quorate that made it, or a later one',
+    });
+  }
+  const { data, error } = schema.safeParse(value);
+  if (data !== undefined) return data;
+  const issue = error?.issues[0];
+  const where = issue?.path.map(String).join('.') ?? '';
+  throw new QuorateError('ARCHIVE_DAMAGED', `${what} is not valid: ${where}: ${issue?.message ?? ''}`);
+}
+
+/** Facts that a label and the meta.json of its archive must share. */
+const SHARED = [
+  'cluster',
+  'machine',
+  'takenAt',
+  'kubernetesVersion',
+  'etcdVersion',
+  'revision',
+  'snapshotBytes',
+  'contentHash',
+  'keys',
+] as const;
+
+/** A label is not sealed: anyone could have changed it. Throws ARCHIVE_DAMAGED. */
+export function requireSameFacts(label: ArchiveLabel, meta: ArchiveMeta): void {
+  const field = SHARED.find((name) => label[name] !== meta[name]);
+  if (field === undefined) return;
+  throw new QuorateError(
+    'ARCHIVE_DAMAGED',
+    `label and archive disagree: the label says ${field} ${label[field]}, the archive ${meta[field]}`,
+  );
+}
+
+/** What an archive is opened for. */
+export interface Expected {
+  /** metadata.name of cluster.yaml. */
+  readonly cluster?: string;
+  /** The etcd that will read the snapshot, without v. Only its minor version matters. */
+  readonly etcdVersion?: string;
+}
+
+/** Throws WRONG_CLUSTER and ARCHIVE_VERSION. */
+export function requireFit(meta: ArchiveMeta, { cluster, etcdVersion }: Expected): void {
+  if (cluster !== undefined && meta.cluster !== cluster) {
+    throw new QuorateError('WRONG_CLUSTER', `the archive is of cluster ${meta.cluster}, not of ${cluster}`, {
+      data: { archive: meta.cluster, wanted: cluster },
+    });
+  }
+  const [made, reader] = [minorOf(meta.etcdVersion), minorOf(etcdVersion ?? meta.etcdVersion)];
+  if (made === reader) return;
+  const why =
+    made < reader
+      ? 'its data file has an older layout, which etcd converts only in a running cluster'
+      : 'its data file has a newer layout, which that etcd cannot read';
+  throw new QuorateError(
+    'ARCHIVE_VERSION',
+    `the archive was made by etcd ${meta.etcdVersion} and would be read by ${etcdVersion}: ${why}`,
+    {
+      hint: `use it with the Kubernetes version that made it: ${meta.kubernetesVersion}`,
+      data: { archive: meta.etcdVersion, wanted: etcdVersion, kubernetesVersion: meta.kubernetesVersion },
+    },
+  );
+}
+
+/** 3.6.16 is 3006. */
+export function minorOf(version: string): number {
+  const [major = 0, minor = 0] = version.replace(/^v/, '').split('.').map(Number);
+  return major * 1000 + minor;
+}

@@ -1,0 +1,187 @@
+// The keys of backups on this host (ADR 0012): identities, which open what is sealed to their recipients.
+import { randomBytes } from 'node:crypto';
+import { chmod, link, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import type { Context } from '../core/context.ts';
+import { messageOf, QuorateError } from '../core/errors.ts';
+import { stateDir } from '../core/paths.ts';
+import { decodeText } from '../core/user-text.ts';
+import type { CipherName } from '../spec/backup-ciphers.ts';
+import { ALL_CIPHERS, CIPHERS, cipherOfIdentity } from './ciphers.ts';
+
+type Secrets = Pick<Context, 'redactor'>;
+
+/** A cluster's identities on this host. Each seal has a file of its own, so that age and openssl can read theirs. */
+export function identityPath(cluster: string, seal: CipherName): string {
+  return join(stateDir(), 'keys', cluster + CIPHERS[seal].keyFileSuffix);
+}
+
+/** None without a file. */
+export async function findIdentities(cluster: string, seal: CipherName, ctx?: Secrets): Promise<readonly string[]> {
+  const bytes = await readFile(identityPath(cluster, seal)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return Buffer.alloc(0);
+    throw error;
+  });
+  const identities = CIPHERS[seal].identitiesIn(decodeText(bytes).text);
+  for (const identity of identities) ctx?.redactor.add(identity);
+  return identities;
+}
+
+/** Older backups of a cluster may have another seal than its new ones. */
+export async function findAllIdentities(cluster: string, ctx?: Secrets): Promise<readonly string[]> {
+  const seals = Object.keys(CIPHERS) as CipherName[];
+  return (await Promise.all(seals.map((seal) => findIdentities(cluster, seal, ctx)))).flat();
+}
+
+/** The public half of an identity. */
+export async function recipientOf(identity: string): Promise<string> {
+  return cipherOfIdentity(identity).recipientOf(identity);
+}
+
+export interface BackupIdentity {
+  readonly identity: string;
+  readonly recipient: string;
+  readonly isNew: boolean;
+}
+
+/**
+ * The cluster's identity on this host; a new one if there is none. It is on disk before it is used: backups sealed to a
+ * lost key are lost. Two processes that make one at once get the same.
+ */
+export async function makeIdentity(cluster: string, seal: CipherName, ctx?: Secrets): Promise<BackupIdentity> {
+  const [known] = await findIdentities(cluster, seal, ctx);
+  if (known !== undefined) return { identity: known, recipient: await recipientOf(known), isNew: false };
+  const identity = await CIPHERS[seal].newIdentity();
+  ctx?.redactor.add(identity);
+  const recipient = await recipientOf(identity);
+  const text = `# Opens the backups of the cluster ${cluster}; made ${new Date().toISOString()}. Keep it safe.\n# public key: ${recipient}\n${identity}\n`;
+  if (await writeOnce(identityPath(cluster, seal), text)) return { identity, recipient, isNew: true };
+  const [winner] = await findIdentities(cluster, seal, ctx);
+  if (winner !== undefined) return { identity: winner, recipient: await recipientOf(winner), isNew: false };
+  throw new QuorateError('SEALING_KEY_UNUSABLE', `${identityPath(cluster, seal)} contains no identity`);
+}
+
+/** Writes a private file, all of it or nothing. false: it exists already. */
+async function writeOnce(path: string, text: string): Promise<boolean> {
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await chmod(dirname(path), 0o700);
+  const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;
+  try {
+    const file = await open(temporary, 'wx', 0o600);
+    await file.writeFile(text);
+    await file.sync();
+    await file.close();
+    // Unlike rename(2), link(2) replaces nothing.
+    await link(temporary, path);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    throw error;
+  } finally {
+    await rm(temporary, { force: true });
+  }
+}
+
+/** Text that `age -d` or `openssl pkey` opens too. */
+export async function lockIdentity(identity: string, passphrase: string): Promise<string> {
+  return cipherOfIdentity(identity).lock(identity, passphrase);
+}
+
+/** Opens a locked key file with the first passphrase that fits. Throws SEALING_KEY_UNUSABLE. */
+export async function unlockIdentity(
+  ctx: Secrets,
+  locked: string | Uint8Array,
+  passphrases: readonly string[],
+): Promise<string> {
+  const content = typeof locked === 'string' ? Buffer.from(locked) : locked;
+  const seal = ALL_CIPHERS.find(({ isLocked }) => isLocked(content));
+  let cause: unknown;
+  for (const passphrase of passphrases) {
+    ctx.redactor.add(passphrase);
+    try {
+      const [identity] = identitiesIn((await seal?.unlock(content, passphrase)) ?? '');
+      if (identity === undefined) break;
+      ctx.redactor.add(identity);
+      return identity;
+    } catch (error) {
+      cause = error;
+    }
+  }
+  const why =
+    cause === undefined
+      ? 'the locked file is not an age identity or a private key in PEM'
+      : 'the passphrase does not open the key';
+  throw new QuorateError('SEALING_KEY_UNUSABLE', why, { cause });
+}
+
+/** The identities in the text of a key file. */
+export function identitiesIn(text: string): readonly string[] {
+  return ALL_CIPHERS.flatMap((seal) => seal.identitiesIn(text));
+}
+
+/** Whether a key file is itself encrypted, as text or binary. */
+export function isLockedFile(content: Uint8Array): boolean {
+  return ALL_CIPHERS.some(({ isLocked }) => isLocked(content));
+}
+
+/** A key that exists only on this host, which `up` and `status` mention until its owner has a copy. */
+export interface UncopiedKey {
+  readonly path: string;
+  /** The command that copies it. */
+  readonly export: string;
+  /** The command for owners who have a copy already. */
+  readonly confirm: string;
+}
+
+/** Beside the key. It names the copied keys by their recipients, so that a newer key counts as not copied. */
+function copiedMark(cluster: string, seal: CipherName): string {
+  return `${identityPath(cluster, seal)}.copied`;
+}
+
+export async function findUncopiedKey(cluster: string, seal: CipherName): Promise<UncopiedKey | undefined> {
+  const [identity] = await findIdentities(cluster, seal).catch(() => []);
+  if (identity === undefined) return undefined;
+  const mark = await readFile(copiedMark(cluster, seal), 'utf8').catch(() => '');
+  if (mark.includes(await recipientOf(identity))) return undefined;
+  const command = 'quorate etcd snapshot key';
+  return { path: identityPath(cluster, seal), export: `${command} export FILE`, confirm: `${command} confirm` };
+}
+
+/** Records that copies of the keys are kept elsewhere. Throws SEALING_KEY_UNUSABLE without a key on this host. */
+export async function confirmKeyCopy(cluster: string, seal: CipherName): Promise<void> {
+  const recipients = await Promise.all((await requireIdentities(cluster, seal)).map(recipientOf));
+  const text = `# Copies of these keys are kept elsewhere, says their owner (${new Date().toISOString()}).\n`;
+  await writeFile(copiedMark(cluster, seal), `${text}${recipients.join('\n')}\n`, { mode: 0o600 });
+}
+
+/** Copies the keys to a new private file. Returns its absolute path. Throws FILE_EXISTS, SEALING_KEY_UNUSABLE. */
+export async function exportKey(cluster: string, seal: CipherName, file: string, ctx?: Secrets): Promise<string> {
+  await requireIdentities(cluster, seal, ctx);
+  const target = resolve(file);
+  const content = await readFile(identityPath(cluster, seal));
+  try {
+    await mkdir(dirname(target), { recursive: true });
+    await writeFile(target, content, { mode: 0o600, flag: 'wx' });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') {
+      throw new QuorateError('FILE_EXISTS', `${target} exists already`, { hint: 'name another file' });
+    }
+    throw new QuorateError('SEALING_KEY_UNUSABLE', `the key was not copied: ${messageOf(error)}`, {
+      hint: 'name a file that this user may write',
+    });
+  }
+  await confirmKeyCopy(cluster, seal);
+  return target;
+}
+
+async function requireIdentities(cluster: string, seal: CipherName, ctx?: Secrets): Promise<readonly string[]> {
+  const identities = await findIdentities(cluster, seal, ctx);
+  if (identities.length > 0) return identities;
+  throw new QuorateError(
+    'SEALING_KEY_UNUSABLE',
+    `${identityPath(cluster, seal)}: no key of ${cluster} is on this host`,
+    {
+      hint: 'run this on the host that built the cluster, or make a key here: quorate etcd snapshot key create',
+    },
+  );
+}

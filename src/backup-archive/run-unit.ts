@@ -1,0 +1,80 @@
+// Starts the backup unit of a control plane, as its timer does, and waits for its result.
+import type { Observed } from '../cluster/observe/observed.ts';
+import { clusterView } from '../cluster/view.ts';
+import type { Context } from '../core/context.ts';
+import { QuorateError } from '../core/errors.ts';
+import type { Timeout } from '../core/time-factor.ts';
+import { sleep, waitFor } from '../core/wait.ts';
+import type { Machine } from '../machines/machine.ts';
+import { BACKUP_DEADLINE_S, BACKUP_SERVICE } from '../node/backup-units.ts';
+import type { BackupState } from '../node/facts.ts';
+import { BACKUP_STATE_DIR } from '../node/paths.ts';
+import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
+
+const DEADLINE_MS = (BACKUP_DEADLINE_S + 60) * 1000;
+const POLL_MS = 500;
+/** systemd knows that the unit has started a moment before the script writes its state. */
+const SETTLE_MS = 1_000;
+
+/** Control planes that answer. With stacked etcd their own member must vote and answer: it is the one that is read. */
+export function healthyMachines(spec: ClusterSpec, observed: Observed): readonly string[] {
+  const view = clusterView(spec, observed);
+  const canSave = (name: string) => {
+    const { facts, member } = view.machine(name);
+    if (facts === undefined) return false;
+    return spec.etcd.topology === 'external' ? view.quorum.up > 0 : member?.isUp === true && !member.isLearner;
+  };
+  return controlPlanes(spec)
+    .map(({ name }) => name)
+    .filter(canSave);
+}
+
+/** A backup that is in progress counts. Throws BACKUP_FAILED, WAIT_TIMED_OUT. */
+export async function runBackupUnit(
+  ctx: Context,
+  machine: Machine,
+  deadlineMs: Timeout = DEADLINE_MS,
+): Promise<BackupState> {
+  const before = await look(ctx, machine);
+  await machine.exec(ctx, ['systemctl', 'start', '--no-block', BACKUP_SERVICE]);
+  await sleep(SETTLE_MS, ctx);
+  let state: BackupState | undefined;
+  const condition = `the backup on ${machine.name} is complete`;
+  await waitFor(ctx, { condition, deadlineMs, intervalMs: POLL_MS }, async () => {
+    const now = await look(ctx, machine);
+    if (isRunning(now)) return 'it is being made';
+    state = now.state;
+    return state?.outcome === 'running' ? 'its result is not recorded yet' : true;
+  });
+  // The state of an earlier backup means that the unit failed before it could write its own.
+  const isNew = isRunning(before) || state?.lastAttempt !== before.state?.lastAttempt;
+  if (state?.outcome === 'ok' && state.archive !== undefined && isNew) return state;
+  const why = state?.error ?? 'it gave no reason; is the unit installed?';
+  throw new QuorateError('BACKUP_FAILED', `the backup on ${machine.name} failed: ${why}`, {
+    hint: `run: quorate machine exec ${machine.name} -- journalctl -u ${BACKUP_SERVICE}`,
+    data: { machine: machine.name },
+  });
+}
+
+interface Look {
+  /** systemd's ActiveState. */
+  readonly unit: string;
+  /** What the script has written; absent before the first backup. */
+  readonly state?: BackupState;
+}
+
+function isRunning({ unit }: Look): boolean {
+  return unit === 'activating' || unit === 'deactivating';
+}
+
+async function look(ctx: Context, machine: Machine): Promise<Look> {
+  const script = `systemctl show ${BACKUP_SERVICE} --property=ActiveState --value
+cat ${BACKUP_STATE_DIR}/state.json 2> /dev/null || true`;
+  const { stdout } = await machine.exec(ctx, ['sh', '-c', script]);
+  const [unit = '', ...json] = stdout.split('\n');
+  try {
+    return { unit, state: JSON.parse(json.join('\n')) as BackupState };
+  } catch {
+    return { unit };
+  }
+}

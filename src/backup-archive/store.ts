@@ -1,0 +1,264 @@
+// Where archives are stored: on each control plane, and in the bucket.
+
+import { rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Context } from '../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { fileSize } from '../core/scratch.ts';
+import { lastLine } from '../core/text.ts';
+import { throwIfAborted } from '../core/wait.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import type { Machine } from '../machines/machine.ts';
+import { renderScript } from '../node/script.ts';
+import listBackups from '../node/scripts/list-backups.sh';
+import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+import { type Listed, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
+import { type ArchiveLabel, LABEL_SUFFIX, parseLabel, withoutSuffix } from './format.ts';
+import { requireAsLabelled } from './open.ts';
+
+/** The bucket's name among the places; the others are machines. */
+export const BUCKET = 's3';
+
+export interface StoredArchive {
+  /** File name without suffix: CLUSTER-20261121T114500Z-MACHINE. */
+  readonly name: string;
+  readonly label: ArchiveLabel;
+  /** Machines, and BUCKET. */
+  readonly places: readonly string[];
+}
+
+/** A place that does not answer, or a damaged archive in it. */
+export interface StoreProblem {
+  readonly place: string;
+  readonly problem: string;
+  readonly hint?: string;
+}
+
+export interface ArchiveList {
+  /** The newest first. */
+  readonly archives: readonly StoredArchive[];
+  readonly problems: readonly StoreProblem[];
+}
+
+/** Reading some dozens of labels. */
+const LIST_TIMEOUT_MS = 30_000;
+/** 2 MB/s, and a minute for small archives. */
+const SLOWEST_BYTES_PER_MS = 2_000;
+const BASE_TIMEOUT_MS = 60_000;
+const PROGRESS_MS = 1_000;
+
+export const LIST_SCRIPT = renderScript(listBackups, { ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' ') });
+
+/** All archives of a cluster that can be reached. Problems are listed, not thrown. Throws ABORTED. */
+export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveList> {
+  const { spec } = fleet;
+  const places: { place: string; list: () => Promise<readonly Listed[]> }[] = fleet.controlPlanes.map((machine) => ({
+    place: machine.name,
+    list: () => listMachine(ctx, machine, spec),
+  }));
+  const { s3 } = spec.etcd.snapshots;
+  if (s3 !== undefined) places.push({ place: BUCKET, list: () => listBucket(ctx, s3, spec.name) });
+  const answers = await Promise.all(
+    places.map(async ({ place, list }): Promise<PlaceAnswer> => {
+      try {
+        return { place, listed: await list() };
+      } catch (error) {
+        if (hasCode(error, 'ABORTED')) throw error;
+        const hint = hasCode(error, 'STORE_UNREACHABLE', 'CREDENTIALS_UNREADABLE') ? { hint: error.hint } : {};
+        return { place, problem: lastLine(messageOf(error)), ...hint };
+      }
+    }),
+  );
+  throwIfAborted(ctx);
+  return merge(answers, spec.name);
+}
+
+async function listMachine(ctx: Context, machine: Machine, spec: ClusterSpec): Promise<readonly Listed[]> {
+  const argv = ['sh', '-c', LIST_SCRIPT, 'sh', spec.etcd.snapshots.directory, spec.name];
+  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: LIST_TIMEOUT_MS });
+  return parseListing(stdout);
+}
+
+/** Parses the output of LIST_SCRIPT. */
+export function parseListing(text: string): readonly Listed[] {
+  return [...text.matchAll(/^(\d+) (\S+) (.*)$/gm)].map(([, size, name = '', label = '']) => ({
+    name,
+    label,
+    sizeBytes: Number(size),
+  }));
+}
+
+export interface PlaceAnswer {
+  readonly place: string;
+  readonly listed?: readonly Listed[];
+  readonly problem?: string;
+  readonly hint?: string;
+}
+
+/** Copies that do not match their label are problems, not archives. */
+export function merge(answers: readonly PlaceAnswer[], cluster: string): ArchiveList {
+  const found = new Map<string, { label: ArchiveLabel; places: string[] }>();
+  const problems: StoreProblem[] = [];
+  for (const { place, listed = [], problem, hint } of answers) {
+    if (problem !== undefined) problems.push({ place, problem, ...(hint === undefined ? {} : { hint }) });
+    for (const { name, label: text, sizeBytes } of listed) {
+      try {
+        const label = matchingLabel(name, text, sizeBytes, cluster);
+        const known = found.get(name);
+        if (known !== undefined && known.label.sha256 !== label.sha256) {
+          throw damaged(`${name} is a different file on ${known.places.join(', ')}`);
+        }
+        if (known === undefined) found.set(name, { label, places: [place] });
+        else known.places.push(place);
+      } catch (error) {
+        problems.push({ place, problem: messageOf(error) });
+      }
+    }
+  }
+  const archives = [...found].map(([name, entry]) => ({ name, ...entry }));
+  return { archives: archives.sort(newestFirst), problems };
+}
+
+function matchingLabel(name: string, text: string, sizeBytes: number, cluster: string): ArchiveLabel {
+  const label = parseLabel(text, name + LABEL_SUFFIX);
+  if (withoutSuffix(label.archive) !== name || label.cluster !== cluster) {
+    throw damaged(`${name}: its label is that of ${label.archive} of ${label.cluster}`);
+  }
+  if (label.sizeBytes !== sizeBytes) {
+    throw damaged(`${name} has ${sizeBytes} bytes, its label says ${label.sizeBytes}`);
+  }
+  return label;
+}
+
+function damaged(message: string): QuorateError {
+  return new QuorateError('ARCHIVE_DAMAGED', message);
+}
+
+function newestFirst(a: StoredArchive, b: StoredArchive): number {
+  return Date.parse(b.label.takenAt) - Date.parse(a.label.takenAt) || a.name.localeCompare(b.name);
+}
+
+/** The archive of that name, with or without suffix, or `latest`. Throws ARCHIVE_NOT_FOUND. */
+export function chooseArchive({ archives, problems }: ArchiveList, wanted: string): StoredArchive {
+  const name = withoutSuffix(wanted) ?? wanted;
+  const found = wanted === 'latest' ? archives[0] : archives.find((archive) => archive.name === name);
+  if (found !== undefined) return found;
+  const data = { wanted, problems };
+  if (problems.length === 0) {
+    const what = wanted === 'latest' ? 'there are no backups' : `there is no backup ${name}`;
+    const hint = archives.length === 0 ? { hint: 'make one with: quorate etcd snapshot save' } : {};
+    throw new QuorateError('ARCHIVE_NOT_FOUND', what, { data, ...hint });
+  }
+  const unseen = problems.map(({ place, problem }) => `\n  ${place}: ${problem}`).join('');
+  const seen =
+    archives.length === 0 ? 'backups cannot be listed' : `${name} is not among the backups that can be listed`;
+  const hint = problems.find((problem) => problem.hint !== undefined)?.hint;
+  throw new QuorateError('ARCHIVE_NOT_FOUND', `${seen}:${unseen}`, { data, ...(hint === undefined ? {} : { hint }) });
+}
+
+/**
+ * Copies an archive and its label into a directory of this host, from the first place that has it undamaged. Returns
+ * the archive's path. Throws the error of the first place when all fail, DISK_FULL, ABORTED.
+ */
+export async function fetchArchive(
+  ctx: Context,
+  fleet: Fleet,
+  archive: StoredArchive,
+  directory: string,
+): Promise<string> {
+  const failures: unknown[] = [];
+  for (const place of nearestFirst(archive)) {
+    try {
+      return await fetchFrom(ctx, fleet, archive, place, directory);
+    } catch (error) {
+      if (hasCode(error, 'ABORTED', 'DISK_FULL')) throw error;
+      ctx.emit('warning', { text: `${archive.name} from ${place}: ${messageOf(error)}` });
+      failures.push(error);
+    }
+  }
+  throw failures[0] ?? new QuorateError('ARCHIVE_NOT_FOUND', `no place has ${archive.name}`);
+}
+
+/** The first of the archives that a machine has with its label's checksum, or that only the bucket has. */
+export async function firstIntact(
+  ctx: Context,
+  fleet: Fleet,
+  archives: readonly StoredArchive[],
+): Promise<StoredArchive | undefined> {
+  for (const archive of archives) {
+    const { label, places } = archive;
+    const machines = places.filter((place) => place !== BUCKET);
+    if (machines.length === 0) return archive;
+    const argv = ['sha256sum', '--', `${fleet.spec.etcd.snapshots.directory}/${label.archive}`];
+    const options = { allowFailure: true, timeoutMs: BASE_TIMEOUT_MS + label.sizeBytes / SLOWEST_BYTES_PER_MS };
+    for (const name of machines)
+      if ((await fleet.machine(name).exec(ctx, argv, options)).stdout.includes(label.sha256)) return archive;
+  }
+  return undefined;
+}
+
+/** The machine that made it, other machines, then the bucket, which costs money. */
+function nearestFirst({ places, label }: StoredArchive): readonly string[] {
+  const rank = (place: string) => (place === label.machine ? 0 : place === BUCKET ? 2 : 1);
+  return [...places].sort((a, b) => rank(a) - rank(b));
+}
+
+/** Both files appear by rename, the label last. */
+async function fetchFrom(
+  ctx: Context,
+  fleet: Fleet,
+  { name, label }: StoredArchive,
+  place: string,
+  directory: string,
+): Promise<string> {
+  const start = Date.now();
+  const path = join(directory, label.archive);
+  const partial = `${path}.partial`;
+  const { snapshots } = fleet.spec.etcd;
+  const timeoutMs = BASE_TIMEOUT_MS + label.sizeBytes / SLOWEST_BYTES_PER_MS;
+  const progress = setInterval(() => {
+    void fileSize(partial).then((bytes = 0) => {
+      const fraction = Math.min(1, bytes / label.sizeBytes);
+      ctx.emit('artifact.progress', { artifact: name, stage: 'download', fraction, elapsedMs: Date.now() - start });
+    });
+  }, PROGRESS_MS);
+  try {
+    if (place !== BUCKET) {
+      const argv = ['cat', `${snapshots.directory}/${label.archive}`];
+      await fleet.machine(place).exec(ctx, argv, { stdoutFile: partial, timeoutMs });
+    } else if (snapshots.s3 !== undefined) {
+      await readFromBucket(ctx, snapshots.s3, label.archive, partial, timeoutMs);
+    }
+    await requireAsLabelled(ctx, partial, (await fileSize(partial)) ?? 0, label);
+    await rename(partial, path);
+  } catch (error) {
+    await rm(partial, { force: true });
+    throw error;
+  } finally {
+    clearInterval(progress);
+  }
+  const labelPath = join(directory, name + LABEL_SUFFIX);
+  await writeFile(`${labelPath}.partial`, `${JSON.stringify(label, null, 2)}\n`);
+  await rename(`${labelPath}.partial`, labelPath);
+  ctx.emit('artifact.ready', { artifact: name, source: 'download', durationMs: Date.now() - start });
+  return path;
+}
+
+/** Removes archives from one place, labels first. Throws what the place throws. */
+export async function removeArchives(
+  ctx: Context,
+  fleet: Fleet,
+  place: string,
+  names: readonly string[],
+): Promise<void> {
+  const { directory, s3 } = fleet.spec.etcd.snapshots;
+  if (place === BUCKET) {
+    if (s3 !== undefined) await removeFromBucket(ctx, s3, names);
+    return;
+  }
+  const paths = names.flatMap((name) =>
+    [LABEL_SUFFIX, ...ARCHIVE_SUFFIXES].map((suffix) => `${directory}/${name}${suffix}`),
+  );
+  await fleet.machine(place).exec(ctx, ['rm', '-f', ...paths]);
+}

@@ -1,0 +1,142 @@
+// Options and output that the artifacts commands share.
+import { Argument, Option } from 'commander';
+import type { BundleOpener } from '../../../artifacts/bundle/open.ts';
+import { upstreamOf } from '../../../artifacts/bundle/sbom.ts';
+import { allArtifacts, networkImages, requiredArtifacts, testArtifacts, withFips } from '../../../artifacts/catalog.ts';
+import { type ListedArtifact, listArtifacts } from '../../../artifacts/list.ts';
+import { archiveDigest } from '../../../artifacts/oci.ts';
+import { learnRelease } from '../../../artifacts/releases/learn.ts';
+import type { Artifact } from '../../../artifacts/types.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { cacheDir } from '../../../core/paths.ts';
+import { bytes, count } from '../../../core/terminal/format.ts';
+import { renderTable } from '../../../core/terminal/table.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import { didYouMean } from '../../../spec/suggest.ts';
+import type { RegistriesSpec } from '../../../spec/types.ts';
+import { withV } from '../../../spec/versions.ts';
+import type { Call, Result, Session } from '../../command.ts';
+
+/** Arguments and options that select artifacts; `pull` and `verify` have them too. */
+export const SELECTION = {
+  arguments: [new Argument('[artifacts...]', 'names of artifacts (default: all that the cluster needs)')],
+  options: [
+    new Option('--kubernetes-version <version>', "default: the cluster file's"),
+    new Option('--with-monitoring', 'also those for monitoring (default: as the cluster file says)'),
+    new Option('--with-cilium', 'also those for Cilium (default: as the cluster file says)'),
+    new Option('--with-tests', 'also those that only tests need'),
+    new Option('--fips', "builds with Go's FIPS 140-3 module (default: as the cluster file says)"),
+  ],
+};
+
+export interface SelectionFlags {
+  readonly kubernetesVersion?: string;
+  readonly withMonitoring?: boolean;
+  readonly withCilium?: boolean;
+  readonly withTests?: boolean;
+  readonly fips?: boolean;
+}
+
+/** What `-o json` prints. */
+export interface ArtifactReport {
+  readonly kubernetesVersion: string;
+  readonly cacheDir: string;
+  readonly artifacts: readonly (ListedArtifact & {
+    /** Of a cached image, as container runtimes show it. */
+    readonly digest?: string;
+    /** The address of the release, of the image, or of the source code. */
+    readonly upstream?: string;
+  })[];
+}
+
+export interface Selection {
+  readonly kubernetesVersion: string;
+  /** Of cluster.yaml. */
+  readonly registries?: RegistriesSpec;
+  readonly artifacts: readonly Artifact[];
+}
+
+/** `bundle`: asked first. Throws SPEC_UNSUPPORTED for an unknown version, USAGE for an unknown name. */
+export async function select(
+  session: Session,
+  call: Call<SelectionFlags, [string[]]>,
+  bundle: { readonly bundle?: BundleOpener } = {},
+): Promise<Selection> {
+  const { options: flags, args } = call;
+  const [names] = args;
+  const { registries, monitoring: monitored, networking, ...spec } = await session.spec();
+  const kubernetesVersion = withV(flags.kubernetesVersion ?? spec.kubernetesVersion);
+  await learnRelease(session.ctx, kubernetesVersion, bundle);
+  const fips = flags.fips ?? spec.fips;
+  if (names.length > 0) {
+    const all = allArtifacts(kubernetesVersion);
+    for (const name of names) requireKnown(name, all);
+    const named = all.filter(({ name }) => names.includes(name));
+    return { kubernetesVersion, registries, artifacts: withFips(named, fips) };
+  }
+  const monitoring = { enabled: flags.withMonitoring === true || monitored.enabled };
+  const required = requiredArtifacts({ kubernetesVersion, monitoring, networking, fips });
+  const added = flags.withCilium && networking.cni !== 'cilium' ? networkImages(kubernetesVersion, 'cilium') : [];
+  return {
+    kubernetesVersion,
+    registries,
+    artifacts: [...required, ...withFips(added, fips), ...(flags.withTests ? testArtifacts() : [])],
+  };
+}
+
+function requireKnown(name: string, artifacts: readonly Artifact[]): void {
+  const known = artifacts.map((artifact) => artifact.name);
+  if (known.includes(name)) return;
+  const meant = didYouMean(name, known);
+  throw new QuorateError('USAGE', `there is no artifact "${name}"`, {
+    hint:
+      meant === undefined
+        ? 'run: quorate artifacts list --with-monitoring --with-cilium --with-tests'
+        : `did you mean ${meant}?`,
+  });
+}
+
+/** The result of all three commands: what the cache holds of the selected artifacts. */
+export async function show({ kubernetesVersion, artifacts }: Selection): Promise<Result> {
+  const listed = (await listArtifacts(artifacts)).map(async (entry) => {
+    const digest = entry.artifact.kind === 'image' && entry.path ? await archiveDigest(entry.path) : undefined;
+    return { ...entry, digest, upstream: upstreamOf(entry.artifact, entry.source) };
+  });
+  const report: ArtifactReport = { kubernetesVersion, cacheDir: cacheDir(), artifacts: await Promise.all(listed) };
+  return { data: report, text: (theme) => render(report, theme) };
+}
+
+type Row = ArtifactReport['artifacts'][number];
+
+/** As short as other tools show it; `-o json` has all of it. */
+export function shortDigest(digest: string | undefined): string {
+  return digest?.slice(0, 'sha256:'.length + 12) ?? '-';
+}
+
+/** The repository of a workflow, or the address of an account or key; `-o json` has all of it. */
+function shortSigner(signedBy = '-'): string {
+  return signedBy.replace(/^https:\/\/|\/\.github\/.*|\.iam\.gserviceaccount\.com$| \(.*/g, '');
+}
+
+function render({ artifacts, cacheDir, kubernetesVersion }: ArtifactReport, theme: Theme): string {
+  const { green, red, yellow } = theme.style;
+  const colours = { cached: green, corrupt: red, missing: yellow };
+  const table = renderTable<Row>(
+    [
+      { header: 'KIND', value: ({ artifact }) => artifact.kind },
+      { header: 'NAME', value: ({ artifact }) => artifact.name },
+      { header: 'VERSION', value: ({ artifact }) => artifact.version },
+      { header: 'STATE', value: ({ state }) => state, paint: (text, { state }) => colours[state](text) },
+      { header: 'FROM', value: ({ source = '-', artifact }) => (artifact.fips ? `${source} (FIPS 140-3)` : source) },
+      { header: 'DIGEST', value: ({ digest, sha256 }) => shortDigest(digest ?? (sha256 && `sha256:${sha256}`)) },
+      { header: 'SIZE', value: ({ sizeBytes }) => (sizeBytes === undefined ? '-' : bytes(sizeBytes)), align: 'right' },
+      { header: 'SIGNER', value: ({ signedBy }) => shortSigner(signedBy) },
+    ],
+    artifacts,
+    theme,
+  );
+  const cached = artifacts.filter(({ state }) => state === 'cached');
+  const size = cached.reduce((sum, { sizeBytes = 0 }) => sum + sizeBytes, 0);
+  const total = count(artifacts.length, 'artifact');
+  return `${table}\n\nKubernetes ${kubernetesVersion}: ${cached.length} of ${total} in ${cacheDir}, ${bytes(size)}`;
+}

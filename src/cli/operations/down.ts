@@ -1,0 +1,84 @@
+// Destroys a cluster, for `down` and `lab stop`.
+import { changeCluster } from '../../change/change-cluster.ts';
+import { refuseForeign } from '../../change/engine/guard.ts';
+import { wipeMachine } from '../../change/machine/wipe-machine.ts';
+import { type FleetOptions, openFleet } from '../../change/open-cluster.ts';
+import { observe } from '../../cluster/observe/observe.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf } from '../../core/errors.ts';
+import { healBeforeLeaving } from '../../drills/heal.ts';
+import { forgetFaults } from '../../drills/storage/fault-journal.ts';
+import type { Lab } from '../../lab/record.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { defaultKubeconfigPath, removeFromKubeconfig } from '../kubeconfig/merge.ts';
+
+export interface DownOptions extends FleetOptions {
+  /** Gets the machines to destroy, and throws to decline. Not called when none is left. */
+  readonly confirm: (machines: readonly string[]) => Promise<void>;
+}
+
+export interface DownReport {
+  readonly cluster: string;
+  /** Machines that were destroyed; hosts over SSH that were cleaned. */
+  readonly destroyed: readonly string[];
+  /** Hosts that did not answer: their disks still have data. */
+  readonly skipped: readonly string[];
+  readonly durationMs: number;
+}
+
+/** Hosts that are cleaned at the same time. */
+const PARALLEL = 16;
+
+/** Throws LOCKED, FOREIGN_MACHINE. */
+export function down(ctx: Context, spec: ClusterSpec, options: DownOptions): Promise<DownReport> {
+  const fleet = openFleet(ctx, spec, options);
+  return changeCluster(ctx, spec, { verb: 'down' }, async ({ alone }) => {
+    if (fleet.provider) return destroy(ctx, fleet, options.confirm);
+    const observed = await observe(ctx, fleet, { parts: [] });
+    refuseForeign(spec, observed, 'down');
+    return alone({ fleet, observed }, async (own) => {
+      // Wiping a host does not undo packet filters of a drill.
+      await healBeforeLeaving(own, fleet);
+      return destroy(own, fleet, options.confirm);
+    });
+  });
+}
+
+async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm']): Promise<DownReport> {
+  const start = Date.now();
+  const { spec, provider } = fleet;
+  const existing = provider
+    ? (await provider.status(ctx, spec)).filter(({ state }) => state !== 'absent')
+    : spec.machines;
+  const names = existing.map(({ name }) => name);
+  if (names.length > 0) await confirm(names);
+  const gone = new Set<string>();
+  await mapLimit(spec.machines, PARALLEL, async (machine) => {
+    if (await wipeMachine(ctx, fleet, machine)) gone.add(machine.name);
+  });
+  await provider?.releaseHost(ctx, spec);
+  // Faults of drills went with the machines.
+  if (provider) await forgetFaults(spec.name);
+  return {
+    cluster: spec.name,
+    destroyed: names.filter((name) => gone.has(name)),
+    skipped: names.filter((name) => !gone.has(name)),
+    durationMs: Date.now() - start,
+  };
+}
+
+/** Removes the cluster from the user's own kubeconfig, if it is there. */
+export async function forgetContext(ctx: Context, cluster: string): Promise<void> {
+  await removeFromKubeconfig(defaultKubeconfigPath(), cluster).catch((error: unknown) =>
+    ctx.emit('warning', { text: `your kubeconfig still has the context of ${cluster}: ${messageOf(error)}` }),
+  );
+}
+
+/** Throws LOCKED. */
+export async function removeLab(ctx: Context, { spec }: Lab): Promise<DownReport> {
+  const report = await down(ctx, spec, { confirm: async () => {} });
+  await forgetContext(ctx, spec.name);
+  return report;
+}

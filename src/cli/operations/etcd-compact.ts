@@ -1,0 +1,35 @@
+// The steps that compact etcd.
+import { voterMachine } from '../../change/machine/healthy-member.ts';
+import { SERIAL_LANE, type Step } from '../../change/step.ts';
+import { compactTo } from '../../cluster/etcd/maintenance.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+
+export interface Compacted {
+  readonly revision: number;
+  /** false: etcd was compacted that far already. */
+  readonly isNew: boolean;
+}
+
+export function compactSteps(observed: Observed, keep: number): Step<Compacted>[] {
+  const revision = compactionTarget(observed, keep);
+  if (revision === undefined) return [];
+  return [
+    {
+      id: 'compact',
+      lane: SERIAL_LANE,
+      title: `delete revisions before ${revision}`,
+      why: keep === 0 ? 'etcd needs their space' : `the newest ${keep} are kept`,
+      run: async (ctx, tools) => {
+        const { via } = await voterMachine(ctx, tools);
+        return { revision, isNew: await compactTo(ctx, via, revision) };
+      },
+    },
+  ];
+}
+
+/** The oldest revision to keep; undefined when there are fewer than `keep`. */
+export function compactionTarget(observed: Observed, keep: number): number | undefined {
+  const revisions = (observed.etcd?.members ?? []).map(({ status }) => status?.revision ?? 0);
+  const target = Math.max(0, ...revisions) - keep;
+  return target > 0 ? target : undefined;
+}

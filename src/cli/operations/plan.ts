@@ -1,0 +1,41 @@
+// Makes and shows the plan of `up`.
+import { planOf } from '../../change/change-cluster.ts';
+import { explainPlan, type PlanReport, planReport } from '../../change/engine/plan.ts';
+import { ensureReleaseKnown } from '../../change/known-release.ts';
+import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
+import { UP } from '../../change/phases/index.ts';
+import { type Note, undecided } from '../../cluster/policies/notes.ts';
+import type { Context } from '../../core/context.ts';
+import { FAMILIES } from '../../core/error-codes.ts';
+import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
+import { BRIEF_DISK_MS } from '../../doctor/preflight.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { Result, Session } from '../command.ts';
+import { renderPlan } from '../screens/plan-screen.ts';
+
+export interface CheckedPlan extends PlanReport {
+  /** failed: `up` refuses to begin. warning: it works, with a consequence to know. */
+  readonly checks: readonly MachineResult[];
+  /** Choices that cluster.yaml leaves open. */
+  readonly notes: readonly Note[];
+}
+
+/** Compares the cluster with its specification. Writes nothing but a scratch file that measures the disks of etcd. */
+export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOptions = {}): Promise<CheckedPlan> {
+  await ensureReleaseKnown(ctx, spec, options);
+  const looks = inspectionRequests(spec, { onlyNew: false, diskMs: BRIEF_DISK_MS });
+  const { fleet, observed } = await openCluster(ctx, spec, options, looks);
+  const report = planReport(spec, observed, await explainPlan(ctx, fleet, planOf(spec, observed, UP)));
+  return { ...report, checks: machineProblems({ spec, observed }), notes: undecided(spec) };
+}
+
+/** Also the result of `quorate up --dry-run`. */
+export async function showPlan(session: Session, spec: ClusterSpec, wipeForeign: readonly string[]): Promise<Result> {
+  const report = await plan(session.ctx, spec, { wipeForeign });
+  const isRefused = report.checks.some(({ state }) => state === 'failed');
+  return {
+    data: report,
+    text: (theme) => renderPlan(report, theme),
+    ...(isRefused ? { exitCode: FAMILIES.precondition } : {}),
+  };
+}

@@ -1,0 +1,35 @@
+// The options and the handler that `up` and `apply` share.
+import { Option } from 'commander';
+import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../bundle/options.ts';
+import { changeResult, confirmPlan } from '../change.ts';
+import type { Call, Result, Session } from '../command.ts';
+import { wipeForeignOption } from '../global-options.ts';
+import { showPlan } from './plan.ts';
+import { up } from './up.ts';
+
+export const WHAT_UP_DOES =
+  'Compares the cluster with its file, shows what it would do, asks, does it, and waits until the cluster is healthy. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It keeps what a restore and a rehearsal need in the cache of this host.';
+
+export const UP_OPTIONS = [
+  new Option('--dry-run', 'show the plan and change nothing'),
+  ...BUNDLE_OPTIONS,
+  wipeForeignOption(),
+];
+
+interface UpFlags extends BundleFlags {
+  readonly single?: boolean;
+  readonly dryRun?: boolean;
+  readonly wipeForeign?: readonly string[];
+}
+
+export async function runUp(session: Session, { options }: Call<UpFlags>): Promise<Result> {
+  const { single = false, dryRun, wipeForeign = [] } = options;
+  const spec = await session.spec({ showWarnings: true, single });
+  if (dryRun) return showPlan(session, spec, wipeForeign);
+  const report = await up(session.ctx, spec, {
+    ...bundleOf(options),
+    wipeForeign,
+    confirm: confirmPlan(session),
+  });
+  return changeResult(report);
+}

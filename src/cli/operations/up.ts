@@ -1,0 +1,38 @@
+// Builds a cluster or brings it in line with cluster.yaml, for `up`, `apply` and `upgrade`.
+import { type ComponentOrigins, stockCache } from '../../artifacts/stock.ts';
+import { uncopiedKey } from '../../backup/backup-key.ts';
+import type { UncopiedKey } from '../../backup-archive/keys.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
+import { openCluster } from '../../change/open-cluster.ts';
+import { UP } from '../../change/phases/index.ts';
+import type { Context } from '../../core/context.ts';
+import { inspectionRequests } from '../../doctor/machines/index.ts';
+import { BRIEF_DISK_MS, preflight } from '../../doctor/preflight.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+
+export interface UpReport extends ChangeReport {
+  /** The key of the backups, while this host has the only copy. */
+  readonly backupKey?: UncopiedKey;
+  readonly components: ComponentOrigins;
+}
+
+export interface UpOptions extends ChangeOptions {
+  /** Machines whose data of another cluster may be deleted. */
+  readonly wipeForeign?: readonly string[];
+  /** For benchmarks, whose machines are not real. */
+  readonly stock?: typeof stockCache;
+}
+
+/** Brings the cluster in line with its specification, whatever state it is in. Throws as changeCluster. */
+export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = 'up'): Promise<UpReport> {
+  return changeCluster(ctx, spec, { ...options, verb }, async ({ apply }) => {
+    const looks = inspectionRequests(spec, { onlyNew: true, diskMs: BRIEF_DISK_MS });
+    const cluster = await openCluster(ctx, spec, options, looks);
+    await preflight(ctx, spec, cluster.observed, options.bundle);
+    const { report } = await apply(cluster, UP);
+    const key = await uncopiedKey(spec, cluster.observed);
+    const { stock = stockCache, bundle } = options;
+    const components = await stock(ctx, spec, { bundle, mayBuild: report.changes > 0 });
+    return { ...report, components, ...(key === undefined ? {} : { backupKey: key }) };
+  });
+}

@@ -1,0 +1,154 @@
+// Every certificate of a machine as a row: who it is, who signed it, when it expires, what is wrong with it, and
+// which ports present it.
+import { X509Certificate } from 'node:crypto';
+import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
+import { type ExpectedCertificate, leavesOf } from './expected.ts';
+import { type CertificateInfo, certificatesIn, daysLeft, tryParseCertificate } from './inspect.ts';
+import { CA_NAMES, certificatePath, PKI_DIR } from './names.ts';
+import { type CertificateProblem, certificateProblems } from './problems.ts';
+import type { ServingPort } from './serving.ts';
+
+export interface ServedPort extends ServingPort {
+  /** other: not the one on disk, most often the one before it. in-memory: never on disk. silent: no answer. */
+  readonly state: 'same' | 'other' | 'in-memory' | 'silent';
+  /** Lower-case hex SHA-256 of what it presents; absent while it is silent. */
+  readonly fingerprint?: string;
+  /** When that expires, ISO 8601. */
+  readonly ends?: string;
+}
+
+/** Compares what a port presents (PEM; undefined: no answer) with the certificates on disk (PEM by path). */
+export function servedPort(
+  port: ServingPort,
+  presented: string | undefined,
+  onDisk: Readonly<Record<string, string>>,
+): ServedPort {
+  const info = tryParseCertificate(presented);
+  if (info === undefined) return { ...port, state: 'silent' };
+  const { fingerprint, notAfter } = info;
+  const seen = { ...port, fingerprint, ends: notAfter.toISOString() };
+  if (port.path === undefined) return { ...seen, state: 'in-memory' };
+  return { ...seen, state: tryParseCertificate(onDisk[port.path])?.fingerprint === fingerprint ? 'same' : 'other' };
+}
+
+/** A certificate on a machine, as `quorate certs list` shows it. */
+export interface CertificateRow {
+  readonly machine: string;
+  /** As kubeadm names it: apiserver, etcd-server, admin.conf, ca. */
+  readonly name: string;
+  readonly path: string;
+  /** leaf: issued by quorate or kubeadm. kubelet: requested and rotated by the kubelet. */
+  readonly kind: 'authority' | 'leaf' | 'kubelet' | 'other';
+  readonly subject: string;
+  /** The authority that signed it, by the signature: `ca`, `etcd-ca`; `self`; else the issuer that it names. */
+  readonly authority: string;
+  /** ISO 8601. */
+  readonly begins: string;
+  readonly ends: string;
+  /** Whole days, negative once it has expired. */
+  readonly daysLeft: number;
+  readonly sans: readonly string[];
+  readonly serial: string;
+  /** Lower-case hex SHA-256. */
+  readonly fingerprint: string;
+  /** Compared with cluster.yaml; empty for certificates that quorate does not issue. */
+  readonly problems: readonly CertificateProblem[];
+  /** The ports that should present it. */
+  readonly served: readonly ServedPort[];
+}
+
+/** A certificate that is missing or cannot be read. */
+export interface MissingCertificate {
+  readonly machine: string;
+  readonly name: string;
+  readonly path: string;
+  readonly problems: readonly CertificateProblem[];
+}
+
+export interface InventoryInput {
+  readonly machine: MachineSpec;
+  /** PEM by absolute path. */
+  readonly certificates: Readonly<Record<string, string>>;
+  readonly served: readonly ServedPort[];
+}
+
+/** All certificates of a machine; those that should be there and cannot be read are listed separately. */
+export function inventory(
+  spec: ClusterSpec,
+  { machine, certificates, served }: InventoryInput,
+  nowMs: number,
+): { readonly rows: readonly CertificateRow[]; readonly missing: readonly MissingCertificate[] } {
+  const expected = new Map(leavesOf(spec, machine).map((leaf) => [leaf.path, leaf]));
+  const problemsOf = (path: string): readonly CertificateProblem[] => {
+    const leaf = expected.get(path);
+    return leaf ? certificateProblems(leaf, certificates[path], certificates[certificatePath(leaf.issuer)], nowMs) : [];
+  };
+  const nameOf = (path: string) => expected.get(path)?.name ?? nameByPath(path);
+  const paths = [...new Set([...Object.keys(certificates), ...expected.keys()])];
+  const rows: CertificateRow[] = [];
+  const missing: MissingCertificate[] = [];
+  for (const path of paths) {
+    const info = tryParseCertificate(certificates[path]);
+    const about = { machine: machine.name, name: nameOf(path), path, problems: problemsOf(path) };
+    if (info === undefined) {
+      missing.push({ ...about, problems: about.problems.length > 0 ? about.problems : UNREADABLE });
+      continue;
+    }
+    const { subject, sans, serial, fingerprint, notBefore, notAfter } = info;
+    rows.push({
+      ...about,
+      kind: kindOf(path, expected.get(path)),
+      subject,
+      begins: notBefore.toISOString(),
+      ends: notAfter.toISOString(),
+      daysLeft: daysLeft(info, nowMs),
+      sans,
+      serial,
+      fingerprint,
+      authority: authorityOf(certificates, path, info),
+      served: served.filter((port) => port.path === path),
+    });
+  }
+  return { rows: rows.sort(byKindAndName), missing };
+}
+
+const UNREADABLE: readonly CertificateProblem[] = [{ kind: 'unreadable', detail: 'not a certificate' }];
+const AUTHORITY_PATHS = CA_NAMES.map(certificatePath);
+const KUBELET_PKI = '/var/lib/kubelet/pki/';
+
+function kindOf(path: string, expected: ExpectedCertificate | undefined): CertificateRow['kind'] {
+  if (AUTHORITY_PATHS.includes(path)) return 'authority';
+  if (path.startsWith(KUBELET_PKI)) return 'kubelet';
+  return expected === undefined ? 'other' : 'leaf';
+}
+
+/** `etcd/ca.crt` below pki/ is etcd-ca, as in `kubeadm certs check-expiration`. */
+function nameByPath(path: string): string {
+  if (path.startsWith(KUBELET_PKI)) return path.slice(KUBELET_PKI.length).replace(/(-current)?\.pem$/, '');
+  if (path.startsWith(`${PKI_DIR}/`)) return path.slice(PKI_DIR.length + 1, -'.crt'.length).replaceAll('/', '-');
+  return path.slice(path.lastIndexOf('/') + 1);
+}
+
+/** Decided by the signature: the authorities of all clusters have the same names. */
+function authorityOf(certificates: Readonly<Record<string, string>>, path: string, info: CertificateInfo): string {
+  const certificate = new X509Certificate(certificates[path] ?? '');
+  const signedBy = (pem: string) => {
+    try {
+      const authority = new X509Certificate(pem);
+      return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+    } catch {
+      return false;
+    }
+  };
+  if (info.subject === info.issuer && signedBy(certificates[path] ?? '')) return 'self';
+  const found = CA_NAMES.find((name) =>
+    certificatesIn(certificates[certificatePath(name)] ?? '').some((pem) => signedBy(pem)),
+  );
+  return found?.replace('/', '-') ?? `unknown (${info.issuer})`;
+}
+
+const ORDER: readonly CertificateRow['kind'][] = ['authority', 'leaf', 'kubelet', 'other'];
+
+function byKindAndName(a: CertificateRow, b: CertificateRow): number {
+  return ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind) || a.path.localeCompare(b.path);
+}

@@ -1,0 +1,135 @@
+// Compares the expected certificates with those on a machine, to decide what has to be issued again.
+import type { X509Certificate } from 'node:crypto';
+import { formatDuration } from '../core/wait.ts';
+import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
+import { type ExpectedCertificate, expectedCertificates } from './expected.ts';
+import {
+  type CertificateInfo,
+  canonicalSan,
+  daysLeft,
+  inspectCertificate,
+  parseCertificate,
+  trustDigest,
+} from './inspect.ts';
+import { certificatePath } from './names.ts';
+
+/**
+ * Certificates with fewer days left are renewed. They are valid for 365 days, and a month leaves several chances to
+ * run `up`. A kubelet renews its own much earlier (at 70 to 90 % of its life), so there it means that this failed.
+ */
+export const RENEW_BELOW_DAYS = 30;
+
+export interface CertificateProblem {
+  readonly kind:
+    | 'missing'
+    | 'unreadable'
+    | 'wrong-issuer'
+    | 'wrong-authority'
+    | 'wrong-subject'
+    | 'san-missing'
+    | 'not-yet-valid'
+    | 'expired'
+    | 'expiring';
+  /** For the plan: `expires in 12 days`. */
+  readonly detail: string;
+}
+
+/**
+ * What is wrong with a certificate; nothing: it can stay. `actual` and `authority` are PEM as found on the machine.
+ * Additional names are allowed.
+ */
+export function certificateProblems(
+  expected: ExpectedCertificate,
+  actual: string | undefined,
+  authority: string | undefined,
+  nowMs: number,
+): readonly CertificateProblem[] {
+  if (actual === undefined || actual === '') return [problem('missing', 'not there yet')];
+  const certificate = tryParse(actual);
+  if (!certificate) return [problem('unreadable', 'not a certificate')];
+  const info = inspectCertificate(actual);
+  return [
+    ...issuerProblems(certificate, authority, expected),
+    ...subjectProblems(expected, info),
+    ...sanProblems(expected, info),
+    ...validityProblems(info, nowMs),
+  ];
+}
+
+/**
+ * The certificates that a machine needs, with the reasons. `certificates` is PEM by absolute path; `authorities` is
+ * what kubeconfigs trust, likewise. A kubeconfig that trusts other authorities is written again.
+ */
+export function certificatesToIssue(
+  spec: ClusterSpec,
+  machine: MachineSpec,
+  certificates: Readonly<Record<string, string>>,
+  nowMs: number,
+  authorities: Readonly<Record<string, string>> = {},
+): readonly { readonly expected: ExpectedCertificate; readonly problems: readonly CertificateProblem[] }[] {
+  return expectedCertificates(spec, machine)
+    .map((expected) => {
+      const authority = certificates[certificatePath(expected.issuer)];
+      const problems = certificateProblems(expected, certificates[expected.path], authority, nowMs);
+      return { expected, problems: [...problems, ...trustProblems(expected, authorities[expected.path], authority)] };
+    })
+    .filter(({ problems }) => problems.length > 0);
+}
+
+function trustProblems(
+  { kind, issuer }: ExpectedCertificate,
+  embedded: string | undefined,
+  authority: string | undefined,
+): CertificateProblem[] {
+  if (kind !== 'kubeconfig' || embedded === undefined || authority === undefined) return [];
+  if (trustDigest(embedded) === trustDigest(authority)) return [];
+  return [problem('wrong-authority', `trusts other authorities than ${certificatePath(issuer)}`)];
+}
+
+/** Decided by the signature: the authorities of all clusters have the same name. */
+function issuerProblems(
+  certificate: X509Certificate,
+  authorityPem: string | undefined,
+  { issuer }: ExpectedCertificate,
+): CertificateProblem[] {
+  const authority = authorityPem === undefined ? undefined : tryParse(authorityPem);
+  if (!authority) return [problem('wrong-issuer', `${certificatePath(issuer)} is missing, so it cannot be checked`)];
+  const signed = certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+  return signed ? [] : [problem('wrong-issuer', `not issued by ${certificatePath(issuer)}`)];
+}
+
+function subjectProblems(expected: ExpectedCertificate, info: CertificateInfo): CertificateProblem[] {
+  const sameGroups = [...info.organizations].sort().join('\n') === [...expected.organizations].sort().join('\n');
+  if (info.commonName === expected.commonName && sameGroups) return [];
+  const wanted = [...expected.organizations.map((group) => `O=${group}`), `CN=${expected.commonName}`].join(', ');
+  return [problem('wrong-subject', `issued to ${info.subject}, not ${wanted}`)];
+}
+
+function sanProblems(expected: ExpectedCertificate, info: CertificateInfo): CertificateProblem[] {
+  const missing = expected.sans.filter((san) => !info.sans.includes(canonicalSan(san)));
+  return missing.length === 0 ? [] : [problem('san-missing', `not valid for ${missing.join(', ')}`)];
+}
+
+function validityProblems(info: CertificateInfo, nowMs: number): CertificateProblem[] {
+  const early = info.notBefore.getTime() - nowMs;
+  if (early > 0) return [problem('not-yet-valid', `valid only in ${formatDuration(early)}`)];
+  if (info.notAfter.getTime() <= nowMs) return [problem('expired', `expired on ${dayOf(info.notAfter)}`)];
+  const days = daysLeft(info, nowMs);
+  return days < RENEW_BELOW_DAYS ? [problem('expiring', `expires in ${days} days, on ${dayOf(info.notAfter)}`)] : [];
+}
+
+function dayOf(date: Date): string {
+  return date.toISOString().slice(0, 10);
+}
+
+function problem(kind: CertificateProblem['kind'], detail: string): CertificateProblem {
+  return { kind, detail };
+}
+
+function tryParse(pem: string): X509Certificate | undefined {
+  try {
+    return parseCertificate(pem);
+  } catch {
+    return undefined;
+  }
+}
