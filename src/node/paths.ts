@@ -1,4 +1,4 @@
-// Paths on machines, as in kubeadm where it has one. Certificates are in certificates/pki/names.ts.
+// Paths on machines, as in kubeadm where it has one. Certificates are in pki/names.ts.
 
 /** systemd units. */
 export const UNITS_DIR = '/etc/systemd/system';

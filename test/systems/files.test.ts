@@ -37,8 +37,8 @@ function filesOf(spec: ClusterSpec): readonly RenderedFile[] {
 
 /** Tests that run what quorate runs on machines. */
 const SCRIPT_TESTS = [
-  'backup/archive/store.test.ts',
-  'change/machine/end-member.test.ts',
+  'backup-archive/store.test.ts',
+  'change/machine/stop-member.test.ts',
   'cluster/observe/machine-facts.test.ts',
   'drills/faults',
   'machines/remote-files.test.ts',
