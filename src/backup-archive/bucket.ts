@@ -87,7 +87,7 @@ async function rclone(
     if (!hasCode(error, 'COMMAND_FAILED', 'COMMAND_TIMED_OUT')) throw error;
     const { reason, hint } = explain(messageOf(error));
     throw new QuorateError('STORE_UNREACHABLE', `bucket ${s3.bucket} at ${s3.endpoint}: ${reason}`, {
-      ...(hint === undefined ? {} : { hint }),
+      hint,
       cause: error,
     });
   } finally {
@@ -131,7 +131,7 @@ export function explain(text: string): { readonly reason: string; readonly hint?
     .replace(/^\w+ "[^"]*": /, '')
     .replace(/^Failed to \w+ with \d+ errors: last error was: (error in ListJSON: )?/, '');
   const hint = ADVICE.find(([pattern]) => pattern.test(text))?.[1];
-  return { reason, ...(hint === undefined ? {} : { hint }) };
+  return { reason, hint };
 }
 
 export async function listBucket(ctx: Context, s3: S3Spec, cluster: string): Promise<readonly Listed[]> {

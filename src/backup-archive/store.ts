@@ -101,7 +101,7 @@ export function merge(answers: readonly PlaceAnswer[], cluster: string): Archive
   const found = new Map<string, { label: ArchiveLabel; places: string[] }>();
   const problems: StoreProblem[] = [];
   for (const { place, listed = [], problem, hint } of answers) {
-    if (problem !== undefined) problems.push({ place, problem, ...(hint === undefined ? {} : { hint }) });
+    if (problem !== undefined) problems.push({ place, problem, hint });
     for (const { name, label: text, sizeBytes } of listed) {
       try {
         const label = matchingLabel(name, text, sizeBytes, cluster);
@@ -154,7 +154,7 @@ export function chooseArchive({ archives, problems }: ArchiveList, wanted: strin
   const seen =
     archives.length === 0 ? 'backups cannot be listed' : `${name} is not among the backups that can be listed`;
   const hint = problems.find((problem) => problem.hint !== undefined)?.hint;
-  throw new QuorateError('ARCHIVE_NOT_FOUND', `${seen}:${unseen}`, { data, ...(hint === undefined ? {} : { hint }) });
+  throw new QuorateError('ARCHIVE_NOT_FOUND', `${seen}:${unseen}`, { data, hint });
 }
 
 /**

@@ -75,7 +75,7 @@ export async function rehearseBackup(
         archive,
         outcome: failures.length === 0 ? ('ok' as const) : ('failed' as const),
         takenAt,
-        ...(restoreMs === undefined ? {} : { restoreMs }),
+        restoreMs,
       };
       const state = { at, ...result, ...(error === '' ? {} : { error: error.slice(0, 500) }) };
       return {
@@ -149,7 +149,7 @@ async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupProgr
       return `kube-apiserver ${meta.kubernetesVersion} is ready after ${formatDuration(Date.now() - from)}`;
     });
     await checkApi(ctx, checks, cluster, objects);
-    return { conditions: checks.results, ...(restoreMs === undefined ? {} : { restoreMs }) };
+    return { conditions: checks.results, restoreMs };
   } finally {
     for (const program of running.reverse()) await program.stop();
     await scratch.remove();

@@ -315,7 +315,7 @@ export async function countObjects(
     from = metadata.continue ?? '';
     if (from === '' || !readsAll) {
       count += readsAll ? 0 : (metadata.remainingItemCount ?? 0);
-      return { count, ...(first === undefined ? {} : { first }) };
+      return { count, first };
     }
   }
 }

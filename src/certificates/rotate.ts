@@ -89,8 +89,8 @@ export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions):
       cluster: spec.name,
       kind,
       stages: done,
-      ...(state === undefined ? {} : { state }),
-      ...(behind === undefined ? {} : { behind }),
+      state,
+      behind,
       durationMs: Date.now() - start,
     };
   });

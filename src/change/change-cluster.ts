@@ -111,7 +111,7 @@ export function changeCluster<T>(
 /** A journal goes from run.started to run.finished. */
 async function recorded<T>(ctx: Context, spec: ClusterSpec, verb: string, work: () => Promise<T>): Promise<T> {
   const { name: cluster, file } = spec;
-  ctx.emit('run.started', { verb, cluster, ...(file === undefined ? {} : { file }), pid: process.pid });
+  ctx.emit('run.started', { verb, cluster, file, pid: process.pid });
   const start = Date.now();
   try {
     const result = await work();

@@ -113,7 +113,7 @@ export function statusReport(spec: ClusterSpec, observed: Observed): StatusRepor
     kubernetesVersion: observed.kube?.version ?? spec.kubernetesVersion,
     endpoint: {
       url: spec.endpoint.url,
-      ...(spec.endpoint.name === undefined ? {} : { name: spec.endpoint.name }),
+      name: spec.endpoint.name,
       ready: observed.endpoint?.ready ?? false,
       ...(observed.endpoint?.detail === undefined ? {} : { detail: observed.endpoint.detail }),
       vipHolders: spec.loadBalancer.type === 'external' ? [] : observed.vipHolders,
@@ -181,7 +181,7 @@ function machineRows(spec: ClusterSpec, observed: Observed): StatusReport['machi
     return {
       name,
       role,
-      ...(zone === undefined ? {} : { zone }),
+      zone,
       address,
       state: observed.machines[name]?.state ?? 'unreachable',
       node: isNode(machine) ? nodeState(observed, name) : 'none',

@@ -97,10 +97,10 @@ function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
     const node = findByName(kube?.nodes, machine.name);
     const about = {
       state,
-      ...(facts === undefined ? {} : { facts }),
-      ...(planningFacts === undefined ? {} : { planningFacts }),
-      ...(member === undefined ? {} : { member }),
-      ...(node === undefined ? {} : { node }),
+      facts,
+      planningFacts,
+      member,
+      node,
     };
     const hasVote = member !== undefined && !member.isLearner && member.isUp;
     const stage = carriesEtcd(spec, machine) ? memberStage(about, life, hasFormed) : serverStage(about);
@@ -120,7 +120,7 @@ function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
       // A node is cordoned before its machine is taken down.
       plannedDown: (kube?.nodes ?? []).filter(({ schedulable }) => !schedulable).map(({ name }) => name),
     },
-    ...(leader === undefined ? {} : { leader }),
+    leader,
     members,
     alarms: etcd.alarms.map(({ alarm, memberId }) => {
       const member = members.find(({ id }) => id === memberId);

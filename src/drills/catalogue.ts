@@ -44,8 +44,8 @@ export async function listScenarios(
       family,
       tags,
       proves,
-      ...(beyond === undefined ? {} : { beyond }),
-      ...(skipped === undefined ? {} : { skipped }),
+      beyond,
+      skipped,
     });
   }
   return entries;
@@ -75,6 +75,6 @@ export function showScenario(spec: ClusterSpec, name: string, options: PartsOpti
     cluster: spec.name,
     scenario,
     radius: scenarioRadius(spec, scenario),
-    ...(skipped === undefined ? {} : { skipped }),
+    skipped,
   };
 }

@@ -50,7 +50,7 @@ export async function checkDrill(wanted: string, options: StoredOptions = {}): P
   const text = await readFile(join(run.directory, RUN_FILES.json), 'utf8').catch(() => undefined);
   // A damaged report counts as missing.
   const { verdict: former } = (parseJson(text) ?? {}) as Partial<DrillReport>;
-  return { report, ...(former === undefined ? {} : { former }) };
+  return { report, former };
 }
 
 /**

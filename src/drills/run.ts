@@ -226,7 +226,7 @@ async function runRepetitions(ctx: Context, drill: Drill): Promise<DrillResult> 
     ctx.emit('note', { text: `${count(reports.length, 'repetition')} stored: quorate drill report ${runId}` });
   }
   throwIfAborted(ctx);
-  return { report, directory: run.directory, ...(stopped === undefined ? {} : { stopped }) };
+  return { report, directory: run.directory, stopped };
 }
 
 interface Done {
@@ -293,7 +293,7 @@ async function manifestOf({ tools, scenarios, seed, repeat }: Drill) {
   const { spec } = tools.fleet;
   return {
     cluster: spec.name,
-    ...(spec.file === undefined ? {} : { file: spec.file }),
+    file: spec.file,
     profile: spec.failover,
     kubernetesVersion: spec.kubernetesVersion,
     environment: describeEnvironment(spec),

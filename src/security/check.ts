@@ -117,7 +117,7 @@ async function look(ctx: Context, fleet: Fleet, names: readonly string[], asksAp
   return {
     spec: fleet.spec,
     machines: machines.filter((machine): machine is SecurityFacts => machine !== undefined),
-    ...(objects === undefined ? {} : { objects }),
+    objects,
     silent: silent.sort((a, b) => a.name.localeCompare(b.name)),
   };
 }

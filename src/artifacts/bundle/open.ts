@@ -53,7 +53,7 @@ export async function openBundle(ctx: Context, dir: string, keyFile?: string): P
       data: { file, architecture },
     });
   }
-  return { dir, sums, ...(signedBy === undefined ? {} : { signedBy }) };
+  return { dir, sums, signedBy };
 }
 
 /**

@@ -116,7 +116,7 @@ async function runLanes(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
 
 async function runStep<T>(ctx: Context, phase: Phase, step: Step, run: () => Promise<T>): Promise<T> {
   const { id, title, machine } = step;
-  const about = { phase: phase.id, step: id, title, ...(machine === undefined ? {} : { machine }) };
+  const about = { phase: phase.id, step: id, title, machine };
   ctx.emit('step.started', about);
   // After the event, so that steps in a row do not overlap in the journal.
   const start = Date.now();

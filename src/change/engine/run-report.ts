@@ -79,7 +79,7 @@ export function runReport(journal: RunJournal, isRunning: boolean): RunReport | 
     steps: phases.flatMap(({ steps }) => steps).filter(({ outcome }) => outcome === 'ok').length,
     path,
     phases,
-    ...(error === undefined ? {} : { error }),
+    error,
     damagedLines,
   };
 }
@@ -107,7 +107,7 @@ function stepsOf(events: readonly QuorateEvent[], phase: string, open: RunOutcom
       const end = ends.get(`${phase} ${step}`);
       return {
         id: step,
-        ...(machine === undefined ? {} : { machine }),
+        machine,
         title,
         startedMs: t,
         ...endOf(end, open),

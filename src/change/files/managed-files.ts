@@ -120,7 +120,7 @@ function findWork(facts: MachineFacts, group: ManagedFiles): Changes {
   const restarts = [...new Set([...concerned('restarts'), ...drifted])];
   const reloads = concerned('reloads').filter((unit) => !restarts.includes(unit));
   const { retired } = group;
-  return { changed, idle, restarts, reloads, ...(retired === undefined ? {} : { retired }) };
+  return { changed, idle, restarts, reloads, retired };
 }
 
 /** True when the file was written after the unit started: a run ended between writing and restarting. */

@@ -27,7 +27,7 @@ export async function healthyEtcd(ctx: Context, tools: Toolbox, machine: Machine
   const via = voterAmong(tools, members, own?.id, machine.name);
   if (via === undefined)
     throw new QuorateError('ETCD_UNAVAILABLE', `no other member than ${machine.name}'s answers and votes`);
-  return { members, ...(own === undefined ? {} : { own }), via };
+  return { members, own, via };
 }
 
 /**

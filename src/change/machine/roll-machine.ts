@@ -38,7 +38,7 @@ export function rollStep(input: GroupInput, change: MachineChange, lane: string)
     title: titleOf(input, change),
     why: whyOf(change),
     details: change.details,
-    ...(disruption === undefined ? {} : { disruption }),
+    disruption,
     ...(isNode(machine) ? { replacesPods: true as const } : {}),
     explain: async (ctx, tools) => [
       ...(await explainFiles(ctx, tools.fleet.machine(machine.name), input.facts, files)),
@@ -205,9 +205,9 @@ function formerState({ spec, observed, machine }: GroupInput): HealthyState {
   const etcd = clusterView(spec, observed).machine(machine.name).member?.status?.version;
   return {
     machine: machine.name,
-    ...(etcd === undefined ? {} : { etcd }),
+    etcd,
     ...(pods.length === 0 ? {} : { pods: Object.fromEntries(pods) }),
-    ...(kubelet === undefined ? {} : { kubelet }),
+    kubelet,
   };
 }
 

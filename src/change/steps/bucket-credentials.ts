@@ -80,7 +80,7 @@ function copySteps(name: string, files: MachineFacts['files'], file: Copied): St
 function unreadable(path: string, found: Exclude<OperatorFile, { readonly sha256: string }> | undefined): QuorateError {
   const { problem = `cannot read ${path}`, hint } = found ?? {};
   return new QuorateError('CREDENTIALS_UNREADABLE', problem, {
-    ...(hint === undefined ? {} : { hint }),
+    hint,
     data: { file: path },
   });
 }

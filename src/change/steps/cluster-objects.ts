@@ -99,8 +99,8 @@ function groupsOf(spec: ClusterSpec, observed: Observed): ReturnType<typeof addo
   const envoy = hasEnvoy(spec, observed);
   return addonGroups(spec, {
     caCertificate: pems.find((pem) => pem !== undefined) ?? '',
-    ...(alertmanagerConfig === undefined ? {} : { alertmanagerConfig }),
-    ...(envoy === undefined ? {} : { hasEnvoy: envoy }),
+    alertmanagerConfig,
+    hasEnvoy: envoy,
   });
 }
 

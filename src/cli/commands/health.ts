@@ -76,7 +76,7 @@ const DEFAULT_WAIT_MS = 300_000;
 export async function run(session: Session, { options }: Call<HealthFlags>): Promise<Result> {
   const waitMs = options.wait === true ? DEFAULT_WAIT_MS : options.wait;
   const report = await health(session.ctx, await session.spec(), {
-    ...(waitMs === undefined ? {} : { waitMs }),
+    waitMs,
     successes: Math.max(1, Number(options.count) || 1),
   });
   return { data: report, text: (theme) => render(report, theme), exitCode: report.healthy ? 0 : FAMILIES.kube };

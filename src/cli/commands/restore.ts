@@ -44,7 +44,7 @@ export async function run(session: Session, { args, options }: Call<RestoreFlags
   const report = await restoreBackup(ctx, spec, args[0], {
     keys,
     startedMs,
-    ...(keys.bundle === undefined ? {} : { bundle: keys.bundle }),
+    bundle: keys.bundle,
     confirm: async (plan) => {
       const question = `The state of cluster ${spec.name} will be replaced. Type its name to continue:`;
       await session.confirmName(question, spec.name, given, briefingOf(plan));

@@ -120,11 +120,11 @@ export async function upgradeReport(
     wanted: spec.kubernetesVersion,
     ...(record?.upgradingTo === undefined ? {} : { upgradingTo: record.upgradingTo }),
     ...(record?.rollingBackTo === undefined ? {} : { rollingBackTo: record.rollingBackTo }),
-    ...(previous === undefined ? {} : { previous }),
+    previous,
     nodes: (observed.kube?.nodes ?? []).map((node) => ({ name: node.name, version: node.version })),
     targets: await upgradeTargets(spec, version, upstream.versions, today),
-    ...(upstream.checkedAt === undefined ? {} : { releasesCheckedAt: upstream.checkedAt }),
-    ...(upstream.problem === undefined ? {} : { releasesProblem: upstream.problem }),
+    releasesCheckedAt: upstream.checkedAt,
+    releasesProblem: upstream.problem,
   };
 }
 

@@ -44,7 +44,7 @@ export async function mergeKubeconfig(path: string, text: string): Promise<Merge
   return {
     path,
     context,
-    ...(previous === undefined ? {} : { previous }),
+    previous,
     ...(replaced.length === 0 ? {} : { replaced }),
   };
 }

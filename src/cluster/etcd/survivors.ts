@@ -63,7 +63,7 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
     return {
       machine: machine.name,
       id: toHex(own?.header?.member_id ?? '0'),
-      ...(leader === undefined ? {} : { leader }),
+      leader,
       answers: own !== undefined,
       hasLeader: leaderId !== '0',
       raftTerm: Number(own?.raftTerm ?? 0),

@@ -47,6 +47,6 @@ function recordingOf(status: ServerStatus = {}): Omit<NodeRecording, 'node'> {
     capacity: Number(status.max_flows ?? 0),
     flowsPerSecond: Math.round(10 * (status.flows_rate || mean)) / 10,
     uptimeSeconds: Math.round(uptimeSeconds),
-    ...(status.version === undefined ? {} : { version: status.version }),
+    version: status.version,
   };
 }

@@ -23,7 +23,7 @@ export async function readAlertmanagerFile(path: string): Promise<AlertmanagerFi
     const readable = requireReadable(text, withoutComments);
     const isEmpty = withoutComments(readable).trim() === '';
     const problem = isEmpty ? 'it is empty' : (yamlProblem(readable) ?? hiddenEdge(readable));
-    return { text: readable, sha256, ...(problem === undefined ? {} : { problem }) };
+    return { text: readable, sha256, problem };
   } catch (error) {
     return { text, sha256, problem: messageOf(error) };
   }

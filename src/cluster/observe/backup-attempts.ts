@@ -55,13 +55,13 @@ export function clusterBackups(spec: ClusterSpec, machines: SeenMachines, nowMs:
   const failures = seen.flatMap(({ name, facts }) => failureOf(name, facts, nowMs));
   const hasFailed = new Set(failures.map(({ machine }) => machine));
   return {
-    ...(newest === undefined ? {} : { newest }),
+    newest,
     failures,
     running: seen.flatMap(({ name, facts }) =>
       facts.backup?.outcome === 'running' && !hasFailed.has(name) ? [name] : [],
     ),
     ...(since.length === 0 ? {} : { sinceMs: Math.min(...since) }),
-    ...(rehearsal === undefined ? {} : { rehearsal }),
+    rehearsal,
   };
 }
 

@@ -42,7 +42,7 @@ export async function openDashboard(
   const startDrill = drillCommand === undefined ? undefined : drillStarter(spec, drillCommand);
   const records = storedRecords(ctx, spec, startDrill);
   const connections = watchConnections(ctx, openFleet(ctx, spec));
-  const parts = { cluster: spec.name, source, records, assets, ...(connections === undefined ? {} : { connections }) };
+  const parts = { cluster: spec.name, source, records, assets, connections };
   try {
     const { url, urls, token, close } = await startDashboard(parts, listen);
     ctx.redactor.add(token);

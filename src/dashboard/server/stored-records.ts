@@ -39,7 +39,7 @@ export function storedRecords(ctx: Context, spec: ClusterSpec, startDrill?: Reco
       const written = await readFile(join(directory, RUN_FILES.html), 'utf8').catch(() => undefined);
       return written ?? renderDrillHtml(await reportDrills([manifest.id], { cluster }));
     },
-    ...(startDrill === undefined ? {} : { startDrill }),
+    startDrill,
   };
 }
 
@@ -57,7 +57,7 @@ async function readDrillRun(id: string, cluster: string): Promise<DrillRun> {
     outcome: isOrphan ? 'aborted' : manifest.outcome,
     scenarios: scenarios.map(({ definition }) => definition.name),
     hasReport: text !== undefined,
-    ...(endedAt === undefined ? {} : { endedAt }),
-    ...(verdict === undefined ? {} : { verdict }),
+    endedAt,
+    verdict,
   };
 }

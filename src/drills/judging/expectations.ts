@@ -15,7 +15,7 @@ import {
 export function limitsFor({ atMost, atLeast }: Expectation, profile: Profile): Limits {
   const limit = (value: Expectation['atMost']) => (typeof value === 'object' ? value[profile] : value);
   const [most, least] = [limit(atMost), limit(atLeast)];
-  return { ...(most === undefined ? {} : { atMost: most }), ...(least === undefined ? {} : { atLeast: least }) };
+  return { atMost: most, atLeast: least };
 }
 
 function within({ atMost, atLeast }: Limits, high: number | undefined, low: number | undefined): Verdict {

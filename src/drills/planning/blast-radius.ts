@@ -109,8 +109,8 @@ export function scenarioRadius(spec: ClusterSpec, scenario: Scenario, named: rea
       ];
       return bounds.length === 0 ? [] : [`${expectation.title}: ${bounds.join(', ')}`];
     }),
-    ...(stays === undefined ? {} : { stays }),
-    ...(beyond === undefined ? {} : { beyond }),
+    stays,
+    beyond,
   };
 }
 

@@ -21,7 +21,7 @@ export function rolesOf(spec: ClusterSpec, observed: Observed): RoleView {
   const leases = Object.entries(observed.kube?.leases ?? {}).map(([name, { holder }]) => [name, holder]);
   return {
     ...(leader === undefined ? {} : { etcdLeader: leader.name }),
-    ...(vipHolder === undefined ? {} : { vipHolder }),
+    vipHolder,
     leases: Object.fromEntries(leases),
   };
 }

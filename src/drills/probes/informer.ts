@@ -175,7 +175,7 @@ export function watchRecorder(recorder: Recorder): InformerHandler<ConfigMapBody
       const value = isSet(key) ? learn(object) : object.data?.value;
       // A new set is still empty: only its revision counts.
       if (isSet(key) && value === undefined) return write({ event: 'bookmark', revision });
-      write({ event: 'put', key, revision, ...(value === undefined ? {} : { value }) });
+      write({ event: 'put', key, revision, value });
     },
   };
 }

@@ -26,7 +26,7 @@ export function stateWriter(recorder: Recorder): WriteState {
     const state = term === undefined ? value : `${value} ${term}`;
     if (last.get(id) === state) return;
     last.set(id, state);
-    recorder.write({ kind: 'state', t: recorder.now(), what, subject, value, ...(term === undefined ? {} : { term }) });
+    recorder.write({ kind: 'state', t: recorder.now(), what, subject, value, term });
   };
 }
 

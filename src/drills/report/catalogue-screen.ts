@@ -140,8 +140,7 @@ function picture(scenario: Scenario, { glyphs, style, width }: Theme): string[] 
 function faultWords({ fault, options = {}, target, atMs, forMs, atMostMs }: FaultCall): string {
   const values = Object.entries(options).map(([name, value]) => `${name} ${value}`);
   const what = values.length === 0 ? fault : `${fault} (${values.join(', ')})`;
-  const lasts =
-    forMs === undefined ? 'heals itself' : stayWords({ forMs, ...(atMostMs === undefined ? {} : { atMostMs }) });
+  const lasts = forMs === undefined ? 'heals itself' : stayWords({ forMs, atMostMs });
   return `at ${roundAmount(atMs, 'ms')}: ${what}: ${targetWords(target)}; ${lasts}`;
 }
 

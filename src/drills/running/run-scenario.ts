@@ -110,7 +110,7 @@ async function planFaults(
 ): Promise<readonly PlannedFault[]> {
   const { fleet } = tools;
   const operator = await processIdentity(process.pid);
-  const choice = { spec: fleet.spec, roles, random: createRandom(seed), ...(named === undefined ? {} : { named }) };
+  const choice = { spec: fleet.spec, roles, random: createRandom(seed), named };
   const chosen = chooseAllTargets(scenario.faults, choice);
   return scenario.faults.map((call, index) => {
     const targets = chosen[index] ?? [];

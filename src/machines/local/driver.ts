@@ -123,7 +123,7 @@ async function statusOf(cluster: string, { name, address }: MachineSpec): Promis
   if (supervisor !== undefined) return { name, address, state: 'running', pid: supervisor.pid };
   if ((await readMachineRecord(cluster, name)) === undefined) return { name, address, state: 'absent' };
   const detail = await orphans(cluster, name, file);
-  return { name, address, state: 'stopped', ...(detail === undefined ? {} : { detail }) };
+  return { name, address, state: 'stopped', detail };
 }
 
 /** If only systemd-nspawn was killed, the processes of its machine run on until it is started or killed. */

@@ -133,7 +133,7 @@ export function flagControl(head: Head, name: FlaggedProgram, question: FlagQues
 export function isSetTo(head: Head, name: FlaggedProgram, flag: string, value: string, fix?: string): MachineControl {
   return flagControl(head, name, {
     flags: [flag],
-    ...(fix === undefined ? {} : { fix }),
+    fix,
     expects: `--${flag}=${value}`,
     isGood: (program) => flagValue(program, flag) === value,
   });

@@ -31,8 +31,8 @@ interface ListFlags {
 export async function run(session: Session, { options }: Call<ListFlags>): Promise<Result> {
   const { machine, expiringWithin } = options;
   const list = await listCertificates(session.ctx, await session.spec(), {
-    ...(machine === undefined ? {} : { machines: machine }),
-    ...(expiringWithin === undefined ? {} : { withinDays: expiringWithin }),
+    machines: machine,
+    withinDays: expiringWithin,
   });
   return { data: list, text: (theme) => render(list, theme) };
 }

@@ -41,8 +41,8 @@ export async function run(
   if (all && names.length > 0) throw new QuorateError('USAGE', 'either names or --all, not both');
   const choice = {
     ...(names.length === 0 ? {} : { names }),
-    ...(machine === undefined ? {} : { machines: machine }),
-    ...(within === undefined ? {} : { withinDays: within }),
+    machines: machine,
+    withinDays: within,
   };
   const confirm = confirmPlan(session);
   return changeResult(await renewCertificates(session.ctx, await session.spec(), choice, { confirm }), render);

@@ -31,7 +31,7 @@ export function run(session: Session, { options }: Call<RotateFlags>): Promise<R
   return runRotation(session, {
     kind: 'authorities',
     direction: rollback ? 'rollback' : 'forward',
-    ...(until === undefined ? {} : { until }),
+    until,
     ...(restartWorkloads ? { restartWorkloads: true } : {}),
   });
 }

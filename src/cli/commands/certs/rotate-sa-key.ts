@@ -33,6 +33,6 @@ export function run(session: Session, { options }: Call<RotateFlags>): Promise<R
   return runRotation(session, {
     kind: 'service-account',
     direction: rollback ? 'rollback' : finish ? 'finish' : 'forward',
-    ...(minAge === undefined ? {} : { minAgeMs: minAge }),
+    minAgeMs: minAge,
   });
 }

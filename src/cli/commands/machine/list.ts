@@ -36,10 +36,10 @@ export async function listMachines(ctx: Context, spec: ClusterSpec): Promise<rea
     return {
       name,
       role,
-      ...(zone === undefined ? {} : { zone }),
+      zone,
       address,
       state,
-      ...(detail === undefined ? {} : { detail }),
+      detail,
     };
   });
 }

@@ -66,7 +66,7 @@ export async function run(
     else io.stdout.write(`${text}\n`);
   };
   const lines = Math.max(1, Number.parseInt(options.lines, 10) || 50);
-  const wanted = { lines, follow, ...(component === undefined ? {} : { component }) };
+  const wanted = { lines, follow, component };
   const spec = await session.spec();
   const stop = abortOnSignals();
   const signal = AbortSignal.any([ctx.signal, stop.signal]);

@@ -59,11 +59,11 @@ function rowOf({
     roles: [...roles].sort(),
     version,
     ready,
-    ...(reason === undefined ? {} : { reason }),
+    reason,
     cordoned: !schedulable,
     ...(schedulable ? {} : { cordonedBy: cordonedFor === undefined ? ('owner' as const) : ('quorate' as const) }),
-    ...(cordonedFor === undefined ? {} : { cordonedFor }),
-    ...(zone === undefined ? {} : { zone }),
+    cordonedFor,
+    zone,
     taints: taints.map(({ key, value, effect }) => `${key}${value ? `=${value}` : ''}:${effect}`),
   };
 }

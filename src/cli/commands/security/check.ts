@@ -37,7 +37,7 @@ export async function run(
 ): Promise<Result> {
   const report = await checkSecurity(session.ctx, await session.spec(), {
     ...(machines.length === 0 ? {} : { machines }),
-    ...(section === undefined ? {} : { sections: section }),
+    sections: section,
   });
   return { data: report, text: (theme) => renderSecurity(report, theme), exitCode: exitCodeOf(report) };
 }

@@ -76,7 +76,7 @@ export async function run({ ctx, spec }: Session, { options }: Call<CreateFlags>
   const cluster = await spec();
   const { ttl, description, printJoinCommand } = options;
   const kube = await connectKube(ctx, openFleet(ctx, cluster));
-  const wanted = { ttlMs: ttl, ...(description === undefined ? {} : { description }) };
+  const wanted = { ttlMs: ttl, description };
   const made = await newToken(ctx, cluster, kube, wanted);
   ctx.emit('note', { text: `token ${made.id} expires in ${formatDuration(ttl)}; keep it secret` });
   if (printJoinCommand)

@@ -46,7 +46,7 @@ export function planesOf(status: Status, role: 'control-plane' | 'etcd'): readon
       name: machine.name,
       zone: machine.zone ?? '',
       address: machine.address,
-      ...(down === undefined ? {} : { down }),
+      down,
       parts: [
         ...(role === 'etcd'
           ? []

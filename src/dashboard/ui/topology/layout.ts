@@ -193,7 +193,7 @@ export function sceneOf(picture: Picture, width: number): DiagramScene {
     height: Math.ceil((etcd ?? controlPlanes).bottom) + 1,
     balancers,
     controlPlanes,
-    ...(etcd === undefined ? {} : { etcd }),
+    etcd,
   };
 }
 

@@ -47,8 +47,8 @@ export async function run(session: Session, { options: { olderThan, keep } }: Ca
   const spec = await session.spec();
   const age = olderThan ?? (keep === undefined ? parseAge(spec.etcd.snapshots.retention) : undefined);
   const report = await pruneBackups(session.ctx, spec, {
-    ...(age === undefined ? {} : { olderThanMs: age }),
-    ...(keep === undefined ? {} : { keep }),
+    olderThanMs: age,
+    keep,
     confirm: async (archives) => {
       const lines = archives.map(({ name, places }) => `  ${name}  (${places.join(', ')})`);
       session.show(() => ['to be removed:', ...lines].join('\n'));

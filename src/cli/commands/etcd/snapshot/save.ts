@@ -29,8 +29,8 @@ interface SaveFlags {
 export async function run(session: Session, { options: { machine, to } }: Call<SaveFlags>): Promise<Result> {
   const { timeoutMs } = session.options;
   const report = await saveBackup(session.ctx, await session.spec(), {
-    ...(machine === undefined ? {} : { machine }),
-    ...(to === undefined ? {} : { outputDir: to }),
+    machine,
+    outputDir: to,
     ...(timeoutMs === undefined ? {} : { deadlineMs: exactly(timeoutMs) }),
   });
   return { data: report, text: (theme) => render(report, theme) };

@@ -28,8 +28,8 @@ export interface OpenFlags extends BundleFlags {
 
 export function openOptions({ identity, passphraseFile, ...flags }: OpenFlags): OpenBackupOptions {
   return {
-    ...(identity === undefined ? {} : { identityFile: identity }),
-    ...(passphraseFile === undefined ? {} : { passphraseFile }),
+    identityFile: identity,
+    passphraseFile,
     ...bundleOf(flags),
   };
 }
