@@ -65,7 +65,7 @@ export const OPERATOR_LOCK_PATH = '/run/quorate/operator.lock';
 /** A copy of each file that quorate has written. One that differs from its copy was changed by hand. */
 export const WRITTEN_DIR = '/var/lib/quorate/written';
 
-/** What a machine ran before a change that is not proved yet (change/machine/last-good.ts). */
+/** What a machine ran before a change that is not proved yet (change/machine/rollback-state.ts). */
 export const LAST_GOOD_DIR = '/var/lib/quorate/last-good';
 /** Written last. Without it the copy is incomplete. */
 export const LAST_GOOD_MARK = `${LAST_GOOD_DIR}/complete`;

@@ -93,7 +93,7 @@ export interface SnapshotSpec {
   readonly schedule: string;
   /** 7d. The latest backup is never removed. */
   readonly retention: string;
-  /** Public keys (seals.ts). Empty: a key that quorate creates on the operator's host. */
+  /** Public keys (backup-ciphers.ts). Empty: a key that quorate creates on the operator's host. */
   readonly recipients: readonly string[];
   readonly directory: string;
   readonly s3?: S3Spec;
