@@ -11,7 +11,8 @@ import { reasonIn } from './try-api-server.ts';
 const READ = 200;
 const SHOWN = 8;
 /** How Kubernetes' components, etcd and Go itself say why they exit. */
-const FATAL = /"command failed" err=|^F\d{4} |"level":"(?:fatal|panic)"|^panic: |^Error: |^invalid argument /;
+const FATAL =
+  /"(?:command failed|Failed to start ContainerManager)" err=|^F\d{4} |"level":"(?:fatal|panic)"|^panic: |^Error: |^invalid argument /;
 
 /** Reads it before the machine is put back. Never throws. */
 export async function explainFailure(

@@ -82,7 +82,7 @@ function trialFlags({ spec }: Manifest, tried: ReadonlySet<string>): readonly st
 
 /** `E1220 19:59:26 run.go:72] "command failed" err="--event-ttl must …"`, or err=< with more lines. */
 export function reasonIn(log: string): string {
-  const text = log.replace(/^.*?"command failed" err=/s, '').trim();
+  const text = log.replace(/^.*?"(?:command failed|Failed to start ContainerManager)" err=/s, '').trim();
   if (text.startsWith('<')) {
     return text
       .slice(1)

@@ -14,6 +14,7 @@ it('takes the reason out of one quoted line, or several', () => {
   expect(reasonIn('E1220 run.go:72] "command failed" err="--event-ttl \\"x\\" is wrong"\n')).toBe(
     '--event-ttl "x" is wrong',
   );
+  expect(reasonIn('E1220 kubelet.go:1850] "Failed to start ContainerManager" err="no cgroup"\n')).toBe('no cgroup');
   const long = 'E1220 run.go:72] "command failed" err=<\n\tinvalid expression:\n\t | claims.x +\n\t | .........^\n >\n';
   expect(reasonIn(long)).toBe('invalid expression:\n | claims.x +\n | .........^');
 });
