@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { type CliResult, mustRun, quorate } from '../support/cli.ts';
+import { type CliResult, mustRun, quorate, VERSION } from '../support/cli.ts';
 import { LIMITS } from '../support/limits.ts';
 import { FIRST_SHAPE, type Shape } from './plan.ts';
 
@@ -39,6 +39,7 @@ export class Cluster {
     this.#shape = shape;
     const machine = (role: string) => (name: string) => ({ name, role, address: this.address(name), local: {} });
     const spec = {
+      kubernetesVersion: VERSION,
       controlPlaneEndpoint: `${this.address('endpoint')}:6443`,
       ...LIMITS,
       kubelet: { ...LIMITS.kubelet, maxPods: 110 - shape.kubeletSetting },
