@@ -1,5 +1,4 @@
 // An operator who runs commands, and does what `quorate recover` says afterwards.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
 import type { Situation } from '../../src/cluster/health/situations.ts';
@@ -56,7 +55,14 @@ export function firstAdvice(cluster: Cluster): Promise<Situation> {
 
 /** Such a command shows something, and leaves the repair to the machine's owner. */
 export const onlyShows = ({ command }: Situation): boolean =>
-  /^quorate (machine (exec|logs)|doctor|plan|kubectl .* describe)/.test(command);
+  /^quorate (machine (exec|logs)|doctor|plan|kubectl .*\b(get|describe|logs) )/.test(command);
+
+/** A machine that is still booting may not respond, but no command may be wrong. */
+export async function show(cluster: Cluster, { title, command }: Situation): Promise<void> {
+  say(`${title}: ${command}`);
+  const { stderr } = await cluster.run(...command.split(' ').slice(1));
+  expect(stderr, command).not.toMatch(/unknown (flag|option|command)|code: USAGE/);
+}
 
 /** Runs the first advice until there is none. A command that changes the cluster must not be refused. */
 export async function followAdvice(cluster: Cluster): Promise<void> {
@@ -69,7 +75,8 @@ export async function followAdvice(cluster: Cluster): Promise<void> {
     expect(commands, `the advice goes in a circle: ${state}`).toBeLessThan(6);
     if (Date.now() > deadline) expect.fail(`recover has no repair: ${state}`);
     if (first === undefined || onlyShows(first)) {
-      await sleep(3_000);
+      if (first !== undefined) await show(cluster, first);
+      await cluster.run('health', '--wait', '30s');
       continue;
     }
     say(`${first.title}: ${first.command}`);

@@ -72,8 +72,8 @@ export function explain(spec: ClusterSpec, { machine, other, silent }: CutOff): 
     case 'agent':
       return {
         why: `${cni} does not run on ${at}`,
-        does: 'shows what keeps it from running',
-        command: `quorate kubectl describe pod ${pods}`,
+        does: 'shows the state of its pod',
+        command: `quorate kubectl get pod ${pods} -o wide`,
       };
     case 'entry':
       return {

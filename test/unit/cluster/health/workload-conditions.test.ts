@@ -233,7 +233,7 @@ describe('connections between nodes', () => {
       'flannel has not set up the way to them on w1',
       `quorate kubectl delete pod ${flannelOnW1}`,
     ],
-    [{ cause: 'agent', at: 'w1' }, 'flannel does not run on w1', `quorate kubectl describe pod ${flannelOnW1}`],
+    [{ cause: 'agent', at: 'w1' }, 'flannel does not run on w1', `quorate kubectl get pod ${flannelOnW1} -o wide`],
   ] as const)('name both of two nodes that only miss each other, and why: %o', (cause, why, command) => {
     const observed = without(cause);
     expect(failing(observed)).toEqual([
