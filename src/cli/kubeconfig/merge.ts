@@ -44,7 +44,7 @@ export async function mergeKubeconfig(path: string, text: string): Promise<Merge
   return {
     path,
     context,
-    previous,
+    ...(previous === undefined ? {} : { previous }),
     ...(replaced.length === 0 ? {} : { replaced }),
   };
 }
