@@ -5,7 +5,7 @@ import { hasCode, toQuorateError } from '../core/errors.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import { withTimeFactor } from '../core/time-factor.ts';
 import { abortError } from '../core/wait.ts';
-import { reportError } from './error-report.ts';
+import { reportError, warningEvents } from './error-report.ts';
 import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './global-options.ts';
 import type { Io } from './io.ts';
 import { openSession, type Session } from './session.ts';
@@ -153,19 +153,19 @@ async function runModule(frame: Frame, { command, run }: CommandModule, paramete
   const call = { args: parameters.slice(0, -2), options: called.opts() };
   const { isInteractive = false } = command;
   const handsOver = typeof isInteractive === 'function' ? isInteractive(call.options as never) : isInteractive;
-  const { session, close, logFile, warnOfTimeouts } = openSession(frame.io, options, handsOver);
+  const { session, close, logFile, warnings, warnOfTimeouts } = openSession(frame.io, options, handsOver);
   try {
     const result = await run(session, call as never);
     warnOfTimeouts(argv);
     await close();
     frame.exitCode = typeof result === 'number' ? result : (result.exitCode ?? 0);
-    if (typeof result === 'object') writeResult(session, options, command.kind, result);
+    if (typeof result === 'object') writeResult(session, options, command.kind, result, warnings());
   } catch (error) {
     await close();
     // After --timeout or Ctrl-C, machines that were cut off look slow.
     const { signal } = session.ctx;
     const hinted = signal.aborted ? causeOf(error, signal) : withTimeoutHint(toQuorateError(error), argv, frame.io.env);
-    frame.exitCode = reportError(frame.io, hinted, { ...options, logFile: logFile() });
+    frame.exitCode = reportError(frame.io, hinted, { ...options, logFile: logFile(), warnings: warnings() });
   }
 }
 
@@ -174,9 +174,17 @@ function causeOf(error: unknown, signal: AbortSignal): unknown {
   return hasCode(error, 'MACHINE_UNREACHABLE', 'API_UNREACHABLE', 'ETCD_UNAVAILABLE') ? abortError(signal) : error;
 }
 
-function writeResult({ io, theme }: Session, options: GlobalOptions, kind: string, { data, text }: Result): void {
+function writeResult(
+  { io, theme }: Session,
+  options: GlobalOptions,
+  kind: string,
+  { data, text }: Result,
+  warnings: readonly string[],
+): void {
   if (options.output === 'json') {
-    io.stdout.write(`${JSON.stringify({ apiVersion: API_VERSION, kind, ...data }, null, 2)}\n`);
+    io.stdout.write(
+      `${JSON.stringify({ apiVersion: API_VERSION, kind, ...warningEvents(warnings), ...data }, null, 2)}\n`,
+    );
     return;
   }
   const lines = text(theme);

@@ -10,6 +10,7 @@ export interface ErrorReportOptions {
   readonly debug: boolean;
   readonly color: boolean;
   readonly logFile?: string | undefined;
+  readonly warnings?: readonly string[];
 }
 
 /** An error as `-o json` shows it. */
@@ -23,13 +24,19 @@ export interface ErrorDocument {
 export function reportError(io: Io, thrown: unknown, options: ErrorReportOptions): number {
   const error = toQuorateError(thrown);
   if (options.output === 'json') {
-    io.stdout.write(`${JSON.stringify(errorDocument(error, options.debug), null, 2)}\n`);
+    const document = { ...errorDocument(error, options.debug), ...warningEvents(options.warnings) };
+    io.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
   } else {
     const isTTY = io.stderr.isTTY === true;
     const theme = makeTheme({ isTTY, env: io.env, flag: options.color, columns: io.stderr.columns });
     io.stderr.write(`${renderError(error, theme, options)}\n`);
   }
   return error.exitCode;
+}
+
+/** -o json shows no events, so the document has the warnings. `warnings` is taken: Status has it for conditions. */
+export function warningEvents(warnings: readonly string[] = []): object {
+  return warnings.length === 0 ? {} : { warningEvents: warnings };
 }
 
 export function errorDocument(error: QuorateError, debug: boolean): ErrorDocument {

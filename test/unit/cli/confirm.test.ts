@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Briefing } from '../../../src/cli/confirm.ts';
 import type { GlobalOptions } from '../../../src/cli/global-options.ts';
 import { openSession } from '../../../src/cli/session.ts';
-import { fakeIo } from './harness.ts';
+import { cli, fakeIo } from './harness.ts';
 
 const RISK = 'etcd would lose its quorum';
 const BRIEFINGS: readonly Briefing[] = [{ warnings: [RISK] }, { warnings: [RISK], details: () => `the plan: ${RISK}` }];
@@ -32,6 +32,11 @@ describe.each(BRIEFINGS)('a warning in %o', (briefing) => {
 it('no command decides by --yes what it shows', () => {
   const files = readdirSync('src/cli', { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const readers = files.filter((name) => readFileSync(`src/cli/${name}`, 'utf8').includes('session.options.yes'));
-  // Its result has everything that stands above its question.
-  expect(readers.filter((name) => name !== 'commands/import/terraform.ts')).toEqual([]);
+  expect(readers).toEqual([]);
+});
+
+it('the document of -o json has the warnings', async () => {
+  const { stdout, stderr } = await cli(['render', 'rke2', '-f', 'test/clusters/main.yaml', '-o', 'json']);
+  expect(JSON.parse(stdout).warningEvents).toContainEqual(expect.stringContaining('security is not in these files'));
+  expect(stderr).toBe('');
 });

@@ -178,9 +178,9 @@ async function write(work: Import, spec: ClusterSpec, { next, ...outcome }: Outc
   // Throws SPEC_INVALID before anything is written.
   parseSpec(change(decodeText(await readFile(file)).text), `${file} with the machines of Terraform`);
   if (flags.dryRun) return result(false);
-  if (!session.options.yes)
-    session.show((theme) => renderImport({ cluster: spec.name, file, written: false, ...outcome }, theme));
-  await session.confirm(`Write this to ${file}?`);
+  await session.confirm(`Write this to ${file}?`, {
+    details: (theme) => renderImport({ cluster: spec.name, file, written: false, ...outcome }, theme),
+  });
   await rewriteSpecFile(file, change);
   return result(true);
 }

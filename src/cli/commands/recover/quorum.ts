@@ -1,8 +1,7 @@
 import { Option } from 'commander';
 import { recoverQuorum } from '../../../change/recovery/recover-quorum.ts';
-import { changeResult } from '../../change.ts';
+import { briefingOf, changeResult } from '../../change.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { renderPlan } from '../../screens/plan-screen.ts';
 
 export const command: CommandDefinition = {
   kind: 'QuorumRecovery',
@@ -35,9 +34,8 @@ export async function run(session: Session, { options }: Call<QuorumFlags>): Pro
     survivor,
     lost,
     confirm: async (plan) => {
-      session.show((theme) => renderPlan(plan, theme));
       const question = `Everything on ${lost.join(', ')} will be deleted. Type the name of the cluster to continue:`;
-      await session.confirmName(question, spec.name, given);
+      await session.confirmName(question, spec.name, given, briefingOf(plan));
     },
   });
   return changeResult(report);

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { recoverSplit } from '../../../change/recovery/recover-split.ts';
+import { briefingOf } from '../../change.ts';
 import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { renderPlan } from '../../screens/plan-screen.ts';
 
 export const command: CommandDefinition = {
   kind: 'SplitRecovery',
@@ -31,9 +31,8 @@ export async function run(session: Session, { options }: Call<SplitFlags>): Prom
   const report = await recoverSplit(session.ctx, spec, {
     discard: options.discard,
     confirm: async (plan) => {
-      session.show((theme) => renderPlan(plan, theme));
       const question = `Writes that only ${names} accepted will be lost. Type the name of the cluster to continue:`;
-      await session.confirmName(question, spec.name, options.confirm);
+      await session.confirmName(question, spec.name, options.confirm, briefingOf(plan));
     },
   });
   return {
