@@ -10,7 +10,7 @@ export const KNOWN_ENTRIES: Readonly<Record<string, string>> = {
     'manifests pki enc parked .renewal kube-apiserver kube-scheduler admin.conf super-admin.conf ' +
     'kubelet.conf bootstrap-kubelet.conf controller-manager.conf scheduler.conf kube-proxy.conf',
   '/var/lib/kubelet':
-    'pods plugins plugins_registry device-plugins pod-resources checkpoints image_manager ' +
+    'pods pods-api plugins plugins_registry device-plugins pod-resources checkpoints image_manager ' +
     '*_manager_state actuated_pods_state allocated_pods_state instance-config.yaml',
   '/var/lib/containerd': 'io.containerd.* tmpmounts',
   '/var/lib/cni': 'networks results',
