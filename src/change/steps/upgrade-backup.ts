@@ -10,12 +10,14 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { previousOf } from '../engine/version-change.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 
+const KUBELET = '/usr/local/bin/kubelet';
+
 export function upgradeBackupSteps(spec: ClusterSpec, observed: Observed): Step[] {
   const record = observed.kube?.record;
   const to = spec.kubernetesVersion;
   if (record === undefined || record.kubernetesVersion === to) return [];
   const from = record.kubernetesVersion;
-  const kubeletOf = (name: string) => observed.machines[name]?.facts?.binaries.kubelet?.version;
+  const kubeletOf = (name: string) => observed.machines[name]?.facts?.binaries[KUBELET]?.version;
   const healthy = healthyMachines(spec, observed);
   // A backup is labelled with the version of the machine that makes it.
   const makers = [...healthy].sort((a, b) => Number(kubeletOf(a) === to) - Number(kubeletOf(b) === to));

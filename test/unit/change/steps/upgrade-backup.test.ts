@@ -71,9 +71,11 @@ function withFacts(change: (name: string) => object, record: object = {}): Obser
 
 describe('the backup before an upgrade', () => {
   const steps = (upgraded: readonly string[] = [], record: object = {}) => {
-    const binaries = (name: string) => ({
-      kubelet: { version: upgraded.includes(name) ? spec.kubernetesVersion : OLD },
-    });
+    const binaries = (name: string) => {
+      const installed = healthy.machines[name]?.facts?.binaries ?? {};
+      const older = Object.keys(installed).map((path) => [path, { version: OLD }]);
+      return upgraded.includes(name) ? installed : Object.fromEntries(older);
+    };
     const upgrade = { kubernetesVersion: OLD, upgradingSince: day(20), ...record };
     const observed = withFacts((name) => ({ binaries: binaries(name) }), upgrade);
     return upgradeBackupSteps(spec, observed);
