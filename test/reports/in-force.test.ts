@@ -67,7 +67,7 @@ describe('up repairs', () => {
 
 describe('health fails', () => {
   it('when pods get a DNS server that does not exist', async () => {
-    // Nothing listens at the machine's own address.
+    // Only the pod of CoreDNS gets a response from this address.
     const [config, address] = ['/var/lib/kubelet/config.yaml', '127.0.0.99'];
     await change('w2', `sed -i.kept 's/10.43.0.10$/${address}/' ${config}`, `mv ${config}.kept ${config}`);
     expect(await untilFailing('service-access')).toContain(`w2: cannot resolve kubernetes.default with ${address}`);

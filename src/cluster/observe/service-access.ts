@@ -58,7 +58,7 @@ async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAcce
   const argv = ['sh', '-c', SERVICES_SCRIPT, 'use', when, `${apiServiceIP}:443`, `kubernetes.default.svc.${dnsDomain}`];
   try {
     const { stdout, stderr } = await fleet.machine(node).exec(ctx, argv, { timeoutMs: 20_000 });
-    const attempts = stdout.split('\n').flatMap(parseAttempt);
+    const attempts = stdout.split('\n').flatMap(parseAttempt).map(withoutLoopback);
     return attempts.length > 0 ? { node, attempts } : { node, attempts, error: firstLine(stderr) || 'no output' };
   } catch (error) {
     if (hasCode(error, 'ABORTED')) throw error;
@@ -70,4 +70,10 @@ export function parseAttempt(line: string): readonly ServiceAttempt[] {
   const [kind, origin, service = '', dns = '', servers] = line.split('\t');
   if (kind !== 'used' || servers === undefined) return [];
   return [{ origin: origin === 'pod' ? 'pod' : 'machine', service, dns, servers: servers.split(',').filter(Boolean) }];
+}
+
+/** Such an address works in the pod of CoreDNS, and in no other. */
+export function withoutLoopback(attempt: ServiceAttempt): ServiceAttempt {
+  const isLoopback = attempt.dns === 'ok' && attempt.servers.every((address) => address.startsWith('127.'));
+  return isLoopback ? { ...attempt, dns: 'a loopback address' } : attempt;
 }

@@ -9,6 +9,7 @@ import {
   parseAttempt,
   SERVICES_SCRIPT,
   type ServiceAttempt,
+  withoutLoopback,
 } from '../../../../src/cluster/observe/service-access.ts';
 import type { PolicyReach } from '../../../../src/cluster/policies/reach.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -133,6 +134,11 @@ describe('the condition', () => {
     expect(check([from('pod', { dns: 'timeout', servers: ['10.96.0.10'] })])).toBe(
       `failed: w1: cannot resolve kubernetes.default with 10.96.0.10 (timeout); CoreDNS is at ${dnsServiceIP}: start that DNS server, or remove clusterDNS from cluster.yaml`,
     );
+  });
+
+  it('fails for a DNS server that only the pod of CoreDNS has', () => {
+    expect(check([withoutLoopback(from('pod', { servers: ['127.0.0.53'] }))])).toMatch(/^failed: .*a loopback address/);
+    expect(check([withoutLoopback(from('pod'))])).toMatch(/^ok/);
   });
 
   it('is not decided without a route, or where a policy may keep machines from CoreDNS', () => {
