@@ -1,4 +1,4 @@
-// What the commands that change a cluster share: the plan before the question, and the result after it.
+// Shared by commands that change a cluster: shows the plan before the confirmation, and the result after it.
 import type { ComponentOrigins } from '../artifacts/stock.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
 import type { ChangeReport } from '../change/change-cluster.ts';
@@ -16,7 +16,7 @@ import type { Session } from './session.ts';
 
 /** Shows the plan and asks. With --yes it only shows the warnings. */
 export function confirmPlan(session: Session): (plan: PlanReport) => Promise<void> {
-  return (plan) => session.confirm(`Do this to cluster ${plan.cluster}?`, briefingOf(plan));
+  return (plan) => session.confirm(`Apply this plan to cluster ${plan.cluster}?`, briefingOf(plan));
 }
 
 export function briefingOf(plan: PlanReport): Briefing {
@@ -58,8 +58,8 @@ function renderChange(
     '',
     'next:',
     `  ${style.bold('quorate status')}             the whole cluster on one screen`,
-    `  ${style.bold('quorate kubectl get nodes')}  kubectl of the right version`,
-    `  ${style.bold('quorate kubeconfig --merge')} a context in your own kubeconfig`,
+    `  ${style.bold('quorate kubectl get nodes')}  kubectl in the cluster's version`,
+    `  ${style.bold('quorate kubeconfig --merge')} add a context to your kubeconfig`,
   ];
   return [
     `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,

@@ -27,20 +27,24 @@ export async function findSpec(options: FileOptions): Promise<LoadedSpec> {
   return { spec: standing?.spec ?? demoSpec(), warnings: await misnamedFiles() };
 }
 
-/** Throws USAGE when a file says which machines there are, or the demo already has more. */
+/** Throws USAGE if a cluster file defines the machines, or the demo already has several. */
 async function singleDemo({ file, cluster }: FileOptions): Promise<LoadedSpec['spec']> {
   const named = file ?? ((await exists(DEFAULT_FILE)) ? DEFAULT_FILE : undefined);
   if (named !== undefined) {
-    throw new QuorateError('USAGE', `--single is for the built-in demo, and ${named} says which machines there are`, {
-      hint: 'write a file for one machine: quorate init --single -f single.yaml; then: quorate up -f single.yaml',
-    });
+    throw new QuorateError(
+      'USAGE',
+      `--single only applies to the built-in demo, but ${named} defines its own machines`,
+      {
+        hint: 'write a file for one machine: quorate init --single -f single.yaml; then: quorate up -f single.yaml',
+      },
+    );
   }
   if (cluster !== undefined && cluster !== DEMO_NAME)
-    throw new QuorateError('USAGE', `--single is for the built-in demo, not for cluster ${cluster}`);
+    throw new QuorateError('USAGE', `--single only applies to the built-in demo, not to cluster ${cluster}`);
   const standing = (await readClusterRecord(DEMO_NAME))?.spec;
   if (standing === undefined) return demoSpec({ single: true });
   if (standing.machines.length === 1) return standing;
-  throw new QuorateError('USAGE', `the demo exists and has ${standing.machines.length} machines`, {
+  throw new QuorateError('USAGE', `the demo already exists with ${standing.machines.length} machines`, {
     hint: 'to keep it, leave out --single; to delete it with all its data: quorate down --cluster demo',
   });
 }
@@ -51,7 +55,7 @@ async function specOnHost(name: string) {
   if (name === DEMO_NAME) return demoSpec();
   const known = (await listLocalClusters()).map(({ spec }) => spec.name);
   throw new QuorateError('CLUSTER_NOT_FOUND', `there is no cluster "${name}" on this host`, {
-    hint: known.length > 0 ? `there is: ${known.join(', ')}` : 'create one with: quorate up',
+    hint: known.length > 0 ? `available clusters: ${known.join(', ')}` : 'create one with: quorate up',
     data: { cluster: name, known },
   });
 }

@@ -1,4 +1,4 @@
-// What a command is made of, and how it runs. commands/index.ts says how to write one.
+// The structure of a command, and how it runs. commands/index.ts explains how to write one.
 
 import { type Argument, Command, type Option } from 'commander';
 import { hasCode, toQuorateError } from '../core/errors.ts';
@@ -19,7 +19,7 @@ export const API_VERSION = 'quorate/v1alpha1';
 /** A line to type and what it does. */
 export type Example = readonly [line: string, does: string];
 
-/** What the help of a command says, and what it takes. */
+/** A command's help text, arguments and options. */
 export interface CommandDefinition {
   /** `kind` of the document that `-o json` prints. */
   readonly kind: string;
@@ -28,17 +28,17 @@ export interface CommandDefinition {
   readonly examples: readonly Example[];
   readonly arguments?: readonly Argument[];
   readonly options?: readonly Option[];
-  /** Common options beside the ones that every command has. */
+  /** Shared options in addition to the global ones. */
   readonly takes?: readonly OptionSet[];
   /** Hands the terminal, and Ctrl-C, to another program. */
   readonly isInteractive?: boolean | ((options: never) => boolean);
   /** Every word after the command belongs to the program that it calls. `options` are then for help and completion. */
   readonly isPassThrough?: boolean;
-  /** Every word from the second argument on does, or from `--` on. */
+  /** Passes on every word from the second argument, or from `--`. */
   readonly passesOptionsOn?: boolean;
 }
 
-/** What was typed. */
+/** The parsed command line. */
 export interface Call<O = object, A extends readonly unknown[] = []> {
   readonly args: A;
   readonly options: O;
@@ -47,7 +47,7 @@ export interface Call<O = object, A extends readonly unknown[] = []> {
 export interface Result {
   /** For `-o json`, beside apiVersion and kind. */
   readonly data: object;
-  /** For people. */
+  /** The human-readable output. */
   readonly text: (theme: Theme) => string;
   /** A verdict such as unhealthy is a result with an exit code, not an error. */
   readonly exitCode?: number;
@@ -60,7 +60,7 @@ export interface CommandModule {
   readonly run: (session: Session, call: Call<never, never>) => Promise<Result | number>;
 }
 
-/** A command as lists of commands show it. */
+/** A command as it appears in command lists. */
 export interface CommandEntry {
   readonly name: string;
   readonly summary: string;
@@ -72,7 +72,7 @@ export interface CommandEntry {
   readonly commands?: readonly CommandNode[];
 }
 
-/** Commands behind a common word. */
+/** A group of subcommands. */
 export interface CommandGroup {
   readonly name: string;
   readonly summary: string;
@@ -86,7 +86,7 @@ export type CommandNode = CommandEntry | CommandGroup;
 /** The streams that commands use, and the exit code of the one that ran. */
 export interface Frame {
   readonly io: Io;
-  /** The command line without the program, where a command runs. */
+  /** The command line without the program name. */
   readonly argv?: readonly string[];
   exitCode: number;
 }
@@ -124,7 +124,7 @@ function fill(command: Command, frame: Frame, module: CommandModule): Command {
   );
 }
 
-/** Commander stops at the first argument. No program begins with a hyphen, so options right after it are ours too. */
+/** Commander stops at the first argument. No program name starts with a hyphen, so options after it are ours. */
 function passOnAfterOptions(command: Command): void {
   const parse = command.passThroughOptions().parseOptions.bind(command);
   command.parseOptions = (words) => {
@@ -145,7 +145,7 @@ export function examplesText(examples: readonly Example[]): string {
   return ['Examples:', ...examples.map(([line, does]) => `  ${line.padEnd(width)}  ${does}`.trimEnd())].join('\n');
 }
 
-/** `parameters`: what commander calls actions with. */
+/** `parameters`: the arguments that commander passes to an action. */
 async function runModule(frame: Frame, { command, run }: CommandModule, parameters: readonly unknown[]): Promise<void> {
   const { argv = [] } = frame;
   const called = parameters.at(-1) as Command;
@@ -169,7 +169,7 @@ async function runModule(frame: Frame, { command, run }: CommandModule, paramete
   }
 }
 
-/** What stopped the command, instead of the requests that it cut off. */
+/** The reason why the command was aborted, rather than the errors of its cancelled requests. */
 function causeOf(error: unknown, signal: AbortSignal): unknown {
   return hasCode(error, 'MACHINE_UNREACHABLE', 'API_UNREACHABLE', 'ETCD_UNAVAILABLE') ? abortError(signal) : error;
 }

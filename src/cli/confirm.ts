@@ -13,7 +13,7 @@ export interface ConfirmOptions {
 
 /** What a person should know before they agree. */
 export interface Briefing {
-  /** Stands above the question, and includes the warnings. Not shown where nobody is asked. */
+  /** Shown before the question, with the warnings. Not shown if there is no prompt. */
   readonly details?: (theme: Theme) => string;
   /** What is lost or put at risk. Always shown: --yes skips only the question. */
   readonly warnings?: readonly string[];
@@ -60,7 +60,7 @@ export async function confirmName(
     throw new QuorateError(
       'CONFIRMATION_NEEDED',
       `"${question}" needs the name of the cluster, and standard input is not a terminal`,
-      { hint: `to agree in advance, pass --confirm ${name}` },
+      { hint: `to confirm in advance, pass --confirm ${name}` },
     );
   }
   if (options.given === undefined) io.stderr.write(`${question} `);

@@ -45,7 +45,7 @@ const SETS: Record<OptionSet, () => Option[]> = {
     new Option('--cluster <name>', 'a cluster on this host, by name'),
   ],
   file: () => [new Option('-f, --file <file>', 'the cluster file (required)')],
-  act: () => [new Option('-y, --yes', 'do not ask'), timeoutOption()],
+  act: () => [new Option('-y, --yes', 'skip confirmation prompts'), timeoutOption()],
   timeout: () => [timeoutOption()],
 };
 
@@ -53,7 +53,7 @@ function timeoutOption(): Option {
   return new Option('--timeout <duration>', 'stop after this time: 90s, 10m, 1h').argParser(parseDuration);
 }
 
-/** Without it, hosts of another cluster are refused. */
+/** Without this option, hosts of another cluster are refused. */
 export function wipeForeignOption(): Option {
   return new Option('--wipe-foreign <machines...>', 'delete other clusters on these machines, with their data');
 }
@@ -64,7 +64,7 @@ export function addGlobalOptions(command: Command, sets: readonly OptionSet[]): 
   return command.addHelpOption(new Option('-h, --help', 'show this help').helpGroup(GLOBAL_GROUP));
 }
 
-/** Common options can be given at every level; the innermost one counts. */
+/** Common options can be given at every level; the innermost wins. */
 export function globalOptionsOf(command: Command, io: Io): GlobalOptions {
   const given: Record<string, unknown> = {};
   for (let at: Command | null = command; at; at = at.parent) {

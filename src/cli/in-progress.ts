@@ -1,4 +1,4 @@
-// What a run waits for and does at the moment, for the error when its --timeout ends it.
+// Tracks a run's pending conditions and steps, for the error when --timeout expires.
 import type { QuorateEvent } from '../core/events.ts';
 import { formatDuration, UNMET } from '../core/wait.ts';
 
@@ -14,7 +14,7 @@ export function watchInProgress(): InProgress {
   return {
     onEvent: ({ code, data }) => {
       if (code === 'condition.changed') {
-        if (data.state === 'running') conditions.set(data.condition, data.detail ?? 'no answer yet');
+        if (data.state === 'running') conditions.set(data.condition, data.detail ?? 'no response yet');
         else conditions.delete(data.condition);
       }
       const key = code === 'step.started' || code === 'step.finished' ? `${data.phase} ${data.step}` : '';
@@ -25,7 +25,7 @@ export function watchInProgress(): InProgress {
       [
         ...[...conditions].map(([condition, detail]) => `${UNMET} ${condition}: ${detail}`),
         ...[...steps.values()].map((step) => `not finished: ${step}`),
-        `the command ran past its --timeout of ${formatDuration(timeoutMs)}`,
+        `the command exceeded its --timeout of ${formatDuration(timeoutMs)}`,
       ].join('\n'),
   };
 }

@@ -17,7 +17,7 @@ import { createFleet } from '../machines/fleet.ts';
 /** Rare enough to cost nothing, and often enough for a live display. */
 const FLUSH_MS = 200;
 
-// As in main.ts: probes that reconnect on a busy host are many.
+// As in main.ts: on a busy host, many reconnecting probes listen to one abort signal.
 setMaxListeners(0);
 
 let ctx: Context = { emit: () => {}, signal: new AbortController().signal, redactor: new Redactor() };
@@ -27,8 +27,8 @@ let probes: PreparedProbes | undefined;
 let probing: Probing | undefined;
 
 /**
- * The lowest real-time priority (sched(7)), before all ordinary programs. All threads get it, because they share locks.
- * Commands start with it too, so chrt takes it from them again. Without the right to real time, probing goes on: the
+ * The lowest real-time priority (sched(7)), above all normal processes. All threads get it, because they share locks.
+ * Child processes inherit it, so chrt resets theirs. Without real-time permission, probing continues: the
  * history shows whether timers were late.
  */
 async function raisePriority(): Promise<void> {

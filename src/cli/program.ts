@@ -9,10 +9,10 @@ const ABOUT =
   'Builds and operates highly available Kubernetes clusters from one cluster.yaml, on this host or on your own hosts over SSH. Also breaks them on purpose, and reports what clients would notice.';
 
 const FIRST_STEPS = [
-  ['quorate doctor', 'what this host lacks'],
+  ['quorate doctor', 'run preflight checks'],
   ['quorate up', 'build the demo cluster: 3 control planes, 2 workers'],
   ['quorate status', 'quorum, members, VIP, nodes on one screen'],
-  ['quorate machine kill cp1', 'pull the plug of a control plane and watch'],
+  ['quorate machine kill cp1', 'power off a control plane and watch the failover'],
   ['quorate etcd snapshot save', 'make a backup'],
 ] as const;
 
@@ -55,7 +55,7 @@ function helpCommand(): Command {
     .helpGroup('Quorate itself:');
 }
 
-/** Commander's groups, with the common options last: a command's own are what its reader came for. */
+/** Commander's option groups, with the global options last: readers look for the command's own options. */
 function groupItems<T extends Command | Option>(
   this: Help,
   all: T[],

@@ -29,7 +29,7 @@ export interface Session {
   spec(settings?: { readonly showWarnings?: boolean; readonly single?: boolean }): Promise<ClusterSpec>;
   /** Asks before a change, unless --yes was given. Throws CONFIRMATION_NEEDED, ABORTED. */
   confirm(question: string, briefing?: Briefing): Promise<void>;
-  /** Asks for a name before data is destroyed; `given` is the value of --confirm. Throws as confirm. */
+  /** Asks for a name before data is destroyed; `given` is the value of --confirm. Throws like confirm. */
   confirmName(question: string, name: string, given?: string, briefing?: Briefing): Promise<void>;
   /** Writes text to standard error, above the progress. */
   show(text: (theme: Theme) => string): void;
@@ -104,7 +104,7 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   };
 }
 
-/** No command looks at --yes itself, so none can skip a warning with its question. */
+/** Commands never read --yes themselves, so skipping a question cannot skip its warning. */
 function questions(
   io: Io,
   { yes, output }: GlobalOptions,
@@ -118,7 +118,7 @@ function questions(
       pause();
       return confirm(io, text, { ...asking, yes });
     },
-    // The details also with --confirm: a log has to say what was destroyed.
+    // Show the details with --confirm too: the log must show what was destroyed.
     confirmName: (question, name, given, briefing) => {
       const text = brief({ ...audience, isAsked: !asking.isUnattended }, question, briefing);
       pause();

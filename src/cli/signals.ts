@@ -5,14 +5,14 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const FORCED_EXIT_CODE = 130;
 
 export interface SignalHandlers {
-  /** Stops everything in order. */
+  /** Stops gracefully. */
   readonly abort: (reason: QuorateError) => void;
   readonly say: (text: string) => void;
   /** Restores the terminal before the process ends at once. */
   readonly restore: () => void;
 }
 
-/** The first Ctrl-C stops in order, the second one at once. Returns a function that removes the handlers. */
+/** The first Ctrl-C stops gracefully, the second immediately. Returns a function that removes the handlers. */
 export function handleSignals(handlers: SignalHandlers): () => void {
   let isStopping = false;
   const onSignal = (signal: NodeJS.Signals) => {

@@ -1,4 +1,4 @@
-// What a failure adds to its hint when a larger time factor may prevent it.
+// Extends a failure's hint if a larger time factor may prevent the failure.
 import { QuorateError } from '../core/errors.ts';
 import type { QuorateEvent } from '../core/events.ts';
 import { shellJoin } from '../core/text.ts';
@@ -23,7 +23,7 @@ export interface TimeoutWatch {
   warning(argv: readonly string[], env: NodeJS.ProcessEnv): string | undefined;
 }
 
-/** For commands that go on without a machine, such as status and up: they have a result, and no error with a hint. */
+/** For commands such as status and up that skip a machine: they return a result, so no error carries the hint. */
 export function watchTimeouts(): TimeoutWatch {
   const machines = new Map<string, string>();
   return {

@@ -13,7 +13,7 @@ export interface UpgradeTarget {
   readonly availability: 'cached' | 'released';
   /** The last day with security fixes: 2027-06-28. */
   readonly endOfLife: string;
-  /** At most one target has it. */
+  /** True for at most one target. */
   readonly recommended?: true;
 }
 
@@ -56,14 +56,14 @@ function newestOfMinors(releases: readonly string[]): readonly string[] {
 
 function verdictOn(from: Version | undefined, version: string): Pick<UpgradeTarget, 'ok' | 'reason'> {
   const to = parseVersion(version);
-  if (from === undefined || to === undefined) return { ok: false, reason: 'unknown: the current version is not known' };
+  if (from === undefined || to === undefined) return { ok: false, reason: 'the current version is unknown' };
   const { ok, reason } = controlPlaneUpgrade(from, to);
   return { ok, reason };
 }
 
 /**
- * The newest patch release of the minor version that runs. With that, or after its end of life, the newest one of the
- * next minor version, unless new clusters do not get that yet.
+ * The running minor version's newest patch. If that already runs or is past its end of life, the newest of the
+ * next minor version, unless that version is not yet the default for new clusters.
  */
 function recommendedFrom(from: Version, shown: readonly string[], today: string): string | undefined {
   const newer = shown.flatMap((text) => {

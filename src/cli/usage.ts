@@ -2,7 +2,7 @@
 import { type Command, CommanderError } from 'commander';
 import { QuorateError } from '../core/errors.ts';
 
-/** For more of them, `--help` has a better list. */
+/** With more candidates than this, `--help` has a better list. */
 const MAX_CANDIDATES = 3;
 /** What other tools call our commands. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
@@ -31,7 +31,7 @@ export function refuseUnknownWords(program: Command, words: readonly string[]): 
   }
 }
 
-/** Commander's error as one of ours, with a command to type as the hint. */
+/** Commander's error as a QuorateError, with a command to type as the hint. */
 export function usageError(error: CommanderError, program: Command, argv: readonly string[]): QuorateError {
   const [, message = error.message, suggestion = ''] =
     /^(?:error: )?([^\n]*)(?:\n\((.*)\))?/s.exec(error.message) ?? [];

@@ -16,6 +16,6 @@ export function requireNode(version: string): void {
   const minimum = manifest.engines.node.replace('>=', '');
   if (version.slice(1).localeCompare(minimum, 'en', { numeric: true }) >= 0) return;
   throw new QuorateError('HOST_TOOL_MISSING', `quorate needs Node.js ${minimum} or newer; this is ${version}`, {
-    hint: 'install a newer one: https://nodejs.org/en/download',
+    hint: 'install a newer Node.js: https://nodejs.org/en/download',
   });
 }

@@ -1,4 +1,4 @@
-// `quorate status --watch`: the picture as it changes; on a terminal in place, elsewhere one snapshot after the other.
+// `quorate status --watch`: redraws in place on a terminal, and prints one snapshot per change elsewhere.
 
 import { truncate } from '../core/terminal/style.ts';
 import type { Theme } from '../core/terminal/theme.ts';
@@ -10,8 +10,8 @@ import type { renderStatus, StatusSection } from './screens/status.ts';
 import type { Session } from './session.ts';
 
 /**
- * The alternate screen without a cursor, and back (xterm's private modes 1049 and 25): what stood there before is
- * there again afterwards.
+ * Enters and leaves the alternate screen and hides the cursor (xterm's private modes 1049 and 25). The previous content
+ * is restored afterwards.
  */
 const ENTER = '\u001b[?1049h\u001b[?25l';
 const LEAVE = '\u001b[?25h\u001b[?1049l';
@@ -20,7 +20,7 @@ const HOME = '\u001b[H';
 const CLEAR_LINE = '\u001b[K';
 const CLEAR_BELOW = '\u001b[J';
 const CTRL_C = '\u0003';
-/** So much is shown of what is new: a small window has to have room for the cluster, too. */
+/** Limits the news, so that a small window still has room for the cluster. */
 const SHOWN_ALERTS = 4;
 const SHOWN_ACTIVITIES = 4;
 
@@ -48,7 +48,7 @@ export async function showPictures(
   }
 }
 
-/** One call now and one for each change, not for numbers that never stand still. */
+/** Calls back now and on each change, ignoring numbers that change constantly. */
 async function follow(source: PictureSource, signal: AbortSignal, show: (picture: Picture) => void): Promise<void> {
   const { essence } = await import('../dashboard/monitor/compose.ts');
   let shown: string | undefined;
@@ -92,7 +92,7 @@ function alertSection({ alerts }: Picture, { style }: Theme, most = Number.POSIT
   if (alerts === undefined) return { title, lines: [] };
   if (alerts.length === 0) return { title, lines: ['none'] };
   const lines = alerts.slice(0, most).map(({ name, state, severity, summary }) => {
-    // Rules of others must not control this terminal, so escape sequences lose their first character.
+    // Third-party alert rules must not control the terminal, so escape sequences lose their first character.
     const line = `${name} (${severity}, ${state}): ${summary}`.replace(/\p{Cc}/gu, ' ');
     return severity === 'critical' && state === 'firing' ? style.red(line) : style.yellow(line);
   });
@@ -105,8 +105,8 @@ function clockTime(ms: number): string {
 }
 
 /**
- * One frame: drawn over the one before, so that nothing flickers. What does not fit is left out at the bottom, and
- * said.
+ * One frame, drawn over the previous one to avoid flicker. Lines that do not fit are cut at the bottom, and the footer
+ * says so.
  */
 function screen(
   source: PictureSource,
@@ -123,7 +123,9 @@ function screen(
   const room = rows - 1;
   const hidden = lines.length - room;
   const shown = hidden <= 0 ? lines : lines.slice(0, room);
-  const foot = style.dim(hidden <= 0 ? 'q quits' : `q quits; ${hidden} more lines in a taller window`);
+  const foot = style.dim(
+    hidden <= 0 ? 'q quits' : `q quits; ${hidden} more ${hidden === 1 ? 'line' : 'lines'} in a taller window`,
+  );
   const cut = [...shown, foot].map((line) => `${truncate(line, columns - 1, glyphs.ellipsis)}${CLEAR_LINE}`);
   return `${HOME}${cut.join('\n')}${CLEAR_BELOW}`;
 }

@@ -1,4 +1,4 @@
-// Starts a program that runs beside this process, with its own log, and that cannot outlive it.
+// Starts a background program with its own log. The program cannot outlive this process.
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import announceScript from './announce.sh';

@@ -21,7 +21,7 @@ export interface ExecOptions {
   readonly cwd?: string;
   /** 'inherit' connects the terminal and captures nothing. */
   readonly stdio?: 'capture' | 'inherit';
-  /** Called with each piece of output as it arrives. The result has all of it, too. */
+  /** Called with each piece of output as it arrives. The result still has the full output. */
   readonly onOutput?: (text: string) => void;
   /** For commands that run until they are stopped: the result has no output. */
   readonly isEndless?: boolean;
@@ -116,7 +116,7 @@ interface Ended {
   readonly isCanceled: boolean;
   readonly stdout?: unknown;
   readonly stderr?: unknown;
-  /** Of open(2) and execve(2): ENOENT, EACCES, … */
+  /** The errno of open(2) or execve(2): ENOENT, EACCES, … */
   readonly code?: string;
   readonly shortMessage?: string;
 }
@@ -204,7 +204,7 @@ function markedStdio(options: ExecOptions, files: ReturnType<typeof openFiles>, 
 /** Output without a mark is passed on after this many bytes. */
 const MAX_HELD_BYTES = 1024 * 1024;
 
-/** Drops everything up to and including a mark. Passes all on if the mark never comes: it may say why. */
+/** Drops output up to and including a mark. Without the mark, passes everything on: it may explain the failure. */
 class AfterMark extends Transform {
   readonly #mark: Buffer;
   #held: Buffer | undefined = Buffer.alloc(0);

@@ -20,7 +20,7 @@ export const FAMILIES = {
 /** Errors of one exit code: what a script can tell apart without reading the text. */
 export type ErrorFamily = keyof typeof FAMILIES;
 
-/** What is said of each code. */
+/** The description of one error code. */
 export type ErrorTable = Readonly<
   Record<string, { readonly family: ErrorFamily; readonly meaning: string; readonly hint: string }>
 >;
@@ -34,7 +34,7 @@ export const ERRORS = {
     meaning: 'a bug in quorate',
     hint: 'run it again with --debug and report the output',
   },
-  USAGE: { family: 'config', meaning: 'the command line is wrong', hint: 'see quorate --help' },
+  USAGE: { family: 'config', meaning: 'the command line is invalid', hint: 'see quorate --help' },
   SPEC_NOT_FOUND: {
     family: 'config',
     meaning: 'the cluster file does not exist',
@@ -52,10 +52,10 @@ export const ERRORS = {
   },
   TERRAFORM_UNREADABLE: {
     family: 'config',
-    meaning: 'this is no output or plan of Terraform that describes machines',
+    meaning: 'the input is not a Terraform output or plan that describes machines',
     hint: 'see docs/guides/terraform.md for the output that quorate reads',
   },
-  FILE_EXISTS: { family: 'config', meaning: 'the file exists already', hint: 'pass --force to replace it' },
+  FILE_EXISTS: { family: 'config', meaning: 'the file already exists', hint: 'pass --force to replace it' },
   NOT_ROOT: {
     family: 'precondition',
     meaning: 'local machines need root',
@@ -73,7 +73,7 @@ export const ERRORS = {
   },
   MACHINE_UNFIT: {
     family: 'precondition',
-    meaning: 'a machine cannot be set up as it is; no machine was changed',
+    meaning: 'a machine failed its preflight checks; no machine was changed',
     hint: 'run: quorate doctor',
   },
   NETWORK_CLASH: {
@@ -103,32 +103,33 @@ export const ERRORS = {
   },
   RUN_NOT_FOUND: {
     family: 'precondition',
-    meaning: 'this host has no record of such a run',
+    meaning: 'this host has no record of this run',
     hint: 'run: quorate runs list',
   },
   MACHINE_IN_CLUSTER: {
     family: 'precondition',
-    meaning: 'the cluster still uses a machine that Terraform destroys, or has destroyed already',
-    hint: 'take the machine out of the cluster first: quorate reset NAME',
+    meaning: 'the cluster still uses a machine that Terraform destroys, or has already destroyed',
+    hint: 'remove the machine from the cluster first: quorate reset NAME',
   },
   PLAN_UNSAFE: {
     family: 'precondition',
-    meaning: 'a plan of Terraform removes or restarts resources that the cluster may need, or cannot be judged',
+    meaning: 'a Terraform plan removes or restarts resources that the cluster may need, or cannot be checked',
     hint: 'see docs/guides/terraform.md, "Check every plan"',
   },
   IMMUTABLE_CHANGE: {
     family: 'precondition',
-    meaning: 'a field was changed that cannot change in a running cluster',
+    meaning: 'a changed field is immutable in a running cluster',
     hint: 'restore the old value, or build a new cluster under another name',
   },
   VERSION_SKEW: {
     family: 'precondition',
-    meaning: 'these Kubernetes versions cannot run together, or the cluster cannot go from one to the other',
+    meaning:
+      'these Kubernetes versions cannot run together, or the cluster cannot be upgraded or rolled back between them',
     hint: 'upgrade one minor version at a time',
   },
   MACHINE_UNREACHABLE: {
     family: 'connect',
-    meaning: 'a machine does not answer',
+    meaning: 'a machine is unreachable',
     hint: 'start it with: quorate machine start NAME',
   },
   SSH_AUTH_FAILED: {
@@ -138,13 +139,13 @@ export const ERRORS = {
   },
   SSH_HOST_KEY_CHANGED: {
     family: 'connect',
-    meaning: "a host's SSH key is not the one in known_hosts",
+    meaning: "a host's SSH key does not match known_hosts",
     hint: 'if the host was reinstalled, remove its old key: ssh-keygen -R HOST',
   },
   SSH_HOST_KEY_UNKNOWN: {
     family: 'connect',
     meaning: "a host's SSH key is not in known_hosts, and your SSH configuration accepts known hosts only",
-    hint: 'compare its fingerprint and log in once by hand; do the same for jump hosts',
+    hint: 'verify its fingerprint and log in once by hand; do the same for jump hosts',
   },
   SUDO_REFUSED: {
     family: 'precondition',
@@ -153,18 +154,18 @@ export const ERRORS = {
   },
   HOST_PACKAGES_MISSING: {
     family: 'precondition',
-    meaning: 'a host lacks packages, and neither it nor this host can download them',
+    meaning: "a host lacks packages, and neither that host nor the operator's host can download them",
     hint: 'install the listed packages on the host, or give it access to a package mirror',
   },
   API_UNREACHABLE: {
     family: 'connect',
-    meaning: 'no API server answers',
+    meaning: 'no API server responds',
     hint: 'run: quorate recover',
   },
   HUBBLE_OFF: {
     family: 'precondition',
-    meaning: 'the cluster does not record connections',
-    hint: 'it needs Cilium as its pod network, with Hubble: see docs/guides/pod-networks.md',
+    meaning: 'the cluster does not record network flows',
+    hint: 'use Cilium with Hubble as the pod network: see docs/guides/pod-networks.md',
   },
   COMMAND_FAILED: { family: 'command', meaning: 'a command failed', hint: 'read its output above' },
   COMMAND_TIMED_OUT: {
@@ -179,7 +180,7 @@ export const ERRORS = {
   },
   CONFIG_REJECTED: {
     family: 'command',
-    meaning: 'a program rejected its new configuration; it keeps running with the old one',
+    meaning: 'a component rejected its new configuration; it keeps running with the old one',
     hint: 'read its message above',
   },
   ETCD_QUORUM_AT_RISK: {
@@ -189,13 +190,13 @@ export const ERRORS = {
   },
   API_SERVERS_AT_RISK: {
     family: 'etcd',
-    meaning: 'this step would stop the only API server that answers',
-    hint: 'bring another one back first; quorate status shows which are down',
+    meaning: 'this step would stop the only available API server',
+    hint: 'bring another API server back first; quorate status shows which are down',
   },
   ETCD_MEMBER_LOST: {
     family: 'etcd',
     meaning: 'an etcd member has lost its data',
-    hint: 'give it new data: quorate etcd member replace NAME; if the machine is gone too: quorate machine replace NAME',
+    hint: 'replace the member: quorate etcd member replace NAME; if the machine is gone too: quorate machine replace NAME',
   },
   ETCD_LEARNER_STUCK: {
     family: 'etcd',
@@ -217,11 +218,11 @@ export const ERRORS = {
     meaning: 'an etcd alarm blocks writes, and its cause remains',
     hint: 'run: quorate etcd alarms',
   },
-  ETCD_UNAVAILABLE: { family: 'etcd', meaning: 'no etcd member answers', hint: 'run: quorate recover' },
+  ETCD_UNAVAILABLE: { family: 'etcd', meaning: 'no etcd member responds', hint: 'run: quorate recover' },
   DRAIN_BLOCKED: {
     family: 'kube',
-    meaning: 'pods could not be moved off a node; each is listed with the reason',
-    hint: 'change the replicas or the disruption budget of their workload and run it again, or stop the drain with: quorate node uncordon NODE',
+    meaning: 'pods could not be evicted from a node; each is listed with the reason',
+    hint: 'change the replicas or the PodDisruptionBudget of their workload and retry, or stop the drain with: quorate node uncordon NODE',
   },
   NODE_NOT_FOUND: {
     family: 'kube',
@@ -230,7 +231,7 @@ export const ERRORS = {
   },
   ACCESS_NOT_FOUND: {
     family: 'kube',
-    meaning: 'no certificate from quorate kubeconfig --for is valid for this name',
+    meaning: 'this name has no valid certificate from quorate kubeconfig --for',
     hint: 'run: quorate kubeconfig list',
   },
   TOKEN_NOT_FOUND: {
@@ -245,8 +246,8 @@ export const ERRORS = {
   },
   ROLLED_BACK: {
     family: 'kube',
-    meaning: 'a machine did not become healthy after its change, so the change was undone and the run stopped',
-    hint: 'fix the cause and run the same command again, or go back on all machines: quorate upgrade --rollback',
+    meaning: 'a machine did not become healthy after its change, so the change was rolled back and the run stopped',
+    hint: 'fix the cause and run the same command again, or roll back all machines: quorate upgrade --rollback',
   },
   PODS_REFUSED: {
     family: 'precondition',
@@ -262,27 +263,27 @@ export const ERRORS = {
   },
   PKI_LOST: {
     family: 'precondition',
-    meaning: "etcd has data, but no control plane has the cluster's certificate authorities",
+    meaning: "etcd has data, but no control plane has the cluster's CAs",
     hint: 'restore a backup, which contains them: quorate restore latest; without one, copy /var/lib/etcd off the machines before you start over with quorate down',
   },
   FOREIGN_MACHINE: {
     family: 'precondition',
     meaning: 'a machine belongs to another cluster',
-    hint: 'check its address in cluster.yaml; to delete everything that the other cluster has there: quorate up --wipe-foreign NAME',
+    hint: "check its address in cluster.yaml; to delete the other cluster's data on it: quorate up --wipe-foreign NAME",
   },
   DELETE_REFUSED: {
     family: 'precondition',
     meaning: 'a directory was not deleted, because something is mounted in it or still uses it',
-    hint: 'unmount or stop what is named, then run the same command again',
+    hint: 'unmount or stop the listed mounts or processes, then run the same command again',
   },
   PKI_CONFLICT: {
     family: 'precondition',
-    meaning: 'control planes have different certificate authorities',
-    hint: 'decide which one is right, and move the other out of /etc/kubernetes/pki; keep it until the cluster is healthy',
+    meaning: 'control planes have different CAs',
+    hint: 'decide which CA is right, and move the other out of /etc/kubernetes/pki; keep it until the cluster is healthy',
   },
   PKI_LAST_COPY: {
     family: 'precondition',
-    meaning: "this machine has the only copy of the cluster's keys that quorate can reach",
+    meaning: "this machine has the only reachable copy of the cluster's keys",
     hint: 'add another control plane, or bring back one that has the keys; then run the same command again',
   },
   PKI_INVALID: {
@@ -302,7 +303,7 @@ export const ERRORS = {
   },
   SIGNATURE_INVALID: {
     family: 'artifact',
-    meaning: 'the signature of a download is for other content, or not by the signer that quorate expects',
+    meaning: "a download's signature does not match its content or the expected signer",
     hint: 'check your proxy or mirror; if upstream has announced a new signer, update quorate',
   },
   SIGNATURE_MISSING: {
@@ -312,13 +313,13 @@ export const ERRORS = {
   },
   BUNDLE_UNFIT: {
     family: 'artifact',
-    meaning: 'a bundle is unfinished, or made for another architecture',
-    hint: 'make it on a host like this one: quorate artifacts bundle DIR',
+    meaning: 'a bundle is incomplete, or was built for another architecture',
+    hint: 'create it on a host with the same architecture: quorate artifacts bundle DIR',
   },
   BUNDLE_UNTRUSTED: {
     family: 'artifact',
     meaning: 'the signature of a bundle is missing or wrong, or there is no key to verify it with',
-    hint: 'pass the public key of its maker: --bundle-key FILE',
+    hint: "pass the signer's public key: --bundle-key FILE",
   },
   MACHINE_FAILED: {
     family: 'machine',
@@ -337,7 +338,7 @@ export const ERRORS = {
   },
   DASHBOARD_EXPOSED: {
     family: 'config',
-    meaning: 'other hosts could open the dashboard',
+    meaning: 'the dashboard would be reachable from other hosts',
     hint: 'leave out --bind and use a tunnel: ssh -L 7867:127.0.0.1:7867 HOST; or confirm with --insecure-bind',
   },
   DASHBOARD_PORT_TAKEN: {
@@ -358,7 +359,7 @@ export const ERRORS = {
   // Backups, restore, recovery and rotations.
   QUORUM_RECOVERY_UNFINISHED: {
     family: 'precondition',
-    meaning: 'a recovery of the quorum was interrupted; temporary members still vote for the lost ones',
+    meaning: 'a quorum recovery was interrupted; temporary members still vote in place of the lost members',
     hint: 'finish it first: quorate recover shows the command',
   },
   ETCD_SPLIT: {
@@ -368,17 +369,17 @@ export const ERRORS = {
   },
   RESTORE_UNPROVED: {
     family: 'etcd',
-    meaning: 'the restored cluster differs from the backup, or a program still uses the old state',
+    meaning: 'the restored cluster differs from the backup, or a component still uses the old state',
     hint: 'the old data is kept in /var/lib/etcd/before-restore-*; restore another backup (quorate etcd snapshot list)',
   },
   ARCHIVE_DAMAGED: {
     family: 'artifact',
     meaning: 'the file is damaged, incomplete, or not a backup',
-    hint: 'use another one: quorate etcd snapshot list',
+    hint: 'use another backup: quorate etcd snapshot list',
   },
   ARCHIVE_LOCKED: {
     family: 'precondition',
-    meaning: 'no key on this host opens the backup',
+    meaning: 'no key on this host decrypts the backup',
     hint: 'pass the key with --identity FILE, or its passphrase with --passphrase-file FILE',
   },
   ARCHIVE_VERSION: {
@@ -403,23 +404,23 @@ export const ERRORS = {
   },
   STORE_UNREACHABLE: {
     family: 'connect',
-    meaning: 'the bucket for backups does not answer, or refuses access',
+    meaning: 'the backup bucket is unreachable, or denies access',
     hint: 'check endpoint, bucket and credentialsFile of etcd.snapshots.s3 in cluster.yaml',
   },
   SEALING_KEY_UNUSABLE: {
     family: 'precondition',
-    meaning: 'the key for backups is damaged, or the passphrase is wrong',
+    meaning: 'the backup key is damaged, or the passphrase is wrong',
     hint: 'check the passphrase, or use the key file from the host where the cluster was built',
   },
   CREDENTIALS_UNREADABLE: {
     family: 'precondition',
     meaning:
-      'a file with credentials or certificates that cluster.yaml names cannot be read on this host, and the machines have no copy yet',
-    hint: 'create the file, readable for you, or name another one in cluster.yaml',
+      'a credentials or certificate file named in cluster.yaml cannot be read on this host, and the machines have no copy yet',
+    hint: 'create the file and make it readable, or name another file in cluster.yaml',
   },
   ROTATION_UNFINISHED: {
     family: 'precondition',
-    meaning: 'a rotation of authorities or keys is unfinished',
+    meaning: 'a CA or key rotation is in progress',
     hint: 'run the command in the message: it continues the rotation',
   },
   ROTATION_REFUSED: {
@@ -441,7 +442,7 @@ export const ERRORS = {
   DRILL_NO_TARGET: {
     family: 'precondition',
     meaning:
-      'no machine fits the fault: there is no leader or no holder of the virtual IP, or --target names a machine that does not qualify',
+      'the fault has no target: there is no leader or no holder of the virtual IP, or --target names a machine that does not qualify',
     hint: 'run: quorate status',
   },
   DRILL_FAULT_FAILED: {
@@ -451,12 +452,12 @@ export const ERRORS = {
   },
   DRILL_NOT_STEADY: {
     family: 'precondition',
-    meaning: 'the cluster was not healthy before the drill, so nothing was broken',
+    meaning: 'the cluster was not healthy before the drill, so no fault was injected',
     hint: 'run: quorate health',
   },
   DRILL_FAULTS_LEFT: {
     family: 'precondition',
-    meaning: 'faults of an earlier drill are still there',
+    meaning: 'faults from an earlier drill are still active',
     hint: 'run: quorate drill heal',
   },
   DRILL_HEAL_FAILED: {
@@ -471,13 +472,13 @@ export const ERRORS = {
   },
   DRILL_JOURNAL_DAMAGED: {
     family: 'precondition',
-    meaning: 'the record of faults that are still active cannot be read',
+    meaning: 'the record of active faults cannot be read',
     hint: 'restart the machines that were drilled, which ends most faults; when quorate health passes, delete the file',
   },
   DRILL_RUN_NOT_FOUND: {
     family: 'precondition',
     meaning: 'this host has no drill run with this id',
-    hint: 'run one with: quorate drill run api-server-kill',
+    hint: 'start a drill with: quorate drill run api-server-kill',
   },
   DRILL_RUN_DAMAGED: {
     family: 'precondition',

@@ -57,7 +57,7 @@ export interface EventData {
   'machine.changed': { machine: string; state: string; detail?: string };
   /** Drills started. Their results are stored under the id `run`; `total` counts all repetitions. */
   'drill.started': { run: string; cluster: string; scenarios: number; repeat: number; total: number; seed: number };
-  /** A repetition of a scenario started: number `repetition` of `repeat`, and number `position` of all. */
+  /** A scenario's repetition started: number `repetition` of `repeat`, and number `position` overall. */
   'drill.run.started': {
     scenario: string;
     title: string;
@@ -77,7 +77,7 @@ export interface EventData {
     phase: 'injecting' | 'injected' | 'healing' | 'healed';
   };
   /**
-   * Results of clients, about once a second. `silent` has series whose last three operations failed, and since when.
+   * Client results, about once a second. `silent` lists series whose last three operations failed, and since when.
    */
   'drill.progress': {
     scenario: string;
@@ -105,7 +105,7 @@ export interface EventData {
 export type EventCode = keyof EventData;
 /** aborted: by Ctrl-C. */
 export type Outcome = 'ok' | 'failed' | 'skipped' | 'aborted';
-/** unknown: the evidence is not sufficient, which is no pass (ADR 0005). */
+/** unknown: the evidence is insufficient, which does not count as a pass (ADR 0005). */
 export type DrillVerdict = 'pass' | 'fail' | 'unknown';
 /** running: not met yet. skipped: cannot be checked, or does not apply. */
 export type ConditionState = 'running' | 'ok' | 'failed' | 'skipped';

@@ -19,8 +19,8 @@ const DEADLINE_MS = 2 * 60 * 60_000;
 const OWNER_GONE = 'its last owner has exited';
 
 /**
- * Runs `work` while holding the lock file. Replaces the lock of a dead process. If a living one holds it: waits and
- * says who it is, or throws LOCKED with `busy: 'fail'`. Throws WAIT_TIMED_OUT and ABORTED too.
+ * Runs `work` while holding the lock file. Replaces the lock of a dead process. If a live process holds it: waits and
+ * names the owner, or throws LOCKED with `busy: 'fail'`. Throws WAIT_TIMED_OUT and ABORTED too.
  */
 export async function withLock<T>(
   ctx: Context,
@@ -67,16 +67,16 @@ async function tryLock(claim: string, path: string): Promise<true | string> {
   const text = await readFile(path, 'utf8').catch(() => '');
   const owner = parseJson(text) as Owner | undefined;
   if (owner && (await isProcessAlive(owner))) {
-    if (owner.pid === process.pid) return 'another step of this command uses it';
+    if (owner.pid === process.pid) return 'another step of this command holds the lock';
     const minutes = Math.floor((Date.now() - owner.since) / 60_000);
     const since = minutes === 0 ? 'less than a minute' : formatDuration(minutes * 60_000);
-    return `process ${owner.pid} has been working on it for ${since}`;
+    return `process ${owner.pid} has held the lock for ${since}`;
   }
   await removeStale(path, text);
   return OWNER_GONE;
 }
 
-/** Moves the lock aside and checks what was moved: a living process may have replaced the dead lock meanwhile. */
+/** Moves the lock aside and checks what was moved: a live process may have replaced the dead lock meanwhile. */
 async function removeStale(path: string, staleText: string): Promise<void> {
   const aside = `${path}.stale.${process.pid}`;
   try {

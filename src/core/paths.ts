@@ -16,12 +16,12 @@ export function stateDir(env: NodeJS.ProcessEnv = process.env): string {
   return isRoot ? '/var/lib/quorate' : join(env.XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'quorate');
 }
 
-/** Temporary private directories with opened backups and copies of secrets. */
+/** Temporary private directories with decrypted backups and copies of secrets. */
 export function workDir(): string {
   return join(stateDir(), 'work');
 }
 
-/** Locks and process ids, which a reboot ends. */
+/** Locks and process ids, which do not survive a reboot. */
 export function runtimeDir(env: NodeJS.ProcessEnv = process.env): string {
   if (env.QUORATE_RUNTIME_DIR) return env.QUORATE_RUNTIME_DIR;
   return isRoot ? '/run/quorate' : join(env.XDG_RUNTIME_DIR ?? join(homedir(), '.local', 'state'), 'quorate');

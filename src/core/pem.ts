@@ -1,4 +1,4 @@
-// Certificates in files of the user, in whatever form they were exported.
+// Reads certificates from users' files, in any export format.
 import { X509Certificate } from 'node:crypto';
 import { decodeText } from './user-text.ts';
 

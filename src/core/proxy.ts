@@ -9,7 +9,7 @@ function read(env: Environment, name: string): string {
 }
 
 /**
- * Undefined for a direct connection, as to this host. Throws an Error without the value, which may have a password.
+ * Undefined for a direct connection, e.g. to localhost. Errors omit the value, which may contain a password.
  */
 export function proxyFor(url: URL, env: Environment = process.env): URL | undefined {
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
@@ -28,7 +28,7 @@ function isDirect(url: URL, exceptions: string): boolean {
   return exceptions.split(',').some((entry) => covers(entry.trim().toLowerCase(), host, port));
 }
 
-/** One entry of NO_PROXY: `*`, a network, or a name or address, each of these two with or without a port. */
+/** One entry of NO_PROXY: `*`, a network, or a name or address with an optional port. */
 function covers(entry: string, host: string, port: string): boolean {
   if (entry === '*') return true;
   if (entry.includes('/')) return isIn(host, entry);
@@ -66,7 +66,7 @@ function decoded(text: string): string {
   }
 }
 
-/** Passwords in addresses of proxies, Go's module proxies included: other programs may print such an address. */
+/** Passwords in proxy URLs, including Go module proxies: other programs may print these URLs. */
 export function proxyPasswords(env: Environment = process.env): readonly string[] {
   const addresses = [
     ...['HTTP_PROXY', 'HTTPS_PROXY'].map((name) => read(env, name)),

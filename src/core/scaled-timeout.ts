@@ -1,11 +1,11 @@
 import { scaled } from './time-factor.ts';
 
-/** The time limit is checked in this many parts. */
+/** The timeout is split into this many intervals. */
 const PARTS = 20;
 
 /**
- * A time limit for an answer from another process. On a busy host this process may run late and find the answer only
- * then. So the limit passes in parts, and arrived data is read between them. `end` cancels it.
+ * A timeout for a response from another process. On a busy host this process may be scheduled late, with the response
+ * already waiting. So the timeout runs in intervals, and pending data is read between them. `end` cancels it.
  */
 export function scaledTimeout(ms: number): { readonly signal: AbortSignal; readonly end: () => void } {
   const controller = new AbortController();

@@ -14,7 +14,7 @@ const KILL_POLL_MS = 20;
 
 /**
  * Creates a directory below `parent` with mode 0700. First removes what dead processes left there under the same
- * `kind` (a word). The name contains the owner, so there is no moment without one. `remove` is idempotent.
+ * `kind` (a word). The name contains the owner, so the directory is never unowned. `remove` is idempotent.
  */
 export async function openScratch(
   parent: string,
@@ -63,7 +63,7 @@ export async function endProcesses(directory: string): Promise<void> {
   }
 }
 
-/** The first line is the boot id, the second one that of /proc/PID/stat. Undefined for other texts. */
+/** The first line is the boot id, the second the content of /proc/PID/stat. Undefined for other texts. */
 export function parseProcessFile(text: string): { pid: number; startTicks: string; bootId: string } | undefined {
   const [bootId = '', line = ''] = text.split('\n');
   const pid = Number.parseInt(line, 10);

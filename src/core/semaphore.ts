@@ -1,6 +1,6 @@
 import { abortError } from './wait.ts';
 
-/** Limits how many run in parallel. The others wait in order. */
+/** Limits how many tasks run in parallel. The others wait in order. */
 export class Semaphore {
   #free: number;
   #waiting: (() => void)[] = [];

@@ -38,7 +38,7 @@ export function fromBase64(data: string): string {
   return Buffer.from(data, 'base64').toString();
 }
 
-/** The value of a JSON text; undefined if it is missing, truncated or no JSON. */
+/** The value of a JSON text; undefined if it is missing, truncated or invalid. */
 export function parseJson(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);

@@ -3,7 +3,7 @@ import { QuorateError } from './errors.ts';
 
 export const TIME_FACTOR_VARIABLE = 'QUORATE_TIME_FACTOR';
 export const MAX_TIME_FACTOR = 100;
-/** A longer timer of Node.js fires at once. */
+/** Node.js fires longer timers immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** A number is multiplied by the factor. */
@@ -27,7 +27,7 @@ export function timeFactor(): number {
 /** Runs one command with the factor of its flag. The variable holds it, so that child processes have it too. */
 export async function withTimeFactor<T>(factor: number | undefined, work: () => Promise<T>): Promise<T> {
   const before = process.env[TIME_FACTOR_VARIABLE];
-  // A bad variable has to fail here: waits take an error for "not yet".
+  // An invalid variable must fail here: waits treat an error as "not yet".
   if (factor === undefined) timeFactor();
   else process.env[TIME_FACTOR_VARIABLE] = String(factor);
   try {
@@ -49,7 +49,7 @@ export function scaled(timeout: Timeout): number {
   return Math.min(Math.round(timeout * timeFactor()), MAX_TIMER_MS);
 }
 
-/** For a time that the user typed, and for the rest of a scaled timeout. */
+/** An unscaled time: typed by the user, or the remainder of a scaled timeout. */
 export function exactly(ms: number): Timeout {
   return { exactMs: ms };
 }

@@ -1,7 +1,7 @@
-// Tells failures that a timeout caused from all others.
+// Distinguishes timeouts from other failures.
 import { hasCode, QuorateError } from './errors.ts';
 
-/** Many errors quote their cause as text only: words of quorate's waits and commands, ssh, etcdctl and Go. */
+/** Many errors quote their cause only as text: these are the phrases of quorate, ssh, etcdctl and Go. */
 const TIMEOUT_WORDS =
   /did not finish within|gave up after|process for \d|no login within|no answer|timed out|deadline exceeded/;
 

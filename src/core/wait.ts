@@ -84,7 +84,7 @@ export async function waitFor(ctx: Context, options: WaitOptions, probe: () => P
 
 const LONGEST_SCALED_PAUSE_MS = 5000;
 
-/** On a slow machine, frequent attempts take the CPU time of what they wait for. */
+/** On a slow machine, frequent attempts take CPU time from the process being waited for. */
 function pauseOf({ intervalMs = 250 }: WaitOptions): number {
   return Math.max(intervalMs, Math.min(scaled(intervalMs), LONGEST_SCALED_PAUSE_MS));
 }

@@ -8,7 +8,7 @@ interface WrongCharacter {
   readonly column: number;
   /** a non-breaking space (U+00A0) */
   readonly what: string;
-  /** replace it by a space */
+  /** replace it with a space */
   readonly fix: string;
   /** Bytes of another encoding, which are always wrong. */
   readonly isUnreadable: boolean;
@@ -31,25 +31,25 @@ const kind = (pattern: RegExp, what: string, fix: string, meant: Kind['meant']):
 
 const HIDDEN: readonly Kind[] = [
   kind(/\uFFFD/g, 'a character that is not UTF-8', 'save the file as UTF-8', 'x'),
-  kind(/\0/g, 'a zero byte', 'save the file as UTF-8; a part of it is UTF-16', ''),
-  kind(/\u00A0/g, 'a non-breaking space', 'replace it by a space', ' '),
-  kind(/(?![ \u00A0])\p{Zs}/gu, 'an unusual space', 'replace it by a space', ' '),
+  kind(/\0/g, 'a zero byte', 'save the file as UTF-8; part of the file is UTF-16', ''),
+  kind(/\u00A0/g, 'a non-breaking space', 'replace it with a space', ' '),
+  kind(/(?![ \u00A0])\p{Zs}/gu, 'an unusual space', 'replace it with a space', ' '),
   kind(/(?![\t\n\r\0])[\p{Cc}\p{Cf}\u2028\u2029]/gu, 'an invisible character', 'delete it', ''),
 ];
 
 const KINDS: readonly Kind[] = [
   ...HIDDEN,
-  kind(/[“”„‟]/g, 'a curly quote', 'replace it by "', '"'),
-  kind(/[‘’‚‛]/g, 'a curly quote', "replace it by '", "'"),
-  kind(/[‐-―−]/g, 'a long dash', 'replace it by -', '-'),
-  // They contain their space.
+  kind(/[“”„‟]/g, 'a curly quote', 'replace it with "', '"'),
+  kind(/[‘’‚‛]/g, 'a curly quote', "replace it with '", "'"),
+  kind(/[‐-―−]/g, 'a long dash', 'replace it with -', '-'),
+  // These characters include their own spacing.
   kind(/[：，]/g, 'a full-width character', 'type it in half width, with a space', (wide) =>
     wide === '：' ? ': ' : ', ',
   ),
   kind(/(?![：，])[！-～]/g, 'a full-width character', 'type it in half width', (wide) =>
     String.fromCharCode(wide.charCodeAt(0) - 0xfee0),
   ),
-  kind(/^[ \t]*`{3}.*$/gm, 'a code fence of Markdown', 'delete this line', ''),
+  kind(/^[ \t]*`{3}.*$/gm, 'a Markdown code fence', 'delete this line', ''),
 ];
 
 /** Suspicious characters outside of comments. */
@@ -86,7 +86,7 @@ export function withoutComments(yaml: string): string {
     .join('');
 }
 
-/** Why a text is no valid YAML, with the line. */
+/** Why a text is not valid YAML, with the line. */
 export function yamlProblem(yaml: string): string | undefined {
   const error = syntaxError(yaml);
   const isBlamed = error !== undefined && syntaxError(asMeant(yaml)) === undefined;

@@ -1,4 +1,4 @@
-// Puts together what a bundle consists of: artifacts, packages for hosts, quorate itself, and an SBOM of all.
+// Assembles a bundle: artifacts, OS packages, quorate itself, and an SBOM that covers them all.
 import { type BundleFile, PROGRAM, README, SBOM, systemsIn } from '../../artifacts/bundle/format.ts';
 import { componentOf, renderSbom, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
@@ -22,16 +22,16 @@ export interface BundleReport {
   readonly kubernetesVersion?: string;
   readonly files: number;
   readonly sizeBytes?: number;
-  /** Systems that have packages in it. */
+  /** Operating systems that the bundle has packages for. */
   readonly systems: readonly string[];
   readonly hasQuorate: boolean;
   /** The fingerprint of the key. */
   readonly signedBy?: string;
-  /** What is not in it, with the reasons. */
+  /** What the bundle lacks, and why. */
   readonly problems: readonly string[];
 }
 
-/** What the list of checksums tells. */
+/** The part of the report that comes from the checksum list. */
 export function reportOf(path: string, sums: ReadonlyMap<string, string>): Omit<BundleReport, 'problems'> {
   const hasQuorate = sums.has(`${PROGRAM}/quorate`);
   return { path, architecture: goArch(), files: sums.size, systems: systemsIn(sums), hasQuorate };
@@ -43,7 +43,7 @@ interface MakeOptions {
   readonly key?: Awaited<ReturnType<typeof readSigningKey>>;
 }
 
-/** Adds packages and quorate itself to artifacts, and writes all of it. Throws as writeBundle. */
+/** Writes the artifacts, OS packages and quorate itself. Throws the errors of writeBundle. */
 export async function makeBundle(
   ctx: Context,
   dir: string,
@@ -84,7 +84,7 @@ export async function makeBundle(
   };
 }
 
-/** In one line: apt's first complaint, or what to do about missing sources. */
+/** One line: apt's first error, or how to add missing sources. */
 function reasonOf({ code, message, hint }: QuorateError): string {
   if (code === 'HOST_UNFIT') return `${message}; ${hint}`;
   return /^[EW]: .*/m.exec(message)?.[0] ?? message;

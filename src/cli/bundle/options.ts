@@ -7,7 +7,7 @@ export const BUNDLE_OPTIONS: readonly Option[] = [
   bundleKeyOption(),
 ];
 
-/** A variable, so that an owner can demand signatures once for all commands. */
+/** Also read from the environment, so that signatures can be required for all commands at once. */
 export function bundleKeyOption(): Option {
   return new Option('--bundle-key <file>', 'the public key that must have signed the bundle').env('QUORATE_BUNDLE_KEY');
 }

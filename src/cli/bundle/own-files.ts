@@ -12,7 +12,7 @@ import { readTextOrUndefined } from '../../core/file.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { VERSION } from '../version.ts';
 
-/** Where the built program is, and the directory with the launcher, docs and schema: the same in every package. */
+/** The directories of the built program, and of the launcher, docs and schema. Every package has this layout. */
 const HERE = {
   built: fileURLToPath(new URL('./', import.meta.url)),
   root: fileURLToPath(new URL('../../', import.meta.url)),
@@ -20,13 +20,13 @@ const HERE = {
 
 /** Beside the built program, as package.json lists them for npm. */
 const BESIDE = ['quorate', 'package.json', 'LICENSE', 'README.md', 'schema/cluster.schema.json'];
-/** Where the launcher looks for it first. */
+/** The first path where the launcher looks for Node.js. */
 const NODE_PATH = 'bin/node';
 
 export interface OwnFiles {
   readonly files: readonly BundleFile[];
   readonly components: readonly SbomComponent[];
-  /** What is not there, with the reason. */
+  /** What is missing, and why. */
   readonly problem?: string;
 }
 
@@ -34,7 +34,11 @@ export interface OwnFiles {
 export async function ownFiles(ctx: Context, from = HERE): Promise<OwnFiles> {
   const built = await filesBelow(from.built);
   if (!built.includes('quorate.js')) {
-    return { files: [], components: [], problem: 'quorate runs from its source code, so the bundle is without it' };
+    return {
+      files: [],
+      components: [],
+      problem: 'quorate runs from its source code, so the bundle does not include quorate',
+    };
   }
   const docs = (await filesBelow(join(from.root, 'docs'))).filter((path) => path.endsWith('.md'));
   const sources = [
@@ -68,7 +72,7 @@ export async function ownFiles(ctx: Context, from = HERE): Promise<OwnFiles> {
     return { files: [...files, file], components: [own, component] };
   } catch (error) {
     throwIfAborted(ctx);
-    const problem = `the bundle is without Node.js, which the other host must have: ${messageOf(error)}`;
+    const problem = `the bundle does not include Node.js; install it on the offline host: ${messageOf(error)}`;
     return { files, components: [own], problem };
   }
 }
@@ -82,7 +86,7 @@ async function filesBelow(directory: string): Promise<readonly string[]> {
     .sort();
 }
 
-/** The packages that the program holds code of, from the headings of their licences (scripts/licences.mjs). */
+/** The npm packages bundled into the program, read from their licence headings (scripts/licences.mjs). */
 function librariesIn(text: string): readonly SbomComponent[] {
   return [...text.matchAll(/^(\S+) (\S+) \((.+)\)\n=+$/gm)].map(([, name = '', version = '', licence = '']) => ({
     type: 'library',

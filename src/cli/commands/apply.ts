@@ -7,7 +7,7 @@ export const command: CommandDefinition = {
   description: `${WHAT_UP_DOES} The cluster file must be named with -f, so that a script in the wrong directory never builds the demo or changes another cluster.`,
   examples: [
     ['quorate apply -f prod.yaml', ''],
-    ['quorate apply -f prod.yaml --yes', 'without asking'],
+    ['quorate apply -f prod.yaml --yes', 'skip the confirmation'],
   ],
   takes: ['file', 'act'],
   options: UP_OPTIONS,

@@ -4,8 +4,8 @@ import { type Candidate, type Completion, completionsFor } from '../completion/c
 import { FILES_MARK } from '../completion/scripts.ts';
 
 /**
- * `quorate __complete -- WORDS...`, hidden: what the completion scripts ask. The last word is the one being typed.
- * Prints one candidate a line, its help behind a tab. Never fails: a shell that completes has no place for an error.
+ * `quorate __complete -- WORDS...`, hidden: called by the completion scripts. The last word is the one being typed.
+ * Prints one candidate per line, with its help after a tab. Never fails: completion cannot show errors.
  */
 export function completeCommand(frame: Frame): Command {
   const command: Command = new Command('__complete')
@@ -25,7 +25,7 @@ export function completeCommand(frame: Frame): Command {
   return command;
 }
 
-/** Mostly what this host knows. */
+/** Mostly uses local data. */
 async function lookUp(wants: Completion['wants'], words: readonly string[]): Promise<Candidate[]> {
   const current = words.at(-1) ?? '';
   try {
@@ -87,7 +87,7 @@ async function runCandidates(words: readonly string[]): Promise<Candidate[]> {
   return (await runIds(wordAfter('cluster', '', words))).map((word) => ({ word, help: '' }));
 }
 
-/** From the cluster file; a node has its machine's name, and load balancers are none. */
+/** From the cluster file. A node has its machine's name; load balancers are not nodes. */
 async function machineCandidates(wants: 'machines' | 'nodes', words: readonly string[]): Promise<Candidate[]> {
   const { findSpec } = await import('../cluster-file.ts');
   const { spec } = await findSpec(clusterIn(words));

@@ -5,7 +5,7 @@ import { COMPLETION_SCRIPTS, SHELLS, type Shell } from '../completion/scripts.ts
 export const command: CommandDefinition = {
   kind: 'Completion',
   description:
-    'Prints a script that completes commands, options, their values, and the names of your machines. It asks quorate itself, so you need not update it.',
+    'Prints a script that completes commands, options, their values, and the names of your machines. The script calls quorate, so it never needs an update.',
   examples: [
     ['source <(quorate completion bash)', 'this shell only'],
     ['quorate completion bash > /etc/bash_completion.d/quorate', 'every new bash'],

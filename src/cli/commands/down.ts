@@ -9,7 +9,7 @@ import { type DownReport, down, forgetContext } from '../operations/down.ts';
 export const command: CommandDefinition = {
   kind: 'Down',
   description:
-    'Destroys every machine that quorate made for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings. From hosts over SSH it removes everything of the cluster; Debian packages stay. The backup key, reports, logs and download cache stay on this host. A host that carries another cluster is refused.',
+    'Destroys every machine that quorate created for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings. From hosts over SSH it removes all cluster files and data; Debian packages stay. The backup key, reports, logs and download cache stay on this host. A host that belongs to another cluster is refused.',
   examples: [
     ['quorate down', 'the demo, or the cluster of ./cluster.yaml; asks first'],
     ['quorate down --cluster demo --yes', 'by name, without asking'],
@@ -39,7 +39,7 @@ export async function run(
 function render({ cluster, destroyed, skipped, durationMs }: DownReport, { style, glyphs }: Theme): string {
   if (skipped.length > 0) {
     const clean = destroyed.length === 0 ? '' : `; clean: ${destroyed.join(', ')}`;
-    return `${style.yellow(glyphs.warning)} cluster ${cluster}: ${skipped.join(', ')} did not answer, so their disks still have data${clean}`;
+    return `${style.yellow(glyphs.warning)} cluster ${cluster}: ${skipped.join(', ')} could not be reached, so cluster data is still on disk there${clean}`;
   }
   if (destroyed.length === 0) return `cluster ${cluster}: there is nothing to destroy`;
   return `${style.green(glyphs.ok)} removed cluster ${cluster}: ${destroyed.join(', ')}  ${style.dim(formatDuration(durationMs))}`;

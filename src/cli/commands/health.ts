@@ -25,7 +25,7 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "Checks an ordered list of conditions, from the machines over etcd and the API servers to Services and DNS, and shows what it saw for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all of them hold, and 7 when one fails.",
+    "Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, and 7 when one fails.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
@@ -43,7 +43,7 @@ export interface HealthReport {
   readonly cluster: string;
   readonly healthy: boolean;
   readonly conditions: readonly CheckedCondition[];
-  /** What people should know although nothing fails. */
+  /** Information that does not fail a condition. */
   readonly notes: readonly Note[];
 }
 

@@ -3,7 +3,7 @@
 //   a function   does the work and returns data, without a terminal; tests call it
 //   `run`        calls that function with what the user typed, and says how the result is printed
 // No command imports another: shared work is in ../operations/, and shared drawing in ../screens/.
-// Commands behind a common word are a folder, whose index.ts lists them as this file does (etcd/index.ts).
+// A command group is a folder, whose index.ts lists them as this file does (etcd/index.ts).
 // A module is loaded only when its command is called or its help is shown, so it imports all it needs statically.
 import type { CommandNode } from '../command.ts';
 import { artifacts } from './artifacts/index.ts';
@@ -28,16 +28,16 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     { name: 'validate', summary: 'report every problem of a cluster file', load: () => import('./validate.ts') },
     {
       name: 'doctor',
-      summary: 'find what this host and the machines lack, with a fix for each point',
+      summary: 'run preflight checks on this host and the machines, and suggest fixes',
       load: () => import('./doctor.ts'),
     },
     artifacts,
     render,
   ],
   'Build and change:': [
-    { name: 'up', summary: 'build the cluster, or bring it in line with its file', load: () => import('./up.ts') },
+    { name: 'up', summary: 'build the cluster, or update it to match its file', load: () => import('./up.ts') },
     { name: 'plan', summary: 'show what up would do, and change nothing', load: () => import('./plan.ts') },
-    { name: 'apply', summary: 'the same as up, for a named file only', load: () => import('./apply.ts') },
+    { name: 'apply', summary: 'like up, but requires -f FILE', load: () => import('./apply.ts') },
     imports,
     { name: 'upgrade', summary: 'upgrade Kubernetes, or roll back', load: () => import('./upgrade.ts') },
     { name: 'reset', summary: 'remove a machine from the cluster, and clean it', load: () => import('./reset.ts') },
@@ -55,7 +55,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
   'Use:': [
     {
       name: 'kubeconfig',
-      summary: 'print the kubeconfig of the cluster, merge it into yours, or give people access',
+      summary: 'print the kubeconfig of the cluster, merge it into yours, or give users access',
       load: () => import('./kubeconfig/print.ts'),
       commands: [
         {
@@ -64,7 +64,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
           summary: 'list who has access, and until when',
           load: () => import('./kubeconfig/list.ts'),
         },
-        { name: 'revoke', summary: 'end the access of people', load: () => import('./kubeconfig/revoke.ts') },
+        { name: 'revoke', summary: "revoke users' access", load: () => import('./kubeconfig/revoke.ts') },
       ],
     },
     { name: 'kubectl', summary: 'run kubectl against the cluster', load: () => import('./kubectl.ts') },
@@ -80,26 +80,26 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
       commands: [
         {
           name: 'quorum',
-          summary: 'recover a permanently lost quorum from a member that is left',
+          summary: 'recover a permanently lost quorum from a surviving member',
           load: () => import('./recover/quorum.ts'),
         },
         {
           name: 'split',
-          summary: 'give up one side of an etcd cluster that has split',
+          summary: 'discard one side of a split etcd cluster',
           load: () => import('./recover/split.ts'),
         },
       ],
     },
     {
       name: 'restore',
-      summary: 'replace the state of the cluster with that of a backup',
+      summary: 'restore the cluster from a backup',
       load: () => import('./restore.ts'),
     },
   ],
   'Quorate itself:': [
     {
       name: 'version',
-      summary: 'show the versions of quorate and of the parts of a cluster',
+      summary: 'show the versions of quorate and of cluster components',
       load: () => import('./version.ts'),
     },
     {

@@ -17,7 +17,7 @@ export const command: CommandDefinition = {
     ['quorate init', '3 control planes and 2 workers on this host'],
     ['quorate init --single', 'one machine for everything, with little memory'],
     ['quorate init --control-planes 5 --workers 3 --name big', 'survives the loss of any two control planes'],
-    ['quorate init --load-balancers 2', 'HAProxy and keepalived on machines of their own'],
+    ['quorate init --load-balancers 2', 'HAProxy and keepalived on dedicated machines'],
     ['quorate init --cni cilium', 'a pod network that enforces NetworkPolicy'],
     ['quorate init --driver ssh --subnet 192.168.7.0/24 -f prod.yaml', 'for machines that you reach over SSH'],
   ],
@@ -30,26 +30,25 @@ export const command: CommandDefinition = {
       '--load-balancers <count>',
       'machines that only run load balancers, at least two (default: none, control planes run them)',
     ).argParser(wholeNumber),
-    new Option('--load-balancer <type>', 'external is one of your own (default: haproxy)').choices([
+    new Option('--load-balancer <type>', 'external means that you provide it (default: haproxy)').choices([
       'haproxy',
       'nginx',
       'external',
     ]),
-    new Option('--cni <network>', 'cilium enforces NetworkPolicy; none is one of your own (default: flannel)').choices([
-      'flannel',
-      'cilium',
-      'none',
-    ]),
+    new Option(
+      '--cni <network>',
+      'cilium enforces NetworkPolicy; none means that you install your own (default: flannel)',
+    ).choices(['flannel', 'cilium', 'none']),
     new Option('--driver <driver>', 'local creates machines on this host, ssh uses yours').choices(['local', 'ssh']),
     new Option('--subnet <cidr>', "the machines' /24 (default: the first free one of 10.87.N.0/24)"),
-    new Option('--kubernetes-version <version>', 'a release of Kubernetes (default: the newest tested one)'),
+    new Option('--kubernetes-version <version>', 'the Kubernetes version (default: the newest tested release)'),
     new Option('-f, --file <file>', 'where to write; - is standard output').default(DEFAULT_FILE),
     new Option('--force', 'replace an existing file'),
   ],
 };
 
 function wholeNumber(text: string): number {
-  if (!/^\d{1,3}$/.test(text)) throw new InvalidArgumentError('It is not a whole number.');
+  if (!/^\d{1,3}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
   return Number(text);
 }
 

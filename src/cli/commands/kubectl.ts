@@ -16,7 +16,7 @@ import { kubeconfigText } from '../kubeconfig/of-cluster.ts';
 export const command: CommandDefinition = {
   kind: 'Kubectl',
   description:
-    "Runs kubectl in the version of the cluster, with the cluster's kubeconfig. It does not read or change ~/.kube/config. All words after kubectl are passed to it; options of quorate go before it.",
+    "Runs the kubectl that matches the cluster's version, with the cluster's kubeconfig. It does not read or change ~/.kube/config. All words after kubectl are passed to it; quorate's own options go before it.",
   examples: [
     ['quorate kubectl get nodes -o wide', ''],
     ['quorate kubectl logs -f deploy/web', ''],
@@ -44,7 +44,7 @@ export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly st
   }
 }
 
-/** The cached one of the cluster's version, else the one on the PATH. */
+/** The cached kubectl of the cluster's version, else the kubectl on the PATH. */
 async function kubectlPath(spec: ClusterSpec): Promise<string> {
   const wanted = requiredArtifacts(spec).filter(({ name }) => name === 'kubectl');
   const [cached] = await listArtifacts(wanted);

@@ -5,10 +5,10 @@ import { showPlan } from '../operations/plan.ts';
 export const command: CommandDefinition = {
   kind: 'Plan',
   description:
-    'Looks at the machines and prints every step that `quorate up` would run, with the reason for each. Problems of the machines come first; the exit code is 3 when `up` would refuse them.',
+    'Inspects the machines and prints every step that `quorate up` would run, with the reason for each. Preflight problems come first; the exit code is 3 when `up` would refuse them.',
   examples: [
     ['quorate plan', 'for ./cluster.yaml, or the demo'],
-    ['quorate plan -f prod.yaml -o json', 'as data; `changes` is 0 when there is nothing to do'],
+    ['quorate plan -f prod.yaml -o json', 'as JSON; `changes` is 0 when there is nothing to do'],
   ],
   takes: ['cluster'],
   options: [wipeForeignOption()],

@@ -16,11 +16,11 @@ import { wipeForeignOption } from '../global-options.ts';
 export const command: CommandDefinition = {
   kind: 'Reset',
   description:
-    'Moves the pods of a machine elsewhere, removes its member from etcd if the others keep their quorum, deletes its node, and removes everything of the cluster from it. A machine that quorate made is destroyed; on other hosts Debian packages stay. The machine is still in cluster.yaml, so the next quorate up adds it again.',
+    'Drains a machine, removes its etcd member if etcd keeps its quorum, deletes its Node, and removes all cluster files and data from it. A machine that quorate created is destroyed; on other hosts Debian packages stay. The machine is still in cluster.yaml, so the next quorate up adds it again.',
   examples: [
     ['quorate reset worker2', ''],
     ['quorate reset worker2 --wipe-foreign worker2', 'even if another cluster is on it'],
-    ['quorate machine replace cp2', 'reset it and add a new one at once'],
+    ['quorate machine replace cp2', 'reset and re-create a machine in one step'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<machine>', 'its name')],
@@ -32,7 +32,7 @@ export interface ResetOptions extends ChangeOptions {
   readonly wipeForeign?: readonly string[];
 }
 
-/** Throws MACHINE_NOT_FOUND, FOREIGN_MACHINE, ETCD_UNAVAILABLE, and as changeCluster. */
+/** Throws MACHINE_NOT_FOUND, FOREIGN_MACHINE, ETCD_UNAVAILABLE, and changeCluster's errors. */
 export function resetMachine(
   ctx: Context,
   spec: ClusterSpec,
@@ -45,12 +45,12 @@ export function resetMachine(
     const machine = machineNamed(fleet, name);
     refuseForeign(spec, observed, `reset ${name}`);
     if (observed.machines[name]?.facts?.foreign !== undefined) {
-      // It is not part of this cluster, which may not even exist.
+      // The machine is not part of this cluster, which may not even exist.
       return (await apply(cluster, { phases: [wipeForeign], ignoresApi: true })).report;
     }
     refuseWithoutEtcd(observed, name);
     refuseLastCopy(spec, observed, machine);
-    const { report } = await apply(cluster, { phases: [retireMachine(name, `Reset ${name}`, 'asked for')] });
+    const { report } = await apply(cluster, { phases: [retireMachine(name, `Reset ${name}`, 'requested')] });
     if (fleet.provider) await forgetMachine(ctx, spec.name, name);
     return report;
   });
@@ -69,6 +69,6 @@ export async function run(
     data: report,
     exitCode: FAMILIES.incomplete,
     text: ({ style, glyphs }) =>
-      `${style.yellow(glyphs.warning)} ${left}; it did not answer, so its disk still has data`,
+      `${style.yellow(glyphs.warning)} ${left}; it was unreachable, so its disk still has data`,
   };
 }

@@ -9,11 +9,11 @@ import { ARCHIVE, OPEN_OPTIONS, type OpenFlags, openOptions } from './etcd/snaps
 export const command: CommandDefinition = {
   kind: 'Restore',
   description:
-    'Replaces the state of the cluster with that of a backup. Use it when the cluster is lost, or when its data is worse than that of the backup: everything written since then is lost. Checks the backup before it changes anything. Machines may be new or have other addresses. Data that is replaced is kept on the machines. Asks for the name of the cluster.',
+    'Replaces the state of the cluster with a backup. Use it when the cluster is lost, or when its data is damaged. Everything written since the backup is lost. Checks the backup before it changes anything. Machines may be new or have other addresses. Data that is replaced is kept on the machines. Asks for the name of the cluster.',
   examples: [
     ['quorate restore latest', 'the newest backup, from a control plane or the bucket'],
     ['quorate restore ./demo-20261121T060000Z-cp1.tar.age --identity key.txt', 'a file on this host'],
-    ['quorate restore latest --confirm demo', 'without asking'],
+    ['quorate restore latest --confirm demo', 'skip the confirmation'],
     ['quorate restore ARCHIVE --write-spec cluster.yaml', 'only write the cluster.yaml of the backup'],
   ],
   takes: ['cluster', 'act'],
@@ -38,7 +38,7 @@ export async function run(session: Session, { args, options }: Call<RestoreFlags
   const keys = openOptions(options);
   if (writeSpec !== undefined) {
     const written = await writeArchivedSpec(ctx, spec, args[0], keys, writeSpec);
-    const text = `${written.path} is the cluster.yaml of the backup of ${written.takenAt}: all settings, without comments, anchors and x- fields`;
+    const text = `${written.path} is the cluster.yaml from the backup taken at ${written.takenAt}: all settings, without comments, anchors and x- fields`;
     return { data: written, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${text}` };
   }
   const report = await restoreBackup(ctx, spec, args[0], {
@@ -56,10 +56,10 @@ export async function run(session: Session, { args, options }: Call<RestoreFlags
 function render(report: RestoreReport, { style, glyphs }: Theme): string {
   const { cluster, endpoint, takenAt, apiReadyMs, durationMs, keys, contentHash, revision, restoredRevision } = report;
   return [
-    `${style.green(glyphs.ok)} cluster ${cluster} has the state of ${takenAt}: ${endpoint}`,
-    `  the API answered after ${formatDuration(apiReadyMs)}; everything was checked after ${formatDuration(durationMs)}`,
+    `${style.green(glyphs.ok)} cluster ${cluster} is restored to ${takenAt}: ${endpoint}`,
+    `  the API responded after ${formatDuration(apiReadyMs)}; all checks finished after ${formatDuration(durationMs)}`,
     `  ${keys} keys with content hash ${contentHash.slice(0, 16)}${glyphs.ellipsis}, as in the backup`,
-    `  revision ${revision} continues at ${restoredRevision}, above all that clients have seen`,
+    `  revision ${revision} continues at ${restoredRevision}, higher than any revision that clients have seen`,
     `  ${style.dim('the replaced data is in /var/lib/etcd/before-restore-* on the members; remove it when you like')}`,
   ].join('\n');
 }

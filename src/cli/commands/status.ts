@@ -19,18 +19,18 @@ interface StatusFlags {
 export const command: CommandDefinition = {
   kind: 'Status',
   description:
-    'Shows how many more failures the cluster survives, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, and works while machines are down. With --watch it keeps going: on a terminal in place until q or Ctrl-C, elsewhere with a snapshot for each change (-o json: one document a line).',
+    'Shows how many more failures the cluster survives, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, and works while machines are down. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
   examples: [
     ['quorate status', ''],
     ['quorate status --watch', 'while you break something'],
-    ['quorate status -o json', 'as data, for a script'],
+    ['quorate status -o json', 'as JSON, for a script'],
   ],
   takes: ['cluster'],
   options: [new Option('-w, --watch', 'keep showing what changes')],
   isInteractive: ({ watch }: StatusFlags) => watch === true,
 };
 
-/** Looks at everything, and changes nothing. */
+/** Observes the whole cluster, and changes nothing. */
 export async function status(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<ClusterStatus> {
   const fleet = openFleet(ctx, spec, options);
   const observed = await inspect(ctx, fleet);

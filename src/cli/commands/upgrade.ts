@@ -23,7 +23,7 @@ import { type UpgradeTarget, upgradeTargets } from '../upgrade-targets.ts';
 export const command: CommandDefinition = {
   kind: 'Upgrade',
   description:
-    'Without options it shows which versions run, and asks upstream which ones there are. With --to it saves an encrypted backup, then changes the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
+    'Without options it shows the running versions and the releases available upstream. With --to it saves an encrypted backup, then upgrades the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
   examples: [
     ['quorate upgrade', 'show versions'],
     ['quorate upgrade --to v1.37.3', ''],
@@ -38,13 +38,13 @@ export const command: CommandDefinition = {
 };
 
 export interface UpgradeOptions extends ChangeOptions {
-  /** A release, or the previous one. */
+  /** A version to upgrade to, or a rollback to the previous version. */
   readonly to: string | 'previous';
 }
 
 /**
  * `quorate up` with another version of Kubernetes, which is also written into cluster.yaml. Throws VERSION_SKEW when
- * that version cannot be reached, API_UNREACHABLE when the previous one is not known, and as up.
+ * that version cannot be reached, API_UNREACHABLE when the previous version is unknown, and up's errors.
  */
 export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeOptions): Promise<ChangeReport> {
   const isRollback = options.to === 'previous';
@@ -67,7 +67,7 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
 async function previousVersion(ctx: Context, spec: ClusterSpec, options: DriverOptions): Promise<string> {
   const { observed } = await openCluster(ctx, spec, options);
   if (observed.kube === undefined)
-    throw new QuorateError('API_UNREACHABLE', 'no API server answers, so the previous version is not known');
+    throw new QuorateError('API_UNREACHABLE', 'no API server responds, so the previous version is unknown');
   const previous = previousOf(observed.kube.record);
   if (previous !== undefined) return previous;
   throw new QuorateError('VERSION_SKEW', `cluster ${spec.name} has no upgrade to roll back`, {
@@ -77,9 +77,9 @@ async function previousVersion(ctx: Context, spec: ClusterSpec, options: DriverO
 
 export interface UpgradeReport {
   readonly cluster: string;
-  /** What every machine has reached; absent when it cannot be read. */
+  /** The version that every machine has reached; absent if it cannot be read. */
   readonly version?: string;
-  /** Why it cannot be read. */
+  /** Why the version cannot be read. */
   readonly problem?: string;
   /** The version in cluster.yaml. */
   readonly wanted: string;
@@ -94,7 +94,7 @@ export interface UpgradeReport {
   readonly targets: readonly UpgradeTarget[];
   /** When upstream was last asked for releases; absent if never. */
   readonly releasesCheckedAt?: string;
-  /** Why it could not be asked. */
+  /** Why upstream could not be queried. */
   readonly releasesProblem?: string;
 }
 
@@ -129,7 +129,7 @@ export async function upgradeReport(
 }
 
 function whyUnknown({ kube }: Observed): string {
-  return kube === undefined ? 'the API does not answer' : 'the cluster does not say which version it has reached';
+  return kube === undefined ? 'the API is unreachable' : 'the cluster has no record of its version';
 }
 
 interface UpgradeFlags extends BundleFlags {
@@ -148,7 +148,7 @@ export async function run(session: Session, { options }: Call<UpgradeFlags>): Pr
   const reason = to === undefined ? undefined : whyUnsupported(to);
   if (reason !== undefined) {
     throw new QuorateError('USAGE', `Kubernetes ${to} ${reason}`, {
-      hint: `see which versions there are: quorate upgrade, or try ${testedRelease(to ?? '')}`,
+      hint: `list the available versions: quorate upgrade, or try ${testedRelease(to ?? '')}`,
     });
   }
   const report = await upgrade(session.ctx, spec, {
@@ -202,6 +202,6 @@ function renderTargets(targets: readonly UpgradeTarget[], theme: Theme): string 
 
 function upstreamWarning({ releasesCheckedAt, releasesProblem }: UpgradeReport): readonly string[] {
   if (releasesProblem === undefined) return [];
-  const known = releasesCheckedAt === undefined ? 'those that quorate knows' : `as of ${releasesCheckedAt}`;
-  return [`upstream could not be asked for new releases (${releasesProblem}); the list is ${known}`];
+  const known = releasesCheckedAt === undefined ? 'the one built into quorate' : `as of ${releasesCheckedAt}`;
+  return [`cannot check upstream for new releases (${releasesProblem}); the list is ${known}`];
 }

@@ -14,10 +14,10 @@ export const command: CommandDefinition = {
   examples: [
     ['quorate validate', 'checks ./cluster.yaml'],
     ['quorate validate prod.yaml', 'another file'],
-    ['quorate validate prod.yaml -o json', 'problems as data, for an editor or CI'],
+    ['quorate validate prod.yaml -o json', 'problems as JSON, for an editor or CI'],
   ],
   arguments: [new Argument('[file]', `the cluster file (default: ./${DEFAULT_FILE})`)],
-  options: [new Option('-f, --file <file>', 'the same, as other commands take it')],
+  options: [new Option('-f, --file <file>', 'the cluster file, as an alternative to the argument')],
 };
 
 export async function run(session: Session, { args }: Call<object, [string | undefined]>): Promise<Result> {

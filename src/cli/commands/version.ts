@@ -5,7 +5,7 @@ import { COMMIT, VERSION } from '../version.ts';
 export const command: CommandDefinition = {
   kind: 'Version',
   description:
-    'Shows the version and commit of quorate, its Node.js and platform, and the pinned version of every upstream part of a new cluster. Contacts no machine.',
+    'Shows the version and commit of quorate, its Node.js and platform, and the pinned version of every upstream component of a new cluster. Contacts no machine.',
   examples: [
     ['quorate version', 'as text'],
     ['quorate version -o json', 'for a script'],
@@ -32,7 +32,7 @@ export async function run(): Promise<Result> {
     text: ({ style }) =>
       [
         `${style.bold(`quorate ${VERSION}`)}  (${built})`,
-        'parts of a new cluster:',
+        'components of a new cluster:',
         ...parts.map(([name, version]) => `  ${name.padEnd(width)}  ${version}`),
         `tested with Kubernetes ${supported.join(', ')}; quorate upgrade lists newer patch releases`,
       ].join('\n'),

@@ -1,4 +1,4 @@
-// The scripts ask quorate itself what can come next.
+// The scripts call quorate to get the candidates.
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof SHELLS)[number];

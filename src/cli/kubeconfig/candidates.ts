@@ -8,14 +8,14 @@ import { timeoutSignal } from '../../core/time-factor.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Candidate } from '../completion/candidates.ts';
 
-/** People press the key again when nothing comes. */
+/** Short, because users press Tab again when nothing appears. */
 const PATIENCE_MS = 3000;
 
 /** Every cluster has them (kubernetes.io, "Using RBAC Authorization"). */
 const ROLES: readonly Candidate[] = [
   { word: 'view', help: 'read most objects, but no Secrets' },
   { word: 'edit', help: 'also change workloads, and read Secrets' },
-  { word: 'admin', help: 'also give others roles in a namespace' },
+  { word: 'admin', help: 'also grant roles in a namespace' },
   { word: 'cluster-admin', help: 'everything' },
 ];
 
@@ -25,7 +25,7 @@ const QUESTIONS = {
   people: async (kube: KubeClient) => (await listAccess(kube)).access.flatMap(({ user, id }) => [user, id]),
 };
 
-/** Asks the cluster, unless what is typed begins a role that every cluster has. */
+/** Queries the cluster, unless the typed text is a prefix of a built-in role. */
 export async function candidatesOf(
   wants: keyof typeof QUESTIONS,
   spec: ClusterSpec,

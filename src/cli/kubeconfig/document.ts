@@ -41,7 +41,7 @@ export class KubeconfigDocument {
     }
   }
 
-  /** Adds an entry, or renews the one with its name. Returns the fields of that one that are lost. */
+  /** Adds an entry, or replaces the entry with the same name. Returns the old fields that are lost. */
   put(section: Section, entry: KubeconfigEntry): readonly string[] {
     const list = this.#list(section);
     const node = this.#node(entry) as YAMLMap;
@@ -61,7 +61,7 @@ export class KubeconfigDocument {
     });
   }
 
-  /** Removes the entries whose names are meant. Returns false when there are none. */
+  /** Removes the entries whose names match. Returns false if there are none. */
   remove(section: Section, isMeant: (name: string) => boolean): boolean {
     const list = this.#list(section);
     const others = list.items.filter((item) => !isMeant(String(nameOf(item))));
@@ -86,13 +86,13 @@ export class KubeconfigDocument {
     const value = this.#field(section)?.value;
     if (isSeq(value) && value.items.length > 0) return value;
     if (value !== undefined && !isEmpty(value)) throw this.#refusal(`${section} is not a list`);
-    // The old one may be [], which would put new entries into brackets.
+    // The old list may be [], which would put new entries into flow style.
     const list = new YAMLSeq(this.#document.schema);
     this.#set(section, list);
     return list;
   }
 
-  /** The last one counts, as for kubectl. */
+  /** The last entry wins, as in kubectl. */
   #field(name: string): Pair | undefined {
     return this.#root.items.findLast(({ key }) => isScalar(key) && key.value === name);
   }

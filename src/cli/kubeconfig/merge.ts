@@ -26,7 +26,7 @@ export interface MergedKubeconfig {
   readonly context: string;
   /** A copy of the old file, if it was changed. */
   readonly previous?: string;
-  /** Fields that people had written into the cluster's entries, and that only the copy has. */
+  /** Fields that users had added to the cluster's entries, and that now exist only in the copy. */
   readonly replaced?: readonly string[];
 }
 
@@ -49,7 +49,7 @@ export async function mergeKubeconfig(path: string, text: string): Promise<Merge
   };
 }
 
-/** Removes the cluster with the contexts of its people. Returns false when it was not in the file. */
+/** Removes the cluster with its users' contexts. Returns false when it was not in the file. */
 export async function removeFromKubeconfig(path: string, clusterName: string): Promise<boolean> {
   const name = contextName(clusterName);
   // A file without the cluster need not be a kubeconfig.
@@ -79,7 +79,7 @@ async function edit(path: string, change: (file: KubeconfigDocument) => boolean)
   });
 }
 
-/** Empty when there is no file. One that cannot be read must not be replaced. */
+/** Empty when there is no file. An unreadable file must not be replaced. */
 async function readIfThere(path: string): Promise<string> {
   try {
     return await readUserText(path, (text) => text);

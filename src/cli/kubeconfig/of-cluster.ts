@@ -7,7 +7,7 @@ import { writeYaml } from '../../core/yaml.ts';
 import { contextName } from '../../pki/kubeconfig.ts';
 import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
 
-/** kubeadm's kubeconfig for people, which RBAC applies to, unlike super-admin.conf. */
+/** kubeadm's kubeconfig for administrators, which RBAC applies to, unlike super-admin.conf. */
 const ADMIN_KUBECONFIG = '/etc/kubernetes/admin.conf';
 
 export interface Kubeconfig {
@@ -20,8 +20,8 @@ export interface Kubeconfig {
 }
 
 /**
- * The kubeconfig for administrators, through the endpoint, with names that no other cluster uses. `server`: other than
- * the URL for people; `serverName`: what its certificate has instead of the host.
+ * The kubeconfig for administrators, through the endpoint, with names that no other cluster uses. `server`: overrides
+ * the public URL; `serverName`: the name in the server's certificate, if it is not the host.
  */
 export async function kubeconfigText(
   ctx: Context,
@@ -33,7 +33,7 @@ export async function kubeconfigText(
   const [cluster, user] = [clusters?.[0]?.cluster, users?.[0]?.user];
   if (cluster === undefined || user === undefined) {
     throw new QuorateError('KUBE_FAILED', `${ADMIN_KUBECONFIG} on the control planes is not a kubeconfig`, {
-      hint: 'write it again with: quorate certs renew',
+      hint: 'regenerate it with: quorate certs renew',
     });
   }
   const name = contextName(spec.name);

@@ -26,8 +26,8 @@ export interface PersonFlags {
 export const PERSON_OPTIONS: readonly Option[] = [
   new Option('--for <name>', 'for this person, with a key and a certificate of their own'),
   new Option('--role <role>', 'view, edit, admin, cluster-admin or another ClusterRole (default: view)'),
-  new Option('-n, --namespace <namespaces...>', 'the role counts only there (default: everywhere)'),
-  new Option('--group <groups...>', 'groups of the person; without --role, they alone decide about rights'),
+  new Option('-n, --namespace <namespaces...>', 'grant the role only in these namespaces (default: cluster-wide)'),
+  new Option('--group <groups...>', "the person's groups; without --role, permissions come from these groups only"),
   new Option('--expires <duration>', `how long it is valid: 30m, 8h, 7d (default: ${DEFAULT_TTL})`).argParser(
     parseDuration,
   ),
@@ -44,8 +44,8 @@ export function accessRequest(flags: PersonFlags): AccessRequest | undefined {
   }
   for (const name of [user, ...group]) requireName(name);
   if (expires < SHORTEST_TTL_MS) {
-    throw new QuorateError('USAGE', 'Kubernetes signs no certificate for less than 10 minutes', {
-      hint: 'pass --expires 10m, and end the access sooner with: quorate kubeconfig revoke',
+    throw new QuorateError('USAGE', 'Kubernetes does not sign certificates valid for less than 10 minutes', {
+      hint: 'pass --expires 10m, and revoke the access sooner with: quorate kubeconfig revoke',
     });
   }
   const wanted = role ?? (group.length === 0 ? DEFAULT_ROLE : undefined);
@@ -54,11 +54,11 @@ export function accessRequest(flags: PersonFlags): AccessRequest | undefined {
   return { user, groups, ...(wanted === undefined ? {} : { role: wanted }), namespaces, ttlMs: expires };
 }
 
-/** Certificates with these names would have the rights of Kubernetes' own parts, which cannot be taken back. */
+/** Certificates with these names would get the permissions of Kubernetes components, which cannot be revoked. */
 function requireName(name: string): void {
   const isReserved = isInternal(name) || name.startsWith('kubeadm:') || name.startsWith(GROUP_PREFIX);
   if (isReserved) {
-    throw new QuorateError('USAGE', `"${name}" is a name of the cluster's own parts`, {
+    throw new QuorateError('USAGE', `"${name}" is reserved for Kubernetes components`, {
       hint: 'for an administrator, pass --role cluster-admin',
     });
   }
@@ -69,7 +69,7 @@ function requireName(name: string): void {
   }
 }
 
-/** Its context is alice@quorate-demo, beside that of the administrator. */
+/** The context is named alice@quorate-demo, to coexist with the administrator's context. */
 export function personKubeconfig(spec: ClusterSpec, kube: KubeClient, access: Access, pair: KeyPair): string {
   const cluster = {
     'certificate-authority-data': kube.config.getCurrentCluster()?.caData ?? '',

@@ -23,7 +23,7 @@ export interface DownReport {
   readonly cluster: string;
   /** Machines that were destroyed; hosts over SSH that were cleaned. */
   readonly destroyed: readonly string[];
-  /** Hosts that did not answer: their disks still have data. */
+  /** Unreachable hosts: their disks still have data. */
   readonly skipped: readonly string[];
   readonly durationMs: number;
 }
@@ -59,7 +59,7 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
     if (await wipeMachine(ctx, fleet, machine)) gone.add(machine.name);
   });
   await provider?.releaseHost(ctx, spec);
-  // Faults of drills went with the machines.
+  // Drill faults disappeared with the machines.
   if (provider) await forgetFaults(spec.name);
   return {
     cluster: spec.name,

@@ -6,7 +6,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 
 export interface Compacted {
   readonly revision: number;
-  /** false: etcd was compacted that far already. */
+  /** false: etcd was already compacted that far. */
   readonly isNew: boolean;
 }
 
@@ -18,7 +18,7 @@ export function compactSteps(observed: Observed, keep: number): Step<Compacted>[
       id: 'compact',
       lane: SERIAL_LANE,
       title: `delete revisions before ${revision}`,
-      why: keep === 0 ? 'etcd needs their space' : `the newest ${keep} are kept`,
+      why: keep === 0 ? 'etcd needs the space' : `keeping the newest ${keep}`,
       run: async (ctx, tools) => {
         const { via } = await voterMachine(ctx, tools);
         return { revision, isNew: await compactTo(ctx, via, revision) };

@@ -21,7 +21,7 @@ export function defragSteps(machines: readonly MachineSpec[], why: string): Step
     id: `${machine.name}/defragment`,
     lane: SERIAL_LANE,
     machine: machine.name,
-    title: 'defragment its member of etcd',
+    title: 'defragment the etcd member',
     why,
     disruption: { machine: machine.name, kind: 'restart' },
     run: (ctx, tools) => defragMember(ctx, tools, machine),
@@ -49,8 +49,8 @@ export function chooseToDefrag(
 
 function whySkipped(spec: ClusterSpec, { machine, status, isLearner }: MemberView, force: boolean): string | undefined {
   if (machine === undefined || !spec.machines.includes(machine)) return 'its machine is not in cluster.yaml';
-  if (status === undefined) return 'it does not answer';
-  if (isLearner) return 'it is a learner, and those cannot be defragmented';
+  if (status === undefined) return 'it is unreachable';
+  if (isLearner) return 'learners cannot be defragmented';
   return force ? undefined : whyNotDefragment(status);
 }
 

@@ -14,7 +14,7 @@ import type { Result, Session } from '../command.ts';
 import { renderPlan } from '../screens/plan-screen.ts';
 
 export interface CheckedPlan extends PlanReport {
-  /** failed: `up` refuses to begin. warning: it works, with a consequence to know. */
+  /** failed: `up` refuses to start. warning: `up` works, but the user should know a consequence. */
   readonly checks: readonly MachineResult[];
   /** Choices that cluster.yaml leaves open. */
   readonly notes: readonly Note[];

@@ -8,7 +8,7 @@ import { showPlan } from './plan.ts';
 import { up } from './up.ts';
 
 export const WHAT_UP_DOES =
-  'Compares the cluster with its file, shows what it would do, asks, does it, and waits until the cluster is healthy. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It keeps what a restore and a rehearsal need in the cache of this host.';
+  'Compares the cluster with its file, shows the plan, asks for confirmation, applies it, and waits until the cluster is healthy. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It also caches on this host the binaries that a restore or rehearsal needs.';
 
 export const UP_OPTIONS = [
   new Option('--dry-run', 'show the plan and change nothing'),

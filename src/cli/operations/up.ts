@@ -11,7 +11,7 @@ import { BRIEF_DISK_MS, preflight } from '../../doctor/preflight.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface UpReport extends ChangeReport {
-  /** The key of the backups, while this host has the only copy. */
+  /** The backup key, while this host has the only copy. */
   readonly backupKey?: UncopiedKey;
   readonly components: ComponentOrigins;
 }
@@ -23,7 +23,7 @@ export interface UpOptions extends ChangeOptions {
   readonly stock?: typeof stockCache;
 }
 
-/** Brings the cluster in line with its specification, whatever state it is in. Throws as changeCluster. */
+/** Brings the cluster in line with its specification, whatever state it is in. Throws changeCluster's errors. */
 export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = 'up'): Promise<UpReport> {
   return changeCluster(ctx, spec, { ...options, verb }, async ({ apply }) => {
     const looks = inspectionRequests(spec, { onlyNew: true, diskMs: BRIEF_DISK_MS });

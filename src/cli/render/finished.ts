@@ -1,4 +1,4 @@
-// Lines that stay: what an event leaves behind on the terminal once it is over.
+// Permanent lines: what a finished event leaves on the terminal.
 import type { EventData, Outcome, QuorateEvent } from '../../core/events.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { RunView } from '../../core/terminal/progress/view.ts';
@@ -6,9 +6,9 @@ import { artifactReadyWords, commandWords, drillStartWords, stepWords } from '..
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
 
-/** Artifacts that came sooner (cache hits) are not worth a line. */
+/** Artifacts that arrive faster than this (cache hits) get no line. */
 const SLOW_ARTIFACT_MS = 1000;
-/** Finished phases line up below each other: no title is longer, and there are fewer than a hundred machines. */
+/** Column widths that align finished phases: no title is longer, and there are fewer than 100 machines. */
 const TITLE_WIDTH = 25;
 const WORK_WIDTH = 11;
 
@@ -29,7 +29,7 @@ export function finishedLine(event: QuorateEvent, before: RunView, theme: Theme,
     case 'drill.started':
       return `${style.dim(glyphs.bullet)} ${drillStartWords(event.data)}`;
     case 'machine.changed':
-      // Within a phase its steps already tell, and in a drill its faults.
+      // A phase already shows its steps, and a drill its faults.
       if (before.phases.size > 0 || before.drill !== undefined) return undefined;
       return `${style.dim(glyphs.bullet)} ${event.data.machine} ${event.data.state}${tail(event.data.detail)}`;
     case 'warning':

@@ -1,13 +1,13 @@
-// One picture of what is going on, as lines. Pure: view + time + theme in, text out.
+// Renders one frame of progress as lines. Pure: view + time + theme in, text out.
 import { clock, count } from '../../core/terminal/format.ts';
 import type { RunningDrill, RunningPhase, RunView } from '../../core/terminal/progress/view.ts';
 import { artifactWords, drillWords, probeWords, stepWords } from '../../core/terminal/progress/words.ts';
 import { truncate } from '../../core/terminal/style.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 
-/** Steps that are over sooner are not worth a line of their own: it would only flicker. */
+/** Steps that finish faster than this get no line: it would only flicker. */
 const SHOW_STEP_AFTER_MS = 800;
-/** A picture that is taller than the terminal cannot be redrawn. */
+/** A frame that is taller than the terminal cannot be redrawn. */
 const MAX_LINES = 12;
 
 /** The lines of the live region, each one shorter than the terminal is wide. Empty when nothing is going on. */

@@ -23,7 +23,7 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
   const until = `until ${count(failures, 'problem')} above ${failures === 1 ? 'is' : 'are'} solved`;
   if (report.changes === 0) return [...above, withoutSteps(report, failures > 0 ? until : undefined)].join('\n');
   const phases = report.phases.map((phase) => renderPhase(phase, theme));
-  const refusal = failures === 0 ? '' : `; quorate up refuses them ${until}`;
+  const refusal = failures === 0 ? '' : `; quorate up refuses to run them ${until}`;
   return [...above, '', ...phases, '', `${count(report.changes, 'step')}${refusal}`].join('\n');
 }
 
@@ -32,7 +32,7 @@ function withoutSteps({ skipped }: PlanReport, refusedUntil: string | undefined)
   return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }
 
-/** What people should know before they agree: changes by hand that are lost, and what the plan would break. */
+/** Warnings before the confirmation: manual changes that are lost, and what the plan would break. */
 export function planWarnings({ phases }: Pick<PlanReport, 'phases'>): readonly string[] {
   const steps = phases.flatMap((phase) => phase.steps);
   return [...revertedText(steps), ...new Set(steps.flatMap(({ warnings = [] }) => warnings))];
@@ -45,7 +45,7 @@ function revertedText(steps: readonly PlanStep[]): readonly string[] {
     for (const path of reverts) machines.set(path, [...(machines.get(path) ?? []), machine]);
   if (machines.size === 0) return [];
   const files = [...machines].map(([path, names]) => `${path} on ${names.join(', ')}`);
-  const kept = 'quorate import settings keeps what cluster.yaml has fields for';
+  const kept = 'quorate import settings keeps the changes that cluster.yaml can express';
   return [`changed by hand, and reverted by this plan: ${files.join('; ')}. ${kept}`];
 }
 
@@ -77,7 +77,7 @@ function renderGroup(group: readonly PlanStep[], { style }: Theme): string {
   if (!first) return '';
   const machines = group.flatMap(({ machine }) => (machine === undefined ? [] : [machine])).join(', ');
   const mark = first.disruptive ? style.yellow('~') : style.green('+');
-  // That of the first machine; the gate counts again for each.
+  // Shows the first machine's value; the gate is evaluated again for each machine.
   const quorum = first.quorum === undefined ? '' : style.yellow(`  ${first.quorum}`);
   const head = `  ${mark} ${machines === '' ? '' : `${style.bold(machines)}: `}${titleOf(group)}  ${style.dim(first.why)}${quorum}`;
   const lines = detailsOf(group).flatMap((detail) => detail.split('\n'));
@@ -99,7 +99,7 @@ function detailsOf(group: readonly PlanStep[]): readonly string[] {
       const lines = details.filter((detail) => !shared.includes(detail));
       return group.length === 1 ? lines : lines.map((detail) => `${machine}: ${detail}`);
     }),
-    ...(more > 0 ? [`and on ${more} machines more`] : []),
+    ...(more > 0 ? [`and on ${count(more, 'more machine')}`] : []),
   ];
 }
 

@@ -15,9 +15,9 @@ import { uncopiedKeyLines } from './uncopied-key.ts';
 
 /** The report, and the fix when something has failed. */
 export interface ClusterStatus extends StatusReport {
-  /** The gravest first; empty while all is well. */
+  /** Most severe first; empty if the cluster is healthy. */
   readonly situations: readonly Situation[];
-  /** The key of the backups, while this host has the only copy. */
+  /** The backup key, while this host has the only copy. */
   readonly backupKey?: UncopiedKey;
 }
 
@@ -29,10 +29,10 @@ export interface StatusSection {
   readonly lines: readonly string[];
 }
 
-/** What is shown. `news` stands above what is always there. */
+/** The content of the screen. `news` is shown above the permanent sections. */
 type ShownStatus = StatusReport & Partial<ClusterStatus> & { readonly news?: readonly StatusSection[] };
 
-/** The status as text, in the order in which people ask. */
+/** The status as text, most important first. */
 export function renderStatus(report: ShownStatus, theme: Theme): string {
   const sections = [
     headline(report, theme),
@@ -40,9 +40,9 @@ export function renderStatus(report: ShownStatus, theme: Theme): string {
     section('To fix', wayOutLines(report, theme), theme),
     ...(report.news ?? []).map(({ title, lines }) => section(title, lines, theme)),
     section('Endpoint', [endpointLine(report, theme)], theme),
-    table('etcd', etcdColumns(theme), report.etcd, 'no member answers', theme),
+    table('etcd', etcdColumns(theme), report.etcd, 'no member responds', theme),
     table('API servers', apiColumns(theme), report.apiServers, 'none', theme),
-    table('Leaders', LEASE_COLUMNS, report.leases, 'unknown: the API does not answer', theme),
+    table('Leaders', LEASE_COLUMNS, report.leases, 'unknown: the API is unreachable', theme),
     table('Machines', machineColumns(theme), report.machines, 'none', theme),
     section('By hand', guestLines(report, theme), theme),
     section('Certificates', certificateLines(report, theme), theme),
@@ -76,7 +76,7 @@ function quorumLine({ quorum, machines }: StatusReport, { style }: Theme): strin
 }
 
 function endpointLine({ endpoint }: StatusReport, { style }: Theme): string {
-  const answer = endpoint.ready ? style.green('answers') : style.red(endpoint.detail ?? 'does not answer');
+  const answer = endpoint.ready ? style.green('reachable') : style.red(endpoint.detail ?? 'unreachable');
   const holder = endpoint.vipHolders.length === 0 ? '' : `, virtual IP on ${endpoint.vipHolders.join(' and ')}`;
   const name = endpoint.name === undefined ? '' : ` (${endpoint.name})`;
   return `${endpoint.url}${name} ${answer}${holder}`;
@@ -157,10 +157,10 @@ function guestLines({ joinedByHand = [] }: StatusReport, { style }: Theme): stri
 
 function certificateLines({ certificates, failedRenewals }: StatusReport, { style }: Theme): string[] {
   const failures = failedRenewals.map(({ machine, at, error }) =>
-    style.yellow(`${machine} could not renew its own at ${at}: ${error}`),
+    style.yellow(`${machine} could not renew its certificates at ${at}: ${error}`),
   );
   const [first] = [...certificates].sort((a, b) => a.daysLeft - b.daysLeft);
-  if (!first) return ['none can be read', ...failures];
+  if (!first) return ['no certificate can be read', ...failures];
   const text = `the first expires in ${count(first.daysLeft, 'day')}: ${first.path} on ${first.machine}`;
   return [first.daysLeft < RENEW_BELOW_DAYS ? style.yellow(text) : text, ...failures];
 }
@@ -169,18 +169,20 @@ function backupLines({ backups, backupKey }: ShownStatus, theme: Theme): string[
   const { style } = theme;
   const { isKnown, lastSuccess, failures, running, schedule, places } = backups;
   const where = `in ${places.join(' and ')}`;
-  if (!isKnown) return [`${style.yellow('unknown')}: no control plane can be asked; they are kept ${where}`];
+  if (!isKnown) return [`${style.yellow('unknown')}: no control plane is reachable; backups are stored ${where}`];
   const made =
     lastSuccess === undefined
-      ? `${style.yellow('none yet')}: they are made at ${schedule} (UTC), ${where}`
+      ? `${style.yellow('none yet')}: backups are scheduled at ${schedule} (UTC), ${where}`
       : `${style.green(`made ${age(lastSuccess.ageMs)} ago`)} by ${lastSuccess.machine}: ${lastSuccess.archive} (${bytes(lastSuccess.sizeBytes)}) ${where}`;
   return [
     made,
     ...failures.map(({ machine, ageMs, error }) => {
       const when = ageMs === undefined ? '' : `, ${age(ageMs)} ago,`;
-      return style.red(`the last attempt of ${machine}${when} failed: ${error}`);
+      return style.red(`the last backup on ${machine}${when} failed: ${error}`);
     }),
-    ...(running.length === 0 ? [] : [`${running.join(', ')} ${running.length === 1 ? 'is' : 'are'} making one now`]),
+    ...(running.length === 0
+      ? []
+      : [`${running.join(', ')} ${running.length === 1 ? 'is' : 'are'} taking a backup now`]),
     ...(lastSuccess === undefined && backups.rehearsal === undefined ? [] : [rehearsalLine(backups.rehearsal, style)]),
     ...(backupKey === undefined ? [] : uncopiedKeyLines(backupKey, theme)),
   ];
@@ -190,9 +192,9 @@ function rehearsalLine(rehearsal: StatusReport['backups']['rehearsal'], style: T
   if (rehearsal === undefined) return style.yellow('no restore has been rehearsed yet');
   const { outcome, archive, ageMs, restoreMs, error } = rehearsal;
   if (outcome === 'failed')
-    return style.red(`the rehearsal of ${archive}, ${age(ageMs)} ago, failed: ${error ?? 'it did not say why'}`);
+    return style.red(`the rehearsal of ${archive}, ${age(ageMs)} ago, failed: ${error ?? 'no reason was recorded'}`);
   const took = restoreMs === undefined ? '' : ` in ${formatDuration(restoreMs)}`;
-  return `${style.green(`restore rehearsed ${age(ageMs)} ago`)}: ${archive} was brought back${took}`;
+  return `${style.green(`restore rehearsed ${age(ageMs)} ago`)}: ${archive} was restored${took}`;
 }
 
 function wayOutLines({ situations = [] }: ShownStatus, { style }: Theme): string[] {
@@ -210,7 +212,7 @@ function warnings(report: StatusReport, theme: Theme): string {
     ...(report.warnings.length === 0 ? [] : [renderConditions(report.warnings, theme)]),
     ...noteLines(report.notes, theme),
   ];
-  return lines.length === 0 ? `${style.green(glyphs.ok)} nothing to worry about` : lines.join('\n');
+  return lines.length === 0 ? `${style.green(glyphs.ok)} no warnings` : lines.join('\n');
 }
 
 function maybeBytes(value: number | undefined): string {

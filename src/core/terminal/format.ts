@@ -1,4 +1,4 @@
-// Numbers for people. The dashboard's page uses this file too, so it imports nothing.
+// Formats numbers for display. The dashboard's page uses this file too, so it imports nothing.
 
 /** A running clock: 7s, 1m02s, 1h05m. Its width rarely changes, so redrawn lines stay still. */
 export function clock(ms: number): string {

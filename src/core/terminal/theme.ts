@@ -1,4 +1,4 @@
-// Colours, signs and width of everything that quorate writes for people, chosen once for each stream.
+// Colours, glyphs and width of human-readable output, chosen once for each stream.
 import { type ColourQuestion, makeStyle, type Style, wantsColour } from './style.ts';
 
 /** ASCII if the locale is not UTF-8. */

@@ -16,23 +16,24 @@ import { SELECTION, type SelectionFlags, select } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'Bundle',
   description:
-    "Writes one directory with everything for a cluster: programs, images, packages for the hosts' systems, quorate with Node.js, checksums and an SBOM. Run it where your cluster.yaml is, on a host with a network and the same architecture. An interrupted command continues when you run it again. Packages come from this host's apt sources.",
+    "Writes one directory with everything for a cluster: binaries, images, OS packages, quorate with Node.js, checksums and an SBOM. Run it next to your cluster.yaml, on a host with network access and the same architecture. An interrupted command continues when you run it again. Packages come from this host's apt sources.",
   examples: [
-    ['quorate artifacts bundle /mnt/usb --for debian-12,ubuntu-24.04', 'for hosts with these systems'],
+    ['quorate artifacts bundle /mnt/usb --for debian-12,ubuntu-24.04', 'for hosts with these operating systems'],
     ['quorate artifacts bundle /mnt/usb --kubernetes-version v1.37.3', 'for an upgrade'],
     ['quorate artifacts bundle /mnt/usb --sign-key bundle.key', 'signed; see create-key'],
     ['quorate artifacts bundle /mnt/usb --verify', 'read a bundle and compare every checksum'],
     ['quorate up --bundle /mnt/usb', 'build the cluster on the offline hosts'],
   ],
   takes: ['cluster', 'act'],
-  arguments: [new Argument('<dir>', 'an empty directory, or a bundle to bring up to date')],
+  arguments: [new Argument('<dir>', 'an empty directory, or a bundle to update')],
   options: [
-    new Option('--for <systems>', `systems of the hosts: ${HOST_SYSTEMS.join(', ')} (default: this host's)`).argParser(
-      parseSystems,
-    ),
+    new Option(
+      '--for <systems>',
+      `operating systems of the hosts: ${HOST_SYSTEMS.join(', ')} (default: this host's)`,
+    ).argParser(parseSystems),
     ...SELECTION.options,
     new Option('--sign-key <file>', 'sign the bundle with this private key'),
-    new Option('--verify', 'write nothing, and check the bundle that is there').conflicts(['for', 'signKey']),
+    new Option('--verify', 'verify an existing bundle instead of writing one').conflicts(['for', 'signKey']),
     bundleKeyOption(),
   ],
 };
@@ -48,7 +49,7 @@ function parseSystems(text: string): readonly string[] {
   const systems = text.split(',').map((name) => name.trim());
   const unknown = systems.find((name) => !HOST_SYSTEMS.includes(name));
   if (unknown === undefined) return [...new Set(systems)];
-  throw new QuorateError('USAGE', `--for does not know "${unknown}"`, {
+  throw new QuorateError('USAGE', `--for: unknown operating system "${unknown}"`, {
     hint: `choose from ${HOST_SYSTEMS.join(', ')}`,
   });
 }
@@ -71,7 +72,7 @@ function bundleResult(report: BundleReport, verdict: string): Result {
   const isPartial = report.problems.length > 0;
   return {
     data: report,
-    text: (theme) => render(report, isPartial ? 'is written, with parts missing' : verdict, theme),
+    text: (theme) => render(report, isPartial ? 'was written, but is incomplete' : verdict, theme),
     ...(isPartial ? { exitCode: FAMILIES.incomplete } : {}),
   };
 }

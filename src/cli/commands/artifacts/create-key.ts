@@ -5,11 +5,11 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 export const command: CommandDefinition = {
   kind: 'BundleKey',
   description:
-    'Writes a new private key to a file, and its public half to FILE.pub. Keep the private key where you make bundles. Bring the public one to offline hosts separately from the bundles. Ed25519 keys of openssl work, too.',
+    'Writes a new private key to a file, and its public key to FILE.pub. Keep the private key where you make bundles. Bring the public key to offline hosts separately from the bundles. Ed25519 keys from openssl work, too.',
   examples: [
     ['quorate artifacts create-key bundle.key', ''],
     ['quorate artifacts bundle /mnt/usb --sign-key bundle.key', 'sign a bundle'],
-    ['quorate up --bundle /mnt/usb --bundle-key bundle.key.pub', 'use no other one'],
+    ['quorate up --bundle /mnt/usb --bundle-key bundle.key.pub', 'accept only bundles signed with this key'],
   ],
   arguments: [new Argument('<file>', 'a new file for the private key')],
 };

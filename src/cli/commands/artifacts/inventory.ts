@@ -26,7 +26,7 @@ export async function showInventory(session: Session, name: string, names: reado
 const WORDS: Readonly<Record<InstalledComponent['state'], string>> = {
   ok: 'as expected',
   changed: 'changed since it was installed',
-  other: 'not the one that this host has',
+  other: 'differs from the cache on this host',
   missing: 'missing',
   foreign: '-',
 };

@@ -9,11 +9,11 @@ import { SELECTION, type SelectionFlags, select, show } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'ArtifactList',
   description:
-    "Gets what is missing from the first place that has it: a bundle if you name one, then upstream's registries and releases, checked by digest. What cannot be downloaded is built from Go modules. Without names it also gets kube-apiserver's binary, which rehearsals run. An interrupted pull continues where it stopped.",
+    "Gets each missing artifact from the first source that has it: a bundle if you name one, then upstream's registries and releases, checked by digest. What cannot be downloaded is built from Go modules. Without names it also gets kube-apiserver's binary, which rehearsals run. An interrupted pull continues where it stopped.",
   examples: [
     ['quorate artifacts pull', 'so that up, restore and rehearsal need no network'],
-    ['quorate artifacts pull etcdutl', 'a single one'],
-    ['quorate artifacts pull cilium --replace-packed', "upstream's image, once its registry answers"],
+    ['quorate artifacts pull etcdutl', 'one artifact'],
+    ['quorate artifacts pull cilium --replace-packed', "upstream's image, once its registry is reachable"],
     ['quorate artifacts pull --bundle /mnt/usb', 'from a bundle'],
   ],
   takes: ['cluster', 'act'],
@@ -21,8 +21,8 @@ export const command: CommandDefinition = {
   options: [
     ...SELECTION.options,
     ...BUNDLE_OPTIONS,
-    new Option('--replace-packed', "replace images that were packed here by upstream's, if a registry answers"),
-    new Option('--to-bundle <dir>', 'also write a bundle with them, as quorate artifacts bundle does'),
+    new Option('--replace-packed', "replace locally packed images with upstream's, if a registry is reachable"),
+    new Option('--to-bundle <dir>', 'also write the artifacts to a bundle, like quorate artifacts bundle'),
   ],
 };
 

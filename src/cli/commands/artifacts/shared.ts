@@ -22,10 +22,10 @@ export const SELECTION = {
   arguments: [new Argument('[artifacts...]', 'names of artifacts (default: all that the cluster needs)')],
   options: [
     new Option('--kubernetes-version <version>', "default: the cluster file's"),
-    new Option('--with-monitoring', 'also those for monitoring (default: as the cluster file says)'),
-    new Option('--with-cilium', 'also those for Cilium (default: as the cluster file says)'),
-    new Option('--with-tests', 'also those that only tests need'),
-    new Option('--fips', "builds with Go's FIPS 140-3 module (default: as the cluster file says)"),
+    new Option('--with-monitoring', 'include monitoring artifacts (default: from the cluster file)'),
+    new Option('--with-cilium', 'include Cilium artifacts (default: from the cluster file)'),
+    new Option('--with-tests', 'include artifacts that only tests need'),
+    new Option('--fips', "use builds with Go's FIPS 140-3 module (default: from the cluster file)"),
   ],
 };
 
@@ -42,7 +42,7 @@ export interface ArtifactReport {
   readonly kubernetesVersion: string;
   readonly cacheDir: string;
   readonly artifacts: readonly (ListedArtifact & {
-    /** Of a cached image, as container runtimes show it. */
+    /** The digest of a cached image, as container runtimes show it. */
     readonly digest?: string;
     /** The address of the release, of the image, or of the source code. */
     readonly upstream?: string;
@@ -51,12 +51,12 @@ export interface ArtifactReport {
 
 export interface Selection {
   readonly kubernetesVersion: string;
-  /** Of cluster.yaml. */
+  /** From cluster.yaml. */
   readonly registries?: RegistriesSpec;
   readonly artifacts: readonly Artifact[];
 }
 
-/** `bundle`: asked first. Throws SPEC_UNSUPPORTED for an unknown version, USAGE for an unknown name. */
+/** `bundle`: searched first. Throws SPEC_UNSUPPORTED for an unknown version, USAGE for an unknown name. */
 export async function select(
   session: Session,
   call: Call<SelectionFlags, [string[]]>,
@@ -108,12 +108,12 @@ export async function show({ kubernetesVersion, artifacts }: Selection): Promise
 
 type Row = ArtifactReport['artifacts'][number];
 
-/** As short as other tools show it; `-o json` has all of it. */
+/** Shortened as other tools do; `-o json` has the full value. */
 export function shortDigest(digest: string | undefined): string {
   return digest?.slice(0, 'sha256:'.length + 12) ?? '-';
 }
 
-/** The repository of a workflow, or the address of an account or key; `-o json` has all of it. */
+/** The repository of a workflow, or the address of an account or key; `-o json` has the full value. */
 function shortSigner(signedBy = '-'): string {
   return signedBy.replace(/^https:\/\/|\/\.github\/.*|\.iam\.gserviceaccount\.com$| \(.*/g, '');
 }

@@ -7,7 +7,7 @@ import { renderConditions } from '../../screens/conditions.ts';
 export const command: CommandDefinition = {
   kind: 'CertificateCheck',
   description:
-    'Checks that no certificate has expired or will soon, that each has the right authority, subject and names, that ports present the certificates on disk, that machines share the same authorities, and that the last automatic renewal succeeded. Exits with 7 if a check fails, and with 12 if something could not be read. Works without the API.',
+    'Checks that no certificate has expired or will soon, that each has the right CA, subject and names, that ports present the certificates on disk, that machines share the same CAs, and that the last automatic renewal succeeded. Exits with 7 if a check fails, and with 12 if something could not be read. Works without the API.',
   examples: [
     ['quorate certs check', ''],
     ['quorate certs check -o json', 'for monitoring'],

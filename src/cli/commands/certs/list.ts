@@ -10,16 +10,16 @@ import { parseDays } from '../../duration.ts';
 export const command: CommandDefinition = {
   kind: 'CertificateList',
   description:
-    'Lists certificates on disk, in kubeconfigs and of kubelets: who signed each, when it expires, and whether its ports present it or an older one. With -o json also names, serial numbers and fingerprints. Works without the API, and leaves out machines that do not answer.',
+    'Lists certificate files, certificates in kubeconfigs and kubelet certificates: who signed each, when it expires, and whether its ports present it or an older one. -o json adds names, serial numbers and fingerprints. Works without the API, and skips unreachable machines.',
   examples: [
     ['quorate certs list', ''],
     ['quorate certs list --expiring-within 60d', 'what expires soon'],
-    ['quorate certs list --machine cp1 -o json', 'as data'],
+    ['quorate certs list --machine cp1 -o json', 'as JSON'],
   ],
   takes: ['cluster'],
   options: [
-    new Option('--machine <names...>', 'only of these machines'),
-    new Option('--expiring-within <days>', 'only those that expire within this time: 30d').argParser(parseDays),
+    new Option('--machine <names...>', 'only certificates on these machines'),
+    new Option('--expiring-within <days>', 'only certificates that expire within this time: 30d').argParser(parseDays),
   ],
 };
 
@@ -37,12 +37,12 @@ export async function run(session: Session, { options }: Call<ListFlags>): Promi
   return { data: list, text: (theme) => render(list, theme) };
 }
 
-/** A certificate a line, and below what has none to show. */
+/** One certificate per line, followed by notes on missing certificates and skipped machines. */
 function render(list: CertificateList, theme: Theme): string {
   const { style, glyphs } = theme;
   const warn = (text: string) => style.yellow(`${glyphs.warning} ${text}`);
   const memory = list.inMemory.map(({ machine, name, state }) =>
-    style.dim(`${name} of ${machine}: ${state === 'silent' ? 'no answer' : 'made in memory when it started'}`),
+    style.dim(`${name} of ${machine}: ${state === 'silent' ? 'not responding' : 'generated in memory at startup'}`),
   );
   const lines = [
     ...list.missing.map(({ machine, name, problems }) => warn(`${name} of ${machine}: ${problems[0]?.detail ?? ''}`)),

@@ -12,18 +12,18 @@ import { parseDays } from '../../duration.ts';
 export const command: CommandDefinition = {
   kind: 'CertificateRenewal',
   description:
-    'Issues new certificates and keys for control planes and etcd members, all or the named ones. Waits until each machine uses them and is healthy before it continues with the next. Works without the API, and after every certificate has expired. Kubelets renew their own; one whose certificate has expired gets a new one. Kubeconfigs from quorate kubeconfig stay valid.',
+    'Issues new certificates and keys for control planes and etcd members: all certificates, or those you name. Waits until each machine uses them and is healthy before it continues with the next. Works without the API, and after every certificate has expired. Kubelets renew their own certificates; only expired kubelet certificates are replaced. Kubeconfigs from quorate kubeconfig stay valid.',
   examples: [
-    ['quorate certs renew', 'all of them'],
-    ['quorate certs renew apiserver etcd-server --machine cp1', 'two of one machine'],
+    ['quorate certs renew', 'all certificates'],
+    ['quorate certs renew apiserver etcd-server --machine cp1', 'two certificates on one machine'],
     ['quorate certs renew --within 90d', 'what expires within three months'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[names...]', 'as shown by quorate certs list')],
   options: [
-    new Option('--all', 'every certificate, as without names'),
-    new Option('--machine <names...>', 'only of these machines'),
-    new Option('--within <days>', 'only those that expire within this time: 30d').argParser(parseDays),
+    new Option('--all', 'renew every certificate (the default without names)'),
+    new Option('--machine <names...>', 'only certificates on these machines'),
+    new Option('--within <days>', 'only certificates that expire within this time: 30d').argParser(parseDays),
   ],
 };
 
@@ -38,7 +38,7 @@ export async function run(
   { args: [names], options }: Call<RenewFlags, [names: readonly string[]]>,
 ): Promise<Result> {
   const { all, machine, within } = options;
-  if (all && names.length > 0) throw new QuorateError('USAGE', 'either names or --all, not both');
+  if (all && names.length > 0) throw new QuorateError('USAGE', 'pass either certificate names or --all, not both');
   const choice = {
     ...(names.length === 0 ? {} : { names }),
     machines: machine,

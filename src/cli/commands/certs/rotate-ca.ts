@@ -6,17 +6,17 @@ import { runRotation } from './rotation.ts';
 export const command: CommandDefinition = {
   kind: 'Rotation',
   description:
-    'Replaces the authorities of the cluster, of etcd and of the front proxy in three stages. trust: everything trusts the old and the new ones. reissue: the new ones sign every certificate. distrust: nothing trusts the old ones. Each stage shows its plan, asks, and changes one machine at a time. An interrupted run continues with the same command. Before the last stage begins, --rollback restores the old authorities. After the first and the second stage, every user needs a new kubeconfig.',
+    'Rotates the cluster CA, the etcd CA and the front-proxy CA in three stages. trust: everything trusts the old and the new CAs. reissue: the new CAs sign every certificate. distrust: nothing trusts the old CAs. Each stage shows its plan, asks for confirmation, and changes one machine at a time. An interrupted run continues with the same command. Before the last stage begins, --rollback restores the old CAs. After the first and the second stage, every user needs a new kubeconfig.',
   examples: [
     ['quorate certs rotate-ca --until trust', 'the first stage; then hand out kubeconfigs'],
     ['quorate certs rotate-ca', 'continue to the end'],
-    ['quorate certs rotate-ca --rollback', 'restore the old authorities'],
+    ['quorate certs rotate-ca --rollback', 'restore the old CAs'],
   ],
   takes: ['cluster', 'act'],
   options: [
     new Option('--until <stage>', 'stop after this stage').choices(['trust', 'reissue', 'distrust']),
-    new Option('--rollback', 'restore the old authorities').conflicts(['until', 'restartWorkloads']),
-    new Option('--restart-workloads', 'also restart your workloads that have loaded the old authorities'),
+    new Option('--rollback', 'restore the old CAs').conflicts(['until', 'restartWorkloads']),
+    new Option('--restart-workloads', 'also restart your workloads that have loaded the old CAs'),
   ],
 };
 

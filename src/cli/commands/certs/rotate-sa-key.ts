@@ -6,7 +6,7 @@ import { runRotation } from './rotation.ts';
 export const command: CommandDefinition = {
   kind: 'Rotation',
   description:
-    'First every API server accepts tokens of the old and the new key, then they sign with the new one. Pods get new tokens within an hour. After that, --finish removes the old key; before, it is refused. An interrupted run continues with the same command. Until the new key has signed a token, --rollback removes it again.',
+    'First every API server accepts tokens signed by the old or the new key. Then the API servers sign with the new key. Pods get new tokens within an hour. --finish removes the old key, and is refused during that hour. An interrupted run continues with the same command. Until the new key has signed a token, --rollback removes the new key.',
   examples: [
     ['quorate certs rotate-sa-key', 'accept both keys, sign with the new one'],
     ['quorate certs rotate-sa-key --finish', 'an hour later: remove the old key'],
@@ -17,7 +17,7 @@ export const command: CommandDefinition = {
     new Option('--rollback', 'remove the new key, if it has signed nothing yet'),
     new Option(
       '--min-age <duration>',
-      'how long the new key must have signed before --finish (default 1h; less only if every pod was restarted)',
+      'minimum time between switching keys and --finish (default 1h; lower it only if every pod was restarted)',
     ).argParser(parseDuration),
   ],
 };

@@ -11,8 +11,7 @@ import type { Result, Session } from '../../command.ts';
 export async function runRotation(session: Session, options: Omit<RotateOptions, 'confirm'>): Promise<Result> {
   const report = await rotate(session.ctx, await session.spec(), {
     ...options,
-    confirm: (plan, stage) =>
-      session.confirm(`Stage "${stage}" on cluster ${plan.cluster}: do this?`, briefingOf(plan)),
+    confirm: (plan, stage) => session.confirm(`Run stage "${stage}" on cluster ${plan.cluster}?`, briefingOf(plan)),
   });
   // `kind` is the kind of the JSON document.
   const { kind: rotation, ...data } = report;
@@ -20,7 +19,7 @@ export async function runRotation(session: Session, options: Omit<RotateOptions,
 }
 
 const NAMES: Readonly<Record<RotationKind, string>> = {
-  authorities: 'the three authorities',
+  authorities: 'the three CAs',
   'service-account': 'the service account key',
   encryption: 'the encryption key',
 };
@@ -28,12 +27,11 @@ const NAMES: Readonly<Record<RotationKind, string>> = {
 function render(report: RotateReport, theme: Theme): string {
   const { style, glyphs } = theme;
   const { kind, state, stages, behind, durationMs } = report;
-  const verdict =
-    stages.length === 0 ? 'nothing to do in this direction' : state === undefined ? 'complete' : `in stage "${state}"`;
+  const verdict = stages.length === 0 ? 'nothing to do' : state === undefined ? 'complete' : `in stage "${state}"`;
   const workloads =
     behind?.workloads.map((workload) => `${workload.kind} ${workload.namespace}/${workload.name}`) ?? [];
   const old = [...workloads, ...(behind?.pods ?? [])];
-  const warning = `${glyphs.warning} loaded the old authorities only, and may need a restart before the next stage:`;
+  const warning = `${glyphs.warning} these workloads loaded only the old CAs, and may need a restart before the next stage:`;
   const next = nextCommands(kind, state, stages.at(-1)?.stage);
   return [
     `${style.green(glyphs.ok)} rotation of ${NAMES[kind]}: ${verdict}  ${style.dim(formatDuration(durationMs))}`,
@@ -54,17 +52,17 @@ function nextCommands(
   const goOn = 'quorate certs rotate-ca';
   if (state === 'trusted') {
     return [
-      [kubeconfig, 'for every user, before the next stage: it trusts both authorities'],
+      [kubeconfig, 'for every user, before the next stage: the new kubeconfig trusts both CAs'],
       [goOn, 'continue'],
     ];
   }
   if (state === 'reissued') {
     return [
-      [kubeconfig, 'for every user, before the last stage: the new authority signed its certificate'],
-      [goOn, 'continue; it cannot be rolled back afterwards'],
+      [kubeconfig, 'for every user, before the last stage: gets a certificate signed by the new CA'],
+      [goOn, 'continue; the last stage cannot be rolled back'],
     ];
   }
   if (state === 'signed') return [['quorate certs rotate-sa-key --finish', 'in an hour: remove the old key']];
   const isRefused = kind === 'authorities' && last === 'distrust';
-  return isRefused ? [[kubeconfig, 'for every user: older kubeconfigs are refused now']] : [];
+  return isRefused ? [[kubeconfig, 'for every user: older kubeconfigs no longer work']] : [];
 }

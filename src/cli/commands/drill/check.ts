@@ -9,13 +9,13 @@ import { exitCodeOf } from './options.ts';
 export const command: CommandDefinition = {
   kind: 'DrillReport',
   description:
-    'Judges what clients saw in an earlier run again, with the checks and limits of this release. Reads only files on this host. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown.',
+    'Re-evaluates the client results of an earlier run with the checks and limits of this release. Reads only files on this host. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown.',
   examples: [
     ['quorate drill check latest', ''],
     ['quorate drill check latest -f prod.yaml', 'the newest run of that cluster'],
-    ['quorate drill check 20261121T2136', 'the beginning of an id is enough'],
+    ['quorate drill check 20261121T2136', 'an id prefix is enough'],
   ],
-  arguments: [new Argument('<drill-run>', 'id of a run, its beginning, or latest')],
+  arguments: [new Argument('<drill-run>', 'a run id, an id prefix, or latest')],
   options: STORED_OPTIONS,
 };
 

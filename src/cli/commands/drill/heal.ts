@@ -7,9 +7,9 @@ import { renderConditions } from '../../screens/conditions.ts';
 export const command: CommandDefinition = {
   kind: 'DrillHealing',
   description:
-    'Quorate notes every fault on this host before it injects it. This command heals the faults that are left because quorate was killed or this host crashed, waits until the cluster is healthy, and removes what drills have put into it. It starts local machines that are off. Exit code 7: the cluster does not become healthy.',
-  examples: [['quorate drill heal', 'can be repeated at any time']],
-  // Never asks: faults are not worth keeping.
+    'Quorate records every fault on this host before injecting it. This command heals the faults that are left because quorate was killed or this host crashed, waits until the cluster is healthy, and removes the objects that drills created. It starts local machines that are off. Exit code 7: the cluster does not become healthy.',
+  examples: [['quorate drill heal', 'safe to repeat']],
+  // Never asks for confirmation: healing a fault loses nothing.
   takes: ['cluster', 'timeout'],
 };
 
@@ -24,7 +24,7 @@ export async function run(session: Session): Promise<Result> {
 
 export function renderHealing({ cluster, healed, left, healthy, conditions }: HealReport, theme: Theme): string {
   const { style, glyphs } = theme;
-  const nothing = healed.length + left.length === 0 ? ['no faults of drills are left'] : [];
+  const nothing = healed.length + left.length === 0 ? ['no drill faults remain'] : [];
   return [
     ...nothing,
     ...healed.map(({ title }) => `${style.green(glyphs.ok)} healed: ${title}`),

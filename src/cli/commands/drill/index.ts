@@ -2,12 +2,12 @@ import type { CommandGroup } from '../../command.ts';
 
 export const drill: CommandGroup = {
   name: 'drill',
-  summary: 'break parts of the cluster on purpose, and measure what clients notice',
+  summary: 'inject faults into the cluster, and measure what clients notice',
   description:
-    'Each scenario starts with a healthy cluster, breaks something while clients write, read and watch from outside, heals it, and waits until the cluster is healthy again. What the clients saw is stored and judged: pass, fail, or unknown if it cannot be told. docs/guides/drills.md explains what is measured, and how.',
+    'Each scenario starts with a healthy cluster, breaks something while clients write, read and watch from outside, heals it, and waits until the cluster is healthy again. What the clients saw is stored and judged: pass, fail, or unknown if the evidence is insufficient. docs/guides/drills.md explains what is measured, and how.',
   examples: [
     ['quorate drill list', 'all scenarios, and which ones this cluster can run'],
-    ['quorate drill show api-server-kill', 'what it does, and what it may take away here'],
+    ['quorate drill show api-server-kill', 'its faults, and their impact on this cluster'],
     ['quorate drill run api-server-kill', 'asks first'],
     ['quorate drill report', 'the report of the last run'],
   ],

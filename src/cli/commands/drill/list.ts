@@ -7,15 +7,15 @@ import { PART_OPTIONS, type PartFlags } from './options.ts';
 export const command: CommandDefinition = {
   kind: 'DrillList',
   description:
-    'Lists all scenarios by family, with what each one proves. Scenarios that this cluster cannot run are marked. That is decided from the cluster file; --probe also asks the machines, which have to run.',
+    'Lists all scenarios by family, with what each one proves. Scenarios that this cluster cannot run are marked. This is based on the cluster file; --probe also inspects the machines, which must be running.',
   examples: [
     ['quorate drill list', ''],
     ['quorate drill list --family etcd', 'one family'],
-    ['quorate drill list --probe', 'also what machines lack, such as a kernel module'],
-    ['quorate drill list -o json', 'as data'],
+    ['quorate drill list --probe', 'also check the machines, e.g. for kernel modules'],
+    ['quorate drill list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
-  options: [new Option('--probe', 'also ask the machines'), ...PART_OPTIONS],
+  options: [new Option('--probe', 'also inspect the machines'), ...PART_OPTIONS],
 };
 
 interface Flags extends PartFlags {

@@ -3,7 +3,7 @@ import { Option } from 'commander';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import type { Verdict } from '../../../drills/judging/report-model.ts';
 
-/** unknown is no success (ADR 0005). */
+/** The verdict unknown is not a success (ADR 0005). */
 export function exitCodeOf(verdict: Verdict): number {
   return { pass: 0, fail: FAMILIES['drill-failed'], unknown: FAMILIES['drill-unknown'] }[verdict];
 }
@@ -29,6 +29,6 @@ export interface FileFlags {
 }
 
 export const FILE_OPTIONS: readonly Option[] = [
-  new Option('--html <file>', 'also write the report to one HTML file that needs nothing else'),
+  new Option('--html <file>', 'also write the report to a self-contained HTML file'),
   new Option('--junit <file>', 'also write the report as JUnit XML, for CI'),
 ];

@@ -1,11 +1,11 @@
-// What drills may take away, as text.
+// Renders the possible impact of drills.
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { BlastRadius, ScenarioRadius } from '../../../drills/planning/blast-radius.ts';
 import { stayWords } from '../../../drills/report/numbers.ts';
 
-/** Details of more scenarios would not be read. */
+/** With more scenarios than this, details are too long to read. */
 const IN_DETAIL = 4;
 
 /** Shown before the question. */
@@ -23,7 +23,7 @@ export function renderRadius(radius: BlastRadius, seed: number, theme: Theme): s
   return [
     `cluster ${style.bold(cluster)}: ${quorum}; ${left}`,
     ...scenarios.flatMap((one) => (isBrief ? briefly(one, theme) : inDetail(one, theme))),
-    `${count(scenarios.length, 'scenario')}, ${times}, seed ${seed}: at least ${formatDuration(atLeastMs)}${most}, plus the time that the cluster needs to recover`,
+    `${count(scenarios.length, 'scenario')}, ${times}, seed ${seed}: at least ${formatDuration(atLeastMs)}${most}, plus recovery time`,
   ].join('\n');
 }
 
@@ -46,7 +46,7 @@ export function radiusLines(
   return [
     ...(preparation === undefined ? [] : [`before it starts, ${preparation}`]),
     ...(targets.length === 0 ? [] : [`hits ${targets.join('; then ')}`]),
-    `takes away ${away}: ${left}`,
+    `takes down ${away}: ${left}`,
     ...(stays === undefined ? [] : [`the fault lasts ${stayWords(stays)}`]),
     ...clients.map((text) => `clients: ${text}`),
     ...(beyond === undefined ? [] : [style.yellow(`more than the cluster tolerates: ${beyond}`)]),

@@ -8,13 +8,13 @@ import { exitCodeOf, FILE_OPTIONS, type FileFlags } from './options.ts';
 export const command: CommandDefinition = {
   kind: 'DrillReport',
   description:
-    'Shows the report of the newest run, or of the runs that are named. Several runs become one report, also of different clusters: repetitions of the same scenario on the same failover profile are put together. All are judged again, with the checks and limits of this release.',
+    'Shows the report of the newest run, or of the runs you name. Several runs, even from different clusters, are merged into one report: repetitions of the same scenario on the same failover profile are combined. All runs are re-evaluated with the checks and limits of this release.',
   examples: [
     ['quorate drill report', 'the newest run'],
     ['quorate drill report 20261121T2136 20261122T0900 --html drills.html', 'two runs in one report'],
-    ['quorate drill report latest -o json', 'as data'],
+    ['quorate drill report latest -o json', 'as JSON'],
   ],
-  arguments: [new Argument('[drill-runs...]', 'ids of runs, their beginnings, or latest')],
+  arguments: [new Argument('[drill-runs...]', 'run ids, id prefixes, or latest')],
   options: [...STORED_OPTIONS, ...FILE_OPTIONS],
 };
 

@@ -14,26 +14,26 @@ import { renderRadius } from './radius.ts';
 export const command: CommandDefinition = {
   kind: 'DrillReport',
   description:
-    'Says what the drills may take away, asks, and runs the scenarios one after the other. Each repetition starts and ends with a healthy cluster. Faults are healed however the run ends, also after Ctrl-C; if this host crashed, quorate drill heal does it. A scenario that fails does not stop the others, but a cluster that does not recover does. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown.',
+    'Shows the possible impact, asks for confirmation, and runs the scenarios one after the other. Each repetition starts and ends with a healthy cluster. Faults are healed however the run ends, also after Ctrl-C; if this host crashed, quorate drill heal heals them. A scenario that fails does not stop the others, but a cluster that does not recover does. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown.',
   examples: [
     ['quorate drill run api-server-kill', 'one scenario, once'],
     ['quorate drill run --family etcd --repeat 5', 'five times each, to see how much the figures vary'],
-    ['quorate drill run --all --exclude soak-idle --yes', 'unattended, without the one that takes half an hour'],
+    ['quorate drill run --all --exclude soak-idle --yes', 'unattended, without the half-hour scenario'],
     ['quorate drill run --suite ci --junit drills.xml -y', 'what CI runs'],
-    ['quorate drill run etcd-follower-kill --target cp2 --seed 7', 'this machine, with the same choices again'],
+    ['quorate drill run etcd-follower-kill --target cp2 --seed 7', 'a fixed target and reproducible choices'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[scenarios...]', 'names, as shown by quorate drill list')],
   options: [
     ...PART_OPTIONS,
-    new Option('--all', 'all scenarios that the cluster tolerates; with --beyond-tolerance all there are'),
-    new Option('--exclude <scenarios>', 'but not these: a,b').argParser(parseList),
+    new Option('--all', 'all scenarios that the cluster tolerates; with --beyond-tolerance, every scenario'),
+    new Option('--exclude <scenarios>', 'skip these scenarios: a,b').argParser(parseList),
     new Option('--repeat <n>', 'repetitions of each scenario').default(1).argParser(parseRepeat),
     new Option('--seed <n>', 'make the same choices as the run with this seed (default: random)').argParser(parseSeed),
-    new Option('--target <machine>', 'the machine to hit, for scenarios that do not need a certain one'),
+    new Option('--target <machine>', 'the machine to target, if the scenario allows a choice'),
     new Option(
       '--beyond-tolerance',
-      'also scenarios that take away more than the cluster tolerates: clients will fail',
+      'allow scenarios that take down more than the cluster tolerates: clients will fail',
     ),
     new Option(
       '--hold <duration>',
@@ -47,7 +47,9 @@ export const command: CommandDefinition = {
 
 function parseRepeat(text: string): number {
   if (/^[1-9]\d{0,3}$/.test(text)) return Number(text);
-  throw new QuorateError('USAGE', `"${text}" is not a number of repetitions`, { hint: 'write it as 5; at most 9999' });
+  throw new QuorateError('USAGE', `"${text}" is not a number of repetitions`, {
+    hint: 'pass a whole number up to 9999, such as 5',
+  });
 }
 
 function parseSeed(text: string): number {
@@ -74,9 +76,9 @@ export async function run(session: Session, { args: [names], options }: Call<Fla
     ...wishesOf(names, options),
     confirm: async (stated, seed) => {
       radius = stated;
-      // With --yes too: a log has to say what was at stake.
+      // Also with --yes: the log must show the possible impact.
       session.show((theme) => renderRadius(stated, seed, theme));
-      await session.confirm(`Break parts of cluster ${stated.cluster} like this?`);
+      await session.confirm(`Inject these faults into cluster ${stated.cluster}?`);
     },
     onRun: (one) => session.show((theme) => renderRunLine(one, theme)),
   });

@@ -8,7 +8,7 @@ import { radiusLines } from './radius.ts';
 export const command: CommandDefinition = {
   kind: 'DrillScenario',
   description:
-    'Shows what a scenario breaks and when, what is expected of the cluster on both failover profiles, where each limit comes from, and what the scenario may take away from this cluster. Reads only the cluster file.',
+    "Shows what a scenario breaks and when, what is expected of the cluster on both failover profiles, where each limit comes from, and the scenario's possible impact on this cluster. Reads only the cluster file.",
   examples: [['quorate drill show etcd-leader-kill', '']],
   takes: ['cluster'],
   arguments: [new Argument('<scenario>', 'name, as shown by quorate drill list')],

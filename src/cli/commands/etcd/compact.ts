@@ -14,7 +14,7 @@ const DEFAULT_KEEP = 1000;
 export const command: CommandDefinition = {
   kind: 'EtcdCompaction',
   description:
-    'Deletes all revisions but the newest ones, and waits until their space is free inside the database files. API servers do the same every five minutes, so you need this only after many writes. To shrink the files themselves, run quorate etcd defrag.',
+    'Deletes all but the newest revisions, and waits until their space is free inside the database files. API servers compact etcd every five minutes, so you need this only after many writes. To shrink the files themselves, run quorate etcd defrag.',
   examples: [
     ['quorate etcd compact', 'keep the newest 1000 revisions'],
     ['quorate etcd compact --keep 0', 'keep none'],
@@ -29,16 +29,16 @@ export const command: CommandDefinition = {
 
 function parseCount(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('It must be a number, 0 or more.');
+  throw new InvalidArgumentError('Expected a number, 0 or more.');
 }
 
 export interface CompactReport {
   readonly cluster: string;
   /** How many of the newest revisions are kept. */
   readonly keep: number;
-  /** The oldest revision that can still be read; absent when there are fewer than are kept. */
+  /** The oldest revision that can still be read; absent if etcd has fewer than `keep` revisions. */
   readonly revision?: number;
-  /** false: etcd was compacted that far already. */
+  /** false: etcd was already compacted that far. */
   readonly compacted: boolean;
   readonly durationMs: number;
 }
@@ -78,5 +78,5 @@ function render({ keep, revision, compacted }: CompactReport, { style, glyphs }:
   const ok = style.green(glyphs.ok);
   if (revision === undefined) return `${ok} etcd has fewer than ${keep} revisions; nothing to do`;
   if (!compacted) return `${ok} already compacted beyond revision ${revision}`;
-  return `${ok} compacted to revision ${revision}, the newest ${keep} are kept; to shrink the files: quorate etcd defrag`;
+  return `${ok} compacted to revision ${revision}, keeping the newest ${keep}; to shrink the files: quorate etcd defrag`;
 }

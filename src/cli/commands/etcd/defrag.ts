@@ -20,7 +20,7 @@ import {
 export const command: CommandDefinition = {
   kind: 'EtcdDefrag',
   description:
-    'Rewrites the database files of members that are larger than 100 MiB and more than 45 % unused; with --force of every member. Members are defragmented one at a time, the leader last, and only while etcd keeps its quorum. A member does not answer while its file is rewritten, which takes about ten seconds a gigabyte; its API server gets no new connections during that time.',
+    "Rewrites each member's database file if it is larger than 100 MiB and more than 45 % unused; --force rewrites all files. Members are defragmented one at a time, the leader last, and only while etcd keeps its quorum. A member does not respond while its file is rewritten, which takes about ten seconds per gigabyte; its API server gets no new connections during that time.",
   examples: [
     ['quorate etcd defrag', 'members that have much unused space'],
     ['quorate etcd defrag --force --yes', 'every member, without asking'],
@@ -28,7 +28,7 @@ export const command: CommandDefinition = {
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[members...]', 'names, IDs or addresses, as shown by quorate etcd members (default: all)')],
-  options: [new Option('--force', 'also members with small files or little unused space')],
+  options: [new Option('--force', 'include members with small files or little unused space')],
 };
 
 export interface DefragReport {
@@ -39,7 +39,7 @@ export interface DefragReport {
   readonly durationMs: number;
 }
 
-/** Defragments the members named, or all. Throws ETCD_MEMBER_NOT_FOUND, ETCD_UNAVAILABLE, and as changeCluster. */
+/** Defragments the members named, or all. Throws ETCD_MEMBER_NOT_FOUND, ETCD_UNAVAILABLE, and like changeCluster. */
 export function defragment(
   ctx: Context,
   spec: ClusterSpec,
@@ -62,7 +62,7 @@ export function defragPhase(words: readonly string[], force: boolean): Phase<Def
     plan: (spec, observed) =>
       defragSteps(
         chooseToDefrag(spec, observed, words, force).machines,
-        force ? 'asked for' : 'a large part of its file is unused',
+        force ? 'requested' : 'a large part of its file is unused',
       ),
   };
 }
@@ -81,6 +81,6 @@ function render({ defragmented, skipped, durationMs }: DefragReport, theme: Them
   const end =
     defragmented.length > 0
       ? `  ${style.dim(formatDuration(durationMs))}`
-      : `${glyphs.ok} nothing to do; --force defragments them anyway`;
+      : `${glyphs.ok} nothing to do; --force defragments the members anyway`;
   return [...defragmentedLines(defragmented, theme), ...skippedLines(skipped, theme), end].join('\n');
 }

@@ -3,11 +3,11 @@ import { snapshot } from './snapshot/index.ts';
 
 const alarms: CommandGroup = {
   name: 'alarms',
-  summary: 'list the alarms of etcd, and clear them',
+  summary: 'list and clear etcd alarms',
   description:
     'NOSPACE: the database file of a member has reached its quota, and the whole cluster is read-only. CORRUPT: the data of a member differs from the others. Without a subcommand it lists the alarms.',
   examples: [
-    ['quorate etcd alarms', 'list them'],
+    ['quorate etcd alarms', 'list the alarms'],
     ['quorate etcd alarms clear', 'free space, then clear NOSPACE'],
   ],
   commands: [
@@ -28,9 +28,9 @@ const alarms: CommandGroup = {
 
 const member: CommandGroup = {
   name: 'member',
-  summary: 'remove a member, or give it new data',
+  summary: 'remove or replace an etcd member',
   description:
-    'For a member that is lost, damaged, stuck as a learner or left over. A voter leaves only while etcd keeps its quorum.',
+    'For a member that is lost, damaged, stuck as a learner or left over. A voting member is removed only if etcd keeps its quorum.',
   examples: [
     ['quorate etcd member replace cp2', 'its data is lost or damaged; its machine is fine'],
     ['quorate etcd member remove 8e9e05c52164694d', 'a learner that never started'],
@@ -39,7 +39,7 @@ const member: CommandGroup = {
     { name: 'remove', summary: 'remove a member from etcd', load: () => import('./member/remove.ts') },
     {
       name: 'replace',
-      summary: 'give a member new data, on a machine that works',
+      summary: 'replace a member and its data on a working machine',
       load: () => import('./member/replace.ts'),
     },
   ],
@@ -47,9 +47,9 @@ const member: CommandGroup = {
 
 export const etcd: CommandGroup = {
   name: 'etcd',
-  summary: 'members, space and backups of etcd',
+  summary: 'manage etcd members, disk space and backups',
   description:
-    'Manages etcd: its members, disk space and leader, and backups of all that you need to rebuild the cluster. Members are stopped or removed one at a time, and only while etcd keeps its quorum.',
+    'Manages etcd: its members, disk space and leader, and backups of everything you need to rebuild the cluster. Members are stopped or removed one at a time, and only while etcd keeps its quorum.',
   examples: [
     ['quorate etcd status', 'leader, sizes, unused space, alarms'],
     ['quorate etcd snapshot save', 'make a backup now'],
@@ -72,7 +72,7 @@ export const etcd: CommandGroup = {
     },
     { name: 'compact', summary: 'delete old revisions', load: () => import('./compact.ts') },
     alarms,
-    { name: 'move-leader', summary: 'hand the leadership to another member', load: () => import('./move-leader.ts') },
+    { name: 'move-leader', summary: 'transfer leadership to another member', load: () => import('./move-leader.ts') },
     member,
     snapshot,
   ],

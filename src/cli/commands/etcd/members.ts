@@ -11,7 +11,7 @@ export const command: CommandDefinition = {
     'Lists the etcd members with their IDs and URLs. A learner that has never started has no name yet, only an ID and an address. A member without a machine in cluster.yaml is left over from an earlier change.',
   examples: [
     ['quorate etcd members', ''],
-    ['quorate etcd members -o json', 'as data'],
+    ['quorate etcd members -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

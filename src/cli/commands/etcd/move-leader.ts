@@ -12,20 +12,20 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 export const command: CommandDefinition = {
   kind: 'EtcdLeader',
   description:
-    'Makes another member the leader of etcd: the one named, or the healthiest follower. There is no election and no write fails. Use it before you work on the machine of the leader.',
+    "Transfers etcd leadership to the member you name, or to the healthiest follower. There is no election and no write fails. Use it before you work on the leader's machine.",
   examples: [
     ['quorate etcd move-leader', 'to the healthiest follower'],
     ['quorate etcd move-leader cp2', 'to this member'],
   ],
   takes: ['cluster', 'act'],
-  arguments: [new Argument('[member]', 'its name, ID or address')],
+  arguments: [new Argument('[member]', 'member name, ID or address')],
 };
 
 export interface LeaderReport {
   readonly cluster: string;
   readonly from?: string;
   readonly to: string;
-  /** false: it was the leader already. */
+  /** false: the member was already the leader. */
   readonly moved: boolean;
   readonly durationMs: number;
 }
@@ -41,7 +41,7 @@ export function moveLeadership(
     const etcd = await openEtcd(ctx, spec, options);
     const { leader } = clusterView(spec, etcd.observed);
     const heir = chooseLeader(spec, etcd.observed, word);
-    const why = word === undefined ? 'it is the healthiest follower' : 'asked for';
+    const why = word === undefined ? 'it is the healthiest follower' : 'requested';
     const { report } = await apply(etcd, { phases: [moveLeaderTo(heir.id, why)] });
     return {
       cluster: spec.name,
@@ -54,7 +54,7 @@ export function moveLeadership(
 }
 
 /**
- * The member named, or the follower with the fewest errors and alarms and the most of the log. Throws
+ * The member named, or the follower with the fewest errors and alarms and the longest log. Throws
  * ETCD_MEMBER_NOT_FOUND, and ETCD_UNAVAILABLE when no member can lead.
  */
 export function chooseLeader(spec: ClusterSpec, observed: Observed, word?: string): MemberView {
@@ -63,8 +63,8 @@ export function chooseLeader(spec: ClusterSpec, observed: Observed, word?: strin
     const member = requireMember(spec, members, word);
     if (member.status !== undefined && !member.isLearner) return member;
     const why = member.isLearner ? 'a learner, which does not vote' : 'down';
-    throw new QuorateError('ETCD_UNAVAILABLE', `${member.name} cannot lead: it is ${why}`, {
-      hint: 'see which members can: quorate etcd status',
+    throw new QuorateError('ETCD_UNAVAILABLE', `${member.name} cannot become the leader: it is ${why}`, {
+      hint: 'check the members: quorate etcd status',
     });
   }
   const problems = ({ alarms, status }: MemberView) => (status?.errors.length ?? 0) + alarms.length;
@@ -73,7 +73,7 @@ export function chooseLeader(spec: ClusterSpec, observed: Observed, word?: strin
     .filter(({ id, isLearner, status }) => status !== undefined && !isLearner && id !== leader?.id)
     .sort((a, b) => problems(a) - problems(b) || applied(b) - applied(a) || a.name.localeCompare(b.name));
   if (heir !== undefined) return heir;
-  throw new QuorateError('ETCD_UNAVAILABLE', 'no follower answers, so none could lead', {
+  throw new QuorateError('ETCD_UNAVAILABLE', 'cannot move the leader: no follower responds', {
     hint: 'see the members: quorate etcd status',
   });
 }
@@ -81,6 +81,8 @@ export function chooseLeader(spec: ClusterSpec, observed: Observed, word?: strin
 export async function run(session: Session, { args: [member] }: Call<object, [member?: string]>): Promise<Result> {
   const report = await moveLeadership(session.ctx, await session.spec(), member);
   const { from, to, moved } = report;
-  const text = moved ? `${to} leads now${from === undefined ? '' : `; before it was ${from}`}` : `${to} leads already`;
+  const text = moved
+    ? `${to} is now the leader${from === undefined ? '' : ` (was ${from})`}`
+    : `${to} is already the leader`;
   return { data: report, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${text}` };
 }

@@ -10,10 +10,10 @@ import { renderAlarms } from '../../screens/etcd-alarms.ts';
 export const command: CommandDefinition = {
   kind: 'EtcdStatus',
   description:
-    'Asks every etcd member for its state: who leads, how large its database file is, how much of the file is unused, how close it is to the quota, and how far the member is behind. Then it lists alarms, and how many failures the quorum survives. It also works while machines are down. Without a quorum it prints what each machine says, and the exit code is 6.',
+    'Shows the status of every etcd member: whether it is the leader, how large its database file is, how much of the file is unused, how close it is to the quota, and how far the member is behind. Then it lists alarms, and how many failures the quorum survives. It also works while machines are down. Without a quorum it prints what each machine reports, and the exit code is 6.',
   examples: [
     ['quorate etcd status', ''],
-    ['quorate etcd status -o json', 'as data'],
+    ['quorate etcd status -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

@@ -14,7 +14,7 @@ import { warnOfUnreachable } from './flags.ts';
 
 export const command: CommandDefinition = {
   kind: 'HubbleBlocked',
-  description: `Lists the connections that were blocked in the last ${MINUTES} minutes, the most frequent first: between which workloads, on which port, and which policies deny them or allow only others. Busy nodes keep their records for a shorter time: see quorate hubble status.`,
+  description: `Lists the connections that were blocked in the last ${MINUTES} minutes, the most frequent first: between which workloads, on which port, and which policies deny them or fail to allow them. Busy nodes keep their records for a shorter time: see quorate hubble status.`,
   examples: [
     ['quorate hubble blocked', ''],
     ['quorate hubble observe -f --verdict DROPPED', 'each packet, live'],
@@ -27,7 +27,7 @@ interface BlockedList {
   readonly silent: readonly UnreachableNode[];
 }
 
-/** Throws as readFlows. */
+/** Throws the errors of readFlows. */
 export async function listBlocked(ctx: Context, hubble: Hubble): Promise<BlockedList> {
   const filters = [...BLOCKED_FILTERS, ...BLOCKED_FIELDS, `--since=${MINUTES}m`];
   const [{ flows, silent }, policies] = await Promise.all([

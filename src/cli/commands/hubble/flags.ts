@@ -1,11 +1,11 @@
-// The flags of upstream's `hubble observe`. quorate hands them on, and reads those that concern all nodes together.
+// The flags of upstream's `hubble observe`. quorate passes them on, and interprets those that span nodes.
 import { Option } from 'commander';
 import type { UnreachableNode } from '../../../cluster/hubble/observe.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 
 const WHICH = 'Which flows:';
-const FILTERS = 'Filters (several of one kind: any of them matches):';
+const FILTERS = 'Filters (repeated filters of one kind are combined with OR):';
 const OUTPUT = 'Output:';
 
 const VERDICTS = ['FORWARDED', 'DROPPED', 'AUDIT', 'REDIRECTED', 'ERROR', 'TRACED', 'TRANSLATED'];
@@ -21,20 +21,20 @@ function group(heading: string, ...options: readonly (readonly [flags: string, t
 export const OBSERVE_FLAGS: readonly Option[] = [
   ...group(
     WHICH,
-    ['--last <count>', 'the newest ones, of all nodes together (default: 20)'],
-    ['--first <count>', 'the oldest ones that are still recorded'],
-    ['--all', 'all that are recorded'],
-    ['--since <time>', 'from then on: 30s, 5m, 1h, 2026-01-31T12:00:00Z'],
-    ['--until <time>', 'up to then'],
-    ['-f, --follow', 'keep showing new ones until Ctrl-C'],
+    ['--last <count>', 'the newest flows across all nodes (default: 20)'],
+    ['--first <count>', 'the oldest flows that are still recorded'],
+    ['--all', 'all recorded flows'],
+    ['--since <time>', 'flows since this time: 30s, 5m, 1h, 2026-01-31T12:00:00Z'],
+    ['--until <time>', 'flows until this time'],
+    ['-f, --follow', 'keep showing new flows until Ctrl-C'],
   ),
   ...group(
     FILTERS,
-    ['--verdict <verdict>', 'what became of the packet', VERDICTS],
+    ['--verdict <verdict>', 'flows with this verdict', VERDICTS],
     ['-n, --namespace <name>', 'from or to pods of this namespace'],
-    ['--pod <namespace/name>', 'from or to pods whose names begin like this'],
-    ['--from-pod <namespace/name>', 'from such pods'],
-    ['--to-pod <namespace/name>', 'to such pods'],
+    ['--pod <namespace/name>', 'from or to pods with this name prefix'],
+    ['--from-pod <namespace/name>', 'from pods with this name prefix'],
+    ['--to-pod <namespace/name>', 'to pods with this name prefix'],
     ['--service <namespace/name>', 'from or to a Service'],
     ['-l, --label <key=value>', 'from or to pods with this label'],
     ['--ip <address>', 'from or to an address or a CIDR'],
@@ -44,19 +44,19 @@ export const OBSERVE_FLAGS: readonly Option[] = [
     ['-t, --type <type>', 'kind of event', ['drop', 'policy-verdict', 'trace', 'l7', 'capture', 'trace-sock']],
     ['--drop-reason-desc <reason>', 'why it was dropped, such as POLICY_DENIED'],
     ['--node-name <name>', 'seen on this node'],
-    ['--not', 'reverse the next filter'],
+    ['--not', 'negate the next filter'],
   ),
   ...group(
     OUTPUT,
-    ['-o, --output <form>', 'how flows look (default: compact)', ['compact', 'dict', 'table', 'json', 'jsonpb']],
+    ['-o, --output <form>', 'output format (default: compact)', ['compact', 'dict', 'table', 'json', 'jsonpb']],
     ['--print-node-name', 'with the node that saw the packet'],
     ['--print-policy-names', 'with the policies that allowed or denied it; needs --type policy-verdict'],
-    ['--time-format <name>', 'form of the times, such as RFC3339Milli'],
+    ['--time-format <name>', 'timestamp format, such as RFC3339Milli'],
     ['--numeric', 'with addresses instead of names'],
   ),
 ];
 
-/** Flags about the output: they go to the program that prints, all others to those that read. */
+/** Output flags go to the hubble process that prints; all other flags go to the processes that read. */
 const PRINTING = [
   'output',
   'print-node-name',
@@ -66,7 +66,7 @@ const PRINTING = [
   'numeric',
   'color',
 ];
-/** quorate connects by itself. */
+/** Connection flags, which are refused: quorate manages the connection. */
 const CONNECTING = /^(server|tls.*|timeout|port-forward.*|kube.*|basic-auth-.*|config|input-file)$/;
 
 export interface Observe {
@@ -83,7 +83,7 @@ const DEFAULT_LAST = 20;
 /** Throws USAGE for what cannot work here. Filters are checked by upstream. */
 export function readFlags([first, ...others]: readonly string[]): Observe {
   if (first !== undefined && /^(agent|debug)-events$/.test(first)) {
-    throw new QuorateError('USAGE', `${first} are read on one node`, {
+    throw new QuorateError('USAGE', `${first} can only be read on a single node`, {
       hint: `run: quorate kubectl -n kube-system exec ds/cilium -c cilium-agent -- hubble observe ${first}`,
     });
   }
@@ -92,7 +92,7 @@ export function readFlags([first, ...others]: readonly string[]): Observe {
   const isSet = (name: string) => (given(name) ?? 'false') !== 'false';
   const connecting = flags.find(({ name }) => CONNECTING.test(name));
   if (connecting !== undefined) {
-    throw new QuorateError('USAGE', `--${connecting.name}: quorate connects to the cluster by itself`, {
+    throw new QuorateError('USAGE', `--${connecting.name}: not supported, because quorate manages the connection`, {
       hint: 'name another cluster before the command: quorate -f FILE hubble observe',
     });
   }
@@ -100,7 +100,7 @@ export function readFlags([first, ...others]: readonly string[]): Observe {
   const output = given('output') ?? 'compact';
   if (isFollowing && output.startsWith('tab'))
     throw new QuorateError('USAGE', '-o table needs all flows at once, and --follow never ends', {
-      hint: 'leave one out',
+      hint: 'remove --follow, or choose another output format',
     });
   const limit = limitOf(given, isFollowing || ['since', 'until', 'all'].some((name) => given(name) !== undefined));
   const isOurs = ({ name }: Flag) => ['follow', 'last', 'first', 'output'].includes(name);
@@ -125,7 +125,7 @@ function limitOf(given: (name: string) => string | undefined, isUnlimited: boole
 
 interface Flag {
   readonly name: string;
-  /** `true` for one without a value. */
+  /** `true` for a flag without a value. */
   readonly value: string;
   /** As typed. */
   readonly words: readonly string[];

@@ -14,7 +14,7 @@ export const hubble: CommandGroup = {
     { name: 'observe', summary: 'show connections, also live', load: () => import('./observe.ts') },
     {
       name: 'blocked',
-      summary: 'list blocked connections, with the policy to blame',
+      summary: 'list blocked connections, with the policy that blocked them',
       load: () => import('./blocked.ts'),
     },
     { name: 'status', summary: 'show what each node has recorded', load: () => import('./status.ts') },

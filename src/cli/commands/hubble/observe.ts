@@ -14,7 +14,7 @@ import { OBSERVE_FLAGS, type Observe, readFlags, warnOfUnreachable } from './fla
 export const command: CommandDefinition = {
   kind: 'HubbleObserve',
   description:
-    "Shows the connections of all nodes in the order of time, as upstream's hubble prints them. It takes all flags of `hubble observe`; the most useful ones are below. A packet between two nodes is listed once, where it arrived. If a node does not answer, the others are shown, and the command says which one is missing. Options of quorate go before `hubble`.",
+    "Shows the connections of all nodes in chronological order, as upstream's hubble prints them. It takes all flags of `hubble observe`; the most useful ones are below. A packet between two nodes is listed once, where it arrived. If a node is unreachable, the others are shown, and the command says which one is missing. quorate's own options go before `hubble`.",
   examples: [
     ['quorate hubble observe --verdict DROPPED --last 50', 'the newest blocked packets'],
     [
@@ -22,7 +22,7 @@ export const command: CommandDefinition = {
       'which policy allowed or denied a connection',
     ],
     ['quorate hubble observe -f --to-pod shop/web', 'who connects to these pods, live'],
-    ['quorate hubble observe --since 10m --not --namespace kube-system -o json', 'as data, one flow in a line'],
+    ['quorate hubble observe --since 10m --not --namespace kube-system -o json', 'as JSON, one flow per line'],
   ],
   arguments: [new Argument('[flags...]', 'the flags of hubble observe')],
   options: OBSERVE_FLAGS,
@@ -50,7 +50,7 @@ export async function run(session: Session, { args: [words] }: Call<object, [wor
 
 type Output = Pick<FlowPrinter, 'print' | 'end' | 'done'>;
 
-/** JSON goes out as it came. */
+/** JSON is printed unchanged. */
 function outputOf({ io, options }: Session, { isJson, printing }: Observe, ctx: Context, hubble: Hubble): Output {
   if (isJson) {
     const print = (flows: readonly Flow[]) => io.stdout.write(flows.map(({ line }) => `${line}\n`).join(''));
@@ -67,7 +67,7 @@ async function list(ctx: Context, hubble: Hubble, asked: Observe, output: Output
   output.end();
   await output.done;
   warnOfUnreachable(ctx, silent);
-  if (flows.length === 0) ctx.emit('note', { text: 'no such flow is recorded' });
+  if (flows.length === 0) ctx.emit('note', { text: 'no recorded flow matches' });
   return silent.length === 0 ? 0 : FAMILIES.incomplete;
 }
 
@@ -81,7 +81,7 @@ async function follow(ctx: Context, hubble: Hubble, asked: Observe, output: Outp
       silent.filter((one) => !isIn(before)(one)),
     );
     const back = before.filter((one) => !isIn(silent)(one)).map(({ node }) => node);
-    if (back.length > 0) ctx.emit('warning', { text: `flows come again from ${back.join(', ')}` });
+    if (back.length > 0) ctx.emit('warning', { text: `receiving flows again from ${back.join(', ')}` });
     before = silent;
   };
   const failed = output.done.then(() => new Promise<never>(() => {}));

@@ -10,10 +10,10 @@ import type { CommandDefinition, Result, Session } from '../../command.ts';
 export const command: CommandDefinition = {
   kind: 'HubbleStatus',
   description:
-    'Shows for each node whether it records connections, how many a second, and how far back they can still be read. The exit code is 12 if a node does not answer.',
+    'Shows for each node whether it records connections, how many per second, and how far back they can still be read. The exit code is 12 if a node is unreachable.',
   examples: [
     ['quorate hubble status', ''],
-    ['quorate hubble status -o json', 'as data'],
+    ['quorate hubble status -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

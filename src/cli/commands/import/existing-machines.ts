@@ -17,32 +17,32 @@ export interface ExistingMachines {
   readonly isSetUp: (machine: string) => boolean;
 }
 
-/** Changes nothing. Throws as existingMachinesOf. */
+/** Changes nothing. Throws the errors of existingMachinesOf. */
 export async function inspectExistingMachines(ctx: Context, spec: ClusterSpec): Promise<ExistingMachines> {
   return existingMachinesOf(spec, await observeWithRetries(ctx, openFleet(ctx, spec)));
 }
 
-/** Throws ETCD_UNAVAILABLE, API_UNREACHABLE and MACHINE_UNREACHABLE, because a silent machine may be a member. */
+/** Throws ETCD_UNAVAILABLE, API_UNREACHABLE and MACHINE_UNREACHABLE, as an unreachable machine may be a member. */
 export function existingMachinesOf(spec: ClusterSpec, observed: Observed): ExistingMachines {
   const { life, unseen } = clusterView(spec, observed);
   if (life === 'unknown') {
     const names = unseen.map(({ name }) => name).join(', ');
     throw new QuorateError(
       'MACHINE_UNREACHABLE',
-      `${names}: no answer, so it is unknown whether a cluster runs there`,
+      `${names}: unreachable, so it is unknown whether a cluster runs there`,
       {
         hint: 'a new machine needs a minute to start; to see what is wrong, run: quorate doctor',
       },
     );
   }
   if (life === 'down') {
-    throw new QuorateError('ETCD_UNAVAILABLE', `etcd of ${spec.name} does not answer, so no machine can leave`, {
-      hint: 'run: quorate recover; if Terraform has destroyed most control planes, it says how to go on without them',
+    throw new QuorateError('ETCD_UNAVAILABLE', `etcd of ${spec.name} is unreachable, so no machine can be removed`, {
+      hint: 'run: quorate recover; if Terraform has destroyed most control planes, it shows how to continue without them',
     });
   }
   const { etcd, kube, machines } = observed;
   if (life === 'living' && kube === undefined) {
-    throw new QuorateError('API_UNREACHABLE', `no API server of ${spec.name} answers, so its nodes are unknown`);
+    throw new QuorateError('API_UNREACHABLE', `no API server of ${spec.name} responds, so its nodes are unknown`);
   }
   const names = new Set([...(etcd?.members ?? []), ...(kube?.nodes ?? [])].map(({ name }) => name));
   const isSetUp = (machine: string) => machines[machine]?.facts?.cluster === spec.name;

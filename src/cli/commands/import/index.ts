@@ -4,10 +4,10 @@ export const imports: CommandGroup = {
   name: 'import',
   summary: 'write changes that were made elsewhere into cluster.yaml',
   description:
-    'Terraform makes and destroys machines, and people edit files on them, which the next quorate up reverts. These commands write such changes into cluster.yaml.',
+    'Terraform creates and destroys machines, and people edit files on them, which the next quorate up reverts. These commands write such changes into cluster.yaml.',
   examples: [
     ['quorate import settings', 'keep what was changed by hand; quorate plan shows it'],
-    ['quorate import terraform infra', 'take over the machines of the configuration in infra'],
+    ['quorate import terraform infra', 'import the machines from the configuration in infra'],
   ],
   commands: [
     {
@@ -17,7 +17,7 @@ export const imports: CommandGroup = {
     },
     {
       name: 'terraform',
-      summary: 'write the machines that Terraform has made into cluster.yaml',
+      summary: 'write the machines that Terraform has created into cluster.yaml',
       load: () => import('./terraform.ts'),
     },
   ],

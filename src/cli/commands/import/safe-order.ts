@@ -1,4 +1,4 @@
-// Machines leave the cluster first, and only then Terraform destroys them. Each refusal names the next command.
+// Machines must leave the cluster before Terraform destroys them. Each refusal names the next command.
 import type { TerraformChange } from '../../../cloud/machine-changes.ts';
 import type { TerraformPlan } from '../../../cloud/terraform.ts';
 import { QuorateError } from '../../../core/errors.ts';
@@ -17,7 +17,7 @@ export interface Again {
 interface Destroyed extends Again {
   /** In cluster.yaml, and not in Terraform. */
   readonly missing: readonly string[];
-  /** Made again under the same name. */
+  /** Re-created under the same name. */
   readonly exchanged: readonly string[];
 }
 
@@ -32,22 +32,22 @@ export function leavingChanges(spec: ClusterSpec, names: readonly string[]): rea
     }));
 }
 
-/** Terraform was faster than quorate. Throws MACHINE_IN_CLUSTER. */
+/** Refuses if Terraform has already destroyed machines of the cluster. Throws MACHINE_IN_CLUSTER. */
 export function refuseDestroyed(standing: ExistingMachines, { missing, exchanged, same, option }: Destroyed): void {
   const gone = missing.filter(standing.has);
   const made = exchanged.filter((name) => standing.has(name) && !standing.isSetUp(name));
   if (gone.length + made.length === 0) return;
   const texts = [
-    ...(gone.length === 0 ? [] : [`Terraform no longer has ${listNames(gone)}, and the cluster still does`]),
+    ...(gone.length === 0 ? [] : [`Terraform no longer has ${listNames(gone)}, but the cluster still does`]),
     ...(made.length === 0
       ? []
       : [
-          `Terraform has replaced ${listNames(made)}, and the cluster still has the old ${made.length === 1 ? 'one' : 'ones'}`,
+          `Terraform has replaced ${listNames(made)}, but the cluster still has the old ${made.length === 1 ? 'machine' : 'machines'}`,
         ]),
   ];
   throw new QuorateError('MACHINE_IN_CLUSTER', texts.join('\n'), {
     hint: [
-      ...[...gone, ...made].map((name) => `take it out of the cluster: ${reset(name, option)}`),
+      ...[...gone, ...made].map((name) => `remove the machine from the cluster: ${reset(name, option)}`),
       `then run again: ${same}`,
       ...(gone.length === 0 ? [] : [`if Terraform never managed ${listNames(gone)}: ${same} --keep ${gone.join(' ')}`]),
       'next time, import the plan before you apply it: tofu plan -out=FILE; quorate import terraform FILE',
@@ -67,14 +67,14 @@ export function refusePlan(
   const voters = etcdMachines(spec).filter(({ name }) => replaced.includes(name));
   const data = { destroyed: destroys.filter(standing.has), replaced };
   if (replaced.length > 0) {
-    const text = `the plan destroys ${listNames(replaced)} to make ${replaced.length === 1 ? 'it' : 'them'} again, and the cluster still uses ${replaced.length === 1 ? 'it' : 'them'}`;
+    const text = `the plan replaces ${listNames(replaced)}, but the cluster still uses ${replaced.length === 1 ? 'it' : 'them'}`;
     const single = 'plan one control plane at a time, or etcd loses its quorum: tofu plan -target=RESOURCE -out=FILE';
     const [first = ''] = replaced;
     throw new QuorateError('MACHINE_IN_CLUSTER', text, {
       hint:
         voters.length > 1
           ? single
-          : `take it out of the cluster first: ${reset(first, option)}\nthen run again: ${same}`,
+          : `remove the machine from the cluster first: ${reset(first, option)}\nthen run again: ${same}`,
       data,
     });
   }
@@ -84,20 +84,20 @@ export function refusePlan(
       data,
     });
   }
-  // Those that cluster.yaml names are taken out of it first.
+  // Machines that cluster.yaml names are removed from that file first.
   const isNext = destroys.every((name) => spec.machines.every((machine) => machine.name !== name));
   if (!isNext || data.destroyed.length === 0) return;
   throw new QuorateError(
     'MACHINE_IN_CLUSTER',
     `do not apply this plan yet: ${listNames(data.destroyed)} still in the cluster`,
     {
-      hint: `let them leave it: ${shellJoin(['quorate', 'up', ...option])}\nthen run again: ${same}`,
+      hint: `remove them from the cluster: ${shellJoin(['quorate', 'up', ...option])}\nthen run again: ${same}`,
       data,
     },
   );
 }
 
-/** Whether the cluster uses a machine is asked by its name, so both sides must agree on it. Throws PLAN_UNSAFE. */
+/** Machines are matched by name, so the plan and the cluster must agree on names. Throws PLAN_UNSAFE. */
 export function refuseStrangers(spec: ClusterSpec, { machines }: TerraformPlan, { option }: Again): void {
   const nameAt = new Map(spec.machines.map(({ name, address }) => [address, name]));
   const shared = machines.filter(({ address = '' }) => nameAt.has(address));
@@ -105,7 +105,7 @@ export function refuseStrangers(spec: ClusterSpec, { machines }: TerraformPlan, 
   if (machines.length === 0 || (shared.length > 0 && renamed === undefined)) return;
   const text =
     renamed === undefined
-      ? `no machine of the plan has the address of a machine of cluster ${spec.name}`
+      ? `no machine address in the plan matches a machine of cluster ${spec.name}`
       : `${renamed.address} is ${renamed.name} in the plan, and ${nameAt.get(renamed.address ?? '')} in cluster ${spec.name}`;
   throw new QuorateError('PLAN_UNSAFE', text, {
     hint: `name the file of the plan's cluster with -f, or compare them: ${shellJoin(['quorate', 'import', 'terraform', 'DIRECTORY', '--dry-run', ...option])}`,

@@ -20,7 +20,7 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 export const command: CommandDefinition = {
   kind: 'SettingsImport',
   description:
-    'Reads what people have changed in the configuration of Kubernetes on the machines: flags and volumes of static pods, the configuration of kubelets, the audit policy, and authentication. Shows which fields of cluster.yaml say the same, asks, and writes them; comments stay. Changes no machine: quorate plan shows what is left to do.',
+    'Finds manual changes to the Kubernetes configuration on the machines: flags and volumes of static pods, kubelet configuration, the audit policy, and authentication. Shows the equivalent cluster.yaml fields, asks for confirmation, and writes them; comments stay. Changes no machine: quorate plan shows what is left to do.',
   examples: [
     ['quorate import settings --dry-run', 'only show what would be written'],
     ['quorate import settings', ''],
@@ -39,7 +39,7 @@ export interface SettingsReport extends Pick<SettingsImport, 'left'> {
     readonly value: unknown;
     readonly machines: readonly string[];
   }[];
-  /** What to know about the settings that are kept. */
+  /** Notes on the imported settings. */
   readonly notes: readonly string[];
   /** Machines that could not be read. */
   readonly skipped: readonly string[];
@@ -51,7 +51,7 @@ interface Found extends SettingsReport {
   readonly edits: SettingsImport['settings'];
 }
 
-/** Changes nothing. Throws USAGE for a cluster without a file, MACHINE_NOT_FOUND, and as openCluster. */
+/** Changes nothing. Throws USAGE for a cluster without a file, MACHINE_NOT_FOUND, and openCluster's errors. */
 export async function findSettings(
   ctx: Context,
   spec: ClusterSpec,
@@ -62,7 +62,7 @@ export async function findSettings(
   if (file === undefined) {
     const [{ name = 'cp1' } = {}] = spec.machines;
     throw new QuorateError('USAGE', `${cluster} has no cluster.yaml to write settings into`, {
-      hint: `get the one that it was built from: quorate machine exec ${name} -- cat ${CLUSTER_FILE_PATH} > cluster.yaml`,
+      hint: `fetch the file that the cluster was built from: quorate machine exec ${name} -- cat ${CLUSTER_FILE_PATH} > cluster.yaml`,
     });
   }
   const opened = await openCluster(ctx, spec, options);
@@ -116,7 +116,7 @@ export async function run(
   return result(true);
 }
 
-/** `isShown`: the settings stood above the question. */
+/** `isShown`: the settings were already printed before the confirmation. */
 function renderResult(report: SettingsReport, isShown: boolean, theme: Theme): string {
   const { style, glyphs } = theme;
   if (!report.written) return renderSettings(report, theme);
@@ -135,7 +135,8 @@ function renderSettings({ settings, left, notes, skipped, file }: SettingsReport
     const own = left.filter((change) => (change.file === KUBELET_DEFAULTS_PATH) === isStaying);
     return own.length === 0 ? [] : ['', style.cyan(title), ...own.flatMap(leftLines)];
   };
-  const nothing = left.length + notes.length === 0 ? unchanged : 'cluster.yaml has all that its fields can say';
+  const nothing =
+    left.length + notes.length === 0 ? unchanged : 'cluster.yaml already has every change that it can express';
   return [
     ...skipped.map((name) => style.yellow(`${glyphs.warning} ${name} could not be read`)),
     ...(settings.length === 0 ? [`${head}${nothing}`] : [style.cyan(`For ${file}`), ...lines]),

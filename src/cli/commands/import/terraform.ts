@@ -25,10 +25,10 @@ import { describeResource, unexplainedError, unexplainedOf } from './unexplained
 export const command: CommandDefinition = {
   kind: 'TerraformImport',
   description:
-    'Writes the endpoint and the machines that Terraform or OpenTofu has made into cluster.yaml, and keeps comments and all other fields. Shows the difference and asks first. With a saved plan, it takes the machines that the plan destroys out of cluster.yaml, so that they leave the cluster before they are gone. It exits with 3 if the plan deletes, replaces or forgets other resources, or may restart several etcd members. Changes no machine.',
+    'Writes the endpoint and the machines that Terraform or OpenTofu has created into cluster.yaml, and keeps comments and all other fields. Shows the diff and asks first. With a saved plan, it takes the machines that the plan destroys out of cluster.yaml, so that they leave the cluster before they are destroyed. It exits with 3 if the plan deletes, replaces or forgets other resources, or may restart several etcd members. Changes no machine.',
   examples: [
     ['quorate import terraform infra', 'after tofu apply in infra; then: quorate up'],
-    ['quorate import terraform infra --dry-run', 'only show the difference'],
+    ['quorate import terraform infra --dry-run', 'only show the diff'],
     ['quorate import terraform infra/fewer.tfplan', 'before a plan that removes machines; repeat it after quorate up'],
     [
       'quorate import terraform infra/next.tfplan --dry-run',
@@ -41,7 +41,7 @@ export const command: CommandDefinition = {
     new Argument('<source>', 'a directory with a configuration, a saved plan, the JSON of either, or - for a pipe'),
   ],
   options: [
-    new Option('--dry-run', 'show the difference and write nothing'),
+    new Option('--dry-run', 'show the diff and write nothing'),
     new Option('--keep <machines...>', 'machines of cluster.yaml that Terraform does not manage'),
     new Option('--allow <resources...>', 'addresses of resources that the plan may remove or update'),
     new Option('-f, --file <file>', `the cluster file (default: ./${DEFAULT_FILE})`),
@@ -71,7 +71,7 @@ export async function run(session: Session, call: Call<Flags, [source: string]>)
   return importTerraform(session, call, inspectExistingMachines);
 }
 
-/** Throws as readTerraform, loadSpec and inspectExistingMachines, MACHINE_IN_CLUSTER and PLAN_UNSAFE. */
+/** Throws the errors of readTerraform, loadSpec and inspectExistingMachines, MACHINE_IN_CLUSTER and PLAN_UNSAFE. */
 export async function importTerraform(
   session: Session,
   { args: [source], options: flags }: Call<Flags, [source: string]>,
@@ -97,9 +97,9 @@ async function importMachines(work: Import, found: TerraformOutputs): Promise<Re
   return write(work, spec, { changes: all, notes, next: ['quorate', 'up'] });
 }
 
-/** Kubelets of a running cluster have the endpoint. */
+/** The kubelets of a running cluster are configured with the endpoint. */
 function endpointNote({ fields: [field] }: TerraformChange): string {
-  return `the load balancer of Terraform is ${field?.to}; a running cluster keeps its endpoint, ${field?.from}`;
+  return `Terraform's load balancer is ${field?.to}; a running cluster keeps its endpoint, ${field?.from}`;
 }
 
 async function importPlan(work: Import, plan: TerraformPlan, apply?: readonly string[]): Promise<Result> {
@@ -137,7 +137,7 @@ async function judgePlan(
   const unexplained = (standing?: ExistingMachines) =>
     unexplainedOf(spec, plan, risky, work.flags.allow ?? [], standing);
   if (plan.isOutputUnknown && risky.every(({ action }) => action === 'update')) {
-    throw new QuorateError('TERRAFORM_UNREADABLE', 'this plan does not say which machines will be left', {
+    throw new QuorateError('TERRAFORM_UNREADABLE', 'the plan does not show which machines will remain', {
       hint: 'plan fewer changes at a time, for example with: tofu plan -target=RESOURCE',
     });
   }
@@ -157,7 +157,7 @@ async function judgePlan(
 }
 
 interface Outcome extends Pick<TerraformReport, 'changes' | 'notes' | 'mayApply'> {
-  /** An argv. quorate's own commands get the file. */
+  /** Formats an argv as a command line. Adds -f FILE to quorate commands. */
   readonly next?: readonly string[];
 }
 
@@ -176,7 +176,7 @@ async function write(work: Import, spec: ClusterSpec, { next, ...outcome }: Outc
   if (changes.length === 0) return result(false);
   const change = (text: string) => withChanges(text, spec, changes);
   // Throws SPEC_INVALID before anything is written.
-  parseSpec(change(decodeText(await readFile(file)).text), `${file} with the machines of Terraform`);
+  parseSpec(change(decodeText(await readFile(file)).text), `${file} with Terraform's machines`);
   if (flags.dryRun) return result(false);
   await session.confirm(`Write this to ${file}?`, {
     details: (theme) => renderImport({ cluster: spec.name, file, written: false, ...outcome }, theme),
@@ -189,7 +189,7 @@ async function write(work: Import, spec: ClusterSpec, { next, ...outcome }: Outc
 async function writeFirst({ file, flags }: Import, found: TerraformOutputs): Promise<Result> {
   const { clusterYaml } = found;
   const source = `the output "${clusterYaml === undefined ? 'quorate' : 'cluster_yaml'}"`;
-  // Its own problems are reported with its own lines.
+  // Parsed separately, so that errors have this text's line numbers.
   if (clusterYaml !== undefined) parseSpec(clusterYaml, source);
   const text = clusterYaml === undefined ? firstClusterYaml(found) : withSecurityDefaults(clusterYaml);
   const { spec } = parseSpec(text, source);
@@ -198,7 +198,7 @@ async function writeFirst({ file, flags }: Import, found: TerraformOutputs): Pro
       ? [`check these before the first quorate up: name ${spec.name}, load balancer ${spec.loadBalancer.type}`]
       : []),
     ...(clusterYaml === undefined || text === clusterYaml ? [] : ['added the security settings of quorate init']),
-    `Pod Security level: ${spec.security?.podSecurity?.enforce}; if the cluster runs already, quorate plan names the pods that it would refuse`,
+    `Pod Security level: ${spec.security?.podSecurity?.enforce}; if the cluster is already running, quorate plan names the pods that it would refuse`,
   ];
   const written = flags.dryRun !== true;
   if (written) await replaceUserFile(file, text);
@@ -215,7 +215,7 @@ function refuseLocal({ machines }: ClusterSpec, { file, source }: Import): void 
   const local = machines.filter(({ driver }) => driver === 'local').map(({ name }) => name);
   if (local.length === 0) return;
   throw new QuorateError('USAGE', `${file} describes machines on this host: ${local.join(', ')}`, {
-    hint: `write another file for those of Terraform: ${shellJoin(['quorate', 'import', 'terraform', source, '-f', 'cloud.yaml'])}`,
+    hint: `write Terraform's machines to another file: ${shellJoin(['quorate', 'import', 'terraform', source, '-f', 'cloud.yaml'])}`,
   });
 }
 
@@ -244,7 +244,7 @@ export interface TerraformReport {
   readonly written: boolean;
   readonly changes: readonly TerraformChange[];
   readonly notes: readonly string[];
-  /** Of a plan: it destroys no machine that is in the cluster. */
+  /** For a plan: true if it destroys no machine that is still in the cluster. */
   readonly mayApply?: boolean;
   /** The next command. */
   readonly next?: string;
@@ -253,7 +253,7 @@ export interface TerraformReport {
 export function renderImport({ file, written, changes, notes, mayApply, next }: TerraformReport, theme: Theme): string {
   const { style, glyphs } = theme;
   const done = written ? `${style.green(glyphs.ok)} wrote ${file}` : style.cyan(`For ${file}`);
-  const nothing = mayApply ? 'the plan may be applied' : `${file} has the machines of Terraform`;
+  const nothing = mayApply ? 'the plan may be applied' : `${file} already has Terraform's machines`;
   return [
     ...(changes.length === 0 ? [`${style.green(glyphs.ok)} ${nothing}`] : [done]),
     ...changes.map((change) => changeLine(change, theme)),

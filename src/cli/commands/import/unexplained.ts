@@ -1,4 +1,4 @@
-// Resources that a plan takes away although no machine leaves with them, and updates that may restart several members.
+// Finds resources that a plan removes without a machine leaving, and updates that may restart several etcd members.
 import type { RiskyResource } from '../../../cloud/plan-resources.ts';
 import type { TerraformPlan } from '../../../cloud/terraform.ts';
 import { QuorateError } from '../../../core/errors.ts';
@@ -9,7 +9,7 @@ import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import type { ExistingMachines } from './existing-machines.ts';
 import type { Again } from './safe-order.ts';
 
-/** What stands against a plan, unless the cluster says otherwise. `allowed`: addresses, with or without their keys. */
+/** The risky changes of a plan, before the cluster is queried. `allowed`: addresses, with or without keys. */
 export function unexplainedOf(
   spec: ClusterSpec,
   { destroys, replaces }: TerraformPlan,
@@ -31,7 +31,7 @@ export function unexplainedOf(
   );
 }
 
-/** A machine has to leave the cluster, whatever is allowed. */
+/** A machine must leave the cluster first, even with --allow. */
 function isAllowed(resource: RiskyResource, allowed: readonly string[]): boolean {
   const { address } = resource;
   return mayBeAllowed(resource) && allowed.some((each) => address === each || address.replace(KEY, '') === each);
@@ -51,7 +51,7 @@ export function describeResource({ address, action, machines, attributes }: Risk
   return `${action} ${address}${whose === '' ? '' : `, of ${whose}`}${attributes ? `: ${attributes.join(', ')}` : ''}`;
 }
 
-/** `unasked`: why the cluster could not say which machines it uses. */
+/** `unasked`: why the cluster could not be queried for its machines. */
 export function unexplainedError(
   spec: ClusterSpec,
   resources: readonly RiskyResource[],
@@ -65,7 +65,7 @@ export function unexplainedError(
   const lines = [
     ...section(`the plan removes ${count(removals.length, 'resource')} that cluster ${spec.name} may need:`, removals),
     ...section('the plan updates several etcd members at once, which may restart them:', updates),
-    ...(unasked === undefined ? [] : [`the cluster could not be asked: ${unasked}`]),
+    ...(unasked === undefined ? [] : [`the cluster could not be queried: ${unasked}`]),
   ];
   return new QuorateError('PLAN_UNSAFE', lines.join('\n'), {
     hint: hintsFor(spec, resources, again).join('\n'),
@@ -79,7 +79,7 @@ function hintsFor(spec: ClusterSpec, resources: readonly RiskyResource[], { same
   const ofFirst = owned.filter(({ machines }) => machines[0] === first?.machines[0]);
   const targets = shellJoin(ofFirst.map(({ address }) => `-target=${address}`));
   const unowned = resources.filter((resource) => resource.machines.length === 0).map(({ address }) => address);
-  // What may be a machine is not offered for pasting.
+  // A resource that may be a machine is never suggested for --allow.
   const allow = unowned.length === resources.length ? shellJoin(unowned) : 'RESOURCE';
   return [
     ...(membersOf(spec, owned).length > 1
@@ -87,12 +87,14 @@ function hintsFor(spec: ClusterSpec, resources: readonly RiskyResource[], { same
       : []),
     ...(first === undefined || first.action === 'update'
       ? []
-      : [`take a machine out of the cluster first: ${shellJoin(['quorate', 'reset', ...first.machines, ...option])}`]),
+      : [
+          `remove the machine from the cluster first: ${shellJoin(['quorate', 'reset', ...first.machines, ...option])}`,
+        ]),
     ...(resources.some(mayBeAllowed)
       ? [`if a change neither destroys nor restarts a machine or its disk: ${same} --allow ${allow}`]
       : []),
     ...(owned.length === 0 && !resources.some(mayBeAllowed)
-      ? ['take these machines out first: quorate reset NAME']
+      ? ['remove these machines from the cluster first: quorate reset NAME']
       : []),
   ];
 }

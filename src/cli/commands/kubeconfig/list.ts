@@ -10,10 +10,10 @@ import { renderActiveAccess } from '../../screens/access.ts';
 export const command: CommandDefinition = {
   kind: 'AccessList',
   description:
-    'Lists the people who have a valid certificate from quorate kubeconfig --for, with their rights. Below are users and groups that other role bindings name: they have their rights until the binding is deleted.',
+    'Lists the users who have a valid certificate from quorate kubeconfig --for, with their permissions. Then lists users and groups from other role bindings, who keep their permissions until the binding is deleted.',
   examples: [
     ['quorate kubeconfig list', ''],
-    ['quorate kubeconfig list -o json', 'as data'],
+    ['quorate kubeconfig list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

@@ -15,7 +15,7 @@ import { accessRequest, PERSON_OPTIONS, type PersonFlags, personKubeconfig } fro
 export const command: CommandDefinition = {
   kind: 'Kubeconfig',
   description:
-    'Prints a kubeconfig for administrators. It uses the endpoint of the cluster, so it works whichever control plane is down. With --merge it is added to your own kubeconfig as a context; other entries stay, and a copy of the old file is kept next to it. It contains a private key: keep it secret.\n\nWith --for it is for one person, who gets a role and a certificate that expires soon. The key is made on this host. quorate keeps no copy.',
+    'Prints a kubeconfig for administrators. It uses the endpoint of the cluster, so it works whichever control plane is down. With --merge it is added to your own kubeconfig as a context; other entries stay, and a copy of the old file is kept next to it. It contains a private key: keep it secret.\n\nWith --for it is for one person, who gets a role and a certificate that expires soon. The key is generated on this host. quorate keeps no copy.',
   examples: [
     ['quorate kubeconfig > demo.conf', 'into a new file'],
     ['quorate kubeconfig --merge', 'into $KUBECONFIG or ~/.kube/config, as the current context'],
@@ -72,8 +72,8 @@ export async function run(
 }
 
 function describe({ id, user, groups, role, namespaces, expiresMs }: Access): string {
-  const rights = role === undefined ? `the rights of ${groups.join(', ')}` : `the role ${role}`;
+  const rights = role === undefined ? `the permissions of ${groups.join(', ')}` : `the role ${role}`;
   const place = namespaces.length === 0 || role === undefined ? '' : ` in ${namespaces.join(', ')}`;
   const end = `${new Date(expiresMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
-  return `${user} has ${rights}${place} until ${end}; to end it sooner: ${shellJoin(['quorate', 'kubeconfig', 'revoke', id])}`;
+  return `${user} has ${rights}${place} until ${end}; to revoke it sooner: ${shellJoin(['quorate', 'kubeconfig', 'revoke', id])}`;
 }

@@ -10,10 +10,10 @@ import { renderActiveAccess } from '../../screens/access.ts';
 export const command: CommandDefinition = {
   kind: 'AccessRevocation',
   description:
-    'Ends the access of people at once. Kubernetes cannot revoke a certificate, so quorate deletes the role bindings that only this certificate has: until it expires, it signs in and has no rights. Requests that are already running, such as kubectl exec, go on.',
+    "Revokes users' access immediately. Kubernetes cannot revoke a certificate, so quorate deletes the role bindings that apply only to this certificate. Until it expires, the certificate still authenticates but has no permissions. Requests that are already running, such as kubectl exec, continue.",
   examples: [
     ['quorate kubeconfig revoke alice', 'all valid certificates of alice'],
-    ['quorate kubeconfig revoke alice-3f9a12bc', 'one of them, by its ID in quorate kubeconfig list'],
+    ['quorate kubeconfig revoke alice-3f9a12bc', 'one certificate, by its ID in quorate kubeconfig list'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<persons...>', 'names or IDs, as shown by quorate kubeconfig list')],
@@ -29,8 +29,8 @@ export async function run({ ctx, spec }: Session, { args: [who] }: Call<object, 
 
 export function renderEnded({ ended, remaining }: EndedAccess, theme: Theme): string {
   const { style, glyphs } = theme;
-  const done = ended.map(({ id, user }) => `${style.green(glyphs.ok)} ended the access of ${user} (${id})`);
+  const done = ended.map(({ id, user }) => `${style.green(glyphs.ok)} revoked the access of ${user} (${id})`);
   if (remaining.length === 0) return done.join('\n');
-  const text = 'other bindings name the same user or groups, and count until the certificate expires:';
+  const text = 'other bindings name the same user or groups, and apply until the certificate expires:';
   return [...done, `${style.yellow(glyphs.warning)} ${text}`, renderActiveAccess(remaining, theme)].join('\n');
 }

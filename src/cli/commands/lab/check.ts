@@ -10,10 +10,10 @@ import { exerciseNamed, STARTED_LAB } from './choice.ts';
 export const command: CommandDefinition = {
   kind: 'LabCheck',
   description:
-    'Looks at the cluster and shows each goal with what it saw. How you got there does not matter. Some labs also test the cluster: they stop a part of it while a client writes. That happens only when all other goals are reached, and is undone afterwards. The exit code is 0 when all goals are reached, and 7 when one is not.',
+    'Inspects the cluster and shows each goal with its evidence. How you got there does not matter. Some labs also test the cluster: they stop a component while a client writes. That happens only when all other goals are reached, and is undone afterwards. The exit code is 0 when all goals are reached, and 7 when one is not.',
   examples: [
     ['quorate lab check', ''],
-    ['quorate lab check verify-ha -o json', 'one of several, as data'],
+    ['quorate lab check verify-ha -o json', 'a named lab, as JSON'],
   ],
   takes: ['timeout'],
   arguments: [STARTED_LAB],

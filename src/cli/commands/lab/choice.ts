@@ -7,16 +7,16 @@ import { EXERCISES } from '../../../lab/exercises/index.ts';
 const NAMES = EXERCISES.map(({ name }) => name);
 
 export const LAB_TO_START = new Argument('<lab>', 'an exercise, as shown by quorate lab list').choices(NAMES);
-export const STARTED_LAB = new Argument('[lab]', 'its name; not needed if there is only one').choices(NAMES);
+export const STARTED_LAB = new Argument('[lab]', "the lab's name; optional if only one lab exists").choices(NAMES);
 
-/** `name` has passed the choices of the argument. */
+/** `name` was already validated against the argument's choices. */
 export function exerciseNamed(name: string | undefined): Exercise | undefined {
   return EXERCISES.find((exercise) => exercise.name === name);
 }
 
 const MAX_WIDTH = 100;
 
-/** Breaks long lines of texts that people read. */
+/** Wraps long lines of prose. */
 export function wrap(text: string, { width }: Theme, indent = ''): string {
   const lines = new Help().boxWrap(text, Math.min(MAX_WIDTH, width) - indent.length);
   return lines.replace(/^(?=.)/gm, indent);

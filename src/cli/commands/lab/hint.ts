@@ -5,7 +5,7 @@ import { exerciseNamed, STARTED_LAB, wrap } from './choice.ts';
 export const command: CommandDefinition = {
   kind: 'LabHint',
   description:
-    'Shows one hint more each time. The first one only points in a direction, the last one nearly is the solution. After the last one, it shows all of them.',
+    'Shows the next hint. The first hint only points in a direction, and the last is almost the solution. After that, shows all hints.',
   examples: [['quorate lab hint', '']],
   arguments: [STARTED_LAB],
 };
@@ -25,7 +25,7 @@ export async function run(_session: Session, { args: [name] }: Call<object, [nam
       const lines = shown.map(
         ({ number, text }) => `${style.cyan(`Hint ${number} of ${hints.length}`)}\n${wrap(text, theme)}`,
       );
-      const next = given < hints.length ? [] : [style.dim('this is all; next: quorate lab solution')];
+      const next = given < hints.length ? [] : [style.dim('no more hints; next: quorate lab solution')];
       return [...lines, ...next].join('\n\n');
     },
   };

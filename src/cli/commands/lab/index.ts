@@ -4,7 +4,7 @@ export const lab: CommandGroup = {
   name: 'lab',
   summary: 'practise with clusters on this host that are broken or unfinished',
   description:
-    'Exercises for people who prepare for an exam or train a team. Each one creates a small kubeadm cluster of its own on this host and gives you a task. Solve it in any way; quorate looks at the cluster and shows which goals you have reached. docs/guides/labs.md has more.',
+    'Exercises for people who prepare for an exam or train a team. Each one creates a small kubeadm cluster of its own on this host and gives you a task. Solve it in any way; quorate inspects the cluster and shows which goals you have reached. docs/guides/labs.md has more.',
   examples: [
     ['quorate lab list', 'all exercises'],
     ['quorate lab start etcd-member', 'create the cluster, and show the task'],

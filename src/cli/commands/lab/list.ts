@@ -11,7 +11,7 @@ export const command: CommandDefinition = {
     'Lists all exercises in a sensible order, with the time that an exam would give, and shows which ones you have started.',
   examples: [
     ['quorate lab list', ''],
-    ['quorate lab list -o json', 'as data'],
+    ['quorate lab list -o json', 'as JSON'],
   ],
 };
 

@@ -7,7 +7,7 @@ import { exerciseNamed, STARTED_LAB, wrap } from './choice.ts';
 export const command: CommandDefinition = {
   kind: 'LabSolution',
   description:
-    'Explains one way to solve the lab, with the commands for each machine and the addresses of this lab. There are others, and the check accepts them all.',
+    'Explains one way to solve the lab, with the commands for each machine and the addresses of this lab. There are other solutions, and the check accepts them all.',
   examples: [['quorate lab solution', '']],
   arguments: [STARTED_LAB],
 };
@@ -28,7 +28,7 @@ export function render(steps: readonly SolutionStep[], cluster: string, theme: T
     style.bold(wrap(`${at + 1}. ${does}`, theme)),
     style.cyan(`On ${on.join(', ')}:`),
     '',
-    // At the margin, because the end of a file in the shell must not be indented.
+    // Not indented, because a here-document's terminator must start its line.
     script,
     '',
     ...(gives === undefined ? [] : [`Copy the last line of the output: in the next step it is ${gives}='...'`, '']),

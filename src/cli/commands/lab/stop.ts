@@ -7,10 +7,10 @@ import { exerciseNamed, STARTED_LAB } from './choice.ts';
 export const command: CommandDefinition = {
   kind: 'LabStop',
   description:
-    'Removes the machines of a lab with their disks, its network, and what quorate has noted about it. Does not ask, because a lab has nothing to keep.',
+    "Removes the machines of a lab with their disks, its network, and quorate's records of it. Does not ask, because a lab has nothing to keep.",
   examples: [
-    ['quorate lab stop', 'the only one'],
-    ['quorate lab stop etcd-member', 'one of several'],
+    ['quorate lab stop', 'if only one lab exists'],
+    ['quorate lab stop etcd-member', 'a named lab'],
   ],
   takes: ['timeout'],
   arguments: [STARTED_LAB],

@@ -6,14 +6,17 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 export const command: CommandDefinition = {
   kind: 'MachineExec',
   description:
-    'Runs a command as root on a machine, without a shell, and exits with its exit code. Options before -- are those of quorate. Without --, every word from the command on is passed to it. With -o json the output is captured.',
+    "Runs a command as root on a machine, without a shell, and exits with its exit code. Options before -- belong to quorate. Without --, everything after the command's name is passed to the command. With -o json the output is captured.",
   examples: [
     ['quorate machine exec cp1 -- systemctl status kubelet', ''],
     ['quorate machine exec cp1 --cluster demo -- ls -l /etc', 'on a machine of another cluster'],
     ["quorate machine exec cp1 -- sh -c 'ls /etc/kubernetes/manifests | wc -l'", 'with a shell'],
   ],
   takes: ['cluster'],
-  arguments: [new Argument('<machine>', 'its name'), new Argument('<command...>', 'the command and its arguments')],
+  arguments: [
+    new Argument('<machine>', "the machine's name"),
+    new Argument('<command...>', 'the command and its arguments'),
+  ],
   isInteractive: true,
   passesOptionsOn: true,
 };

@@ -4,20 +4,20 @@ export const machine: CommandGroup = {
   name: 'machine',
   summary: 'list, start, stop, kill and enter the machines of the cluster',
   description:
-    'A machine is a host that carries a node. Machines that quorate made on this host can be started, shut down, and killed as by a power cut. You can run commands on any of them.',
+    'A machine is a host that runs a node. Machines that quorate created on this host can be started, shut down, and killed as in a power failure. You can run commands on any of them.',
   examples: [
     ['quorate machine list', ''],
-    ['quorate machine kill cp1', 'pull the plug: the API keeps answering'],
-    ['quorate machine start', 'all of them, after a reboot of this host'],
+    ['quorate machine kill cp1', 'pull the plug: the API stays available'],
+    ['quorate machine start', 'all machines, after a reboot of this host'],
   ],
   commands: [
     { name: 'list', alias: 'ls', summary: 'show every machine and its state', load: () => import('./list.ts') },
     { name: 'start', summary: 'start machines', load: () => import('./start.ts') },
     { name: 'stop', summary: 'shut machines down', load: () => import('./stop.ts') },
-    { name: 'kill', summary: 'cut the power of machines', load: () => import('./kill.ts') },
+    { name: 'kill', summary: 'power off machines without a shutdown', load: () => import('./kill.ts') },
     { name: 'replace', summary: 'replace a machine that is permanently lost', load: () => import('./replace.ts') },
     { name: 'exec', summary: 'run a command on a machine', load: () => import('./exec.ts') },
     { name: 'shell', summary: 'open a root shell on a machine', load: () => import('./shell.ts') },
-    { name: 'logs', summary: 'show the logs of a machine, or of one program on it', load: () => import('./logs.ts') },
+    { name: 'logs', summary: 'show the logs of a machine, or of one component on it', load: () => import('./logs.ts') },
   ],
 };

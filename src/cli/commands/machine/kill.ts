@@ -5,9 +5,9 @@ import { runPower } from './power.ts';
 export const command: CommandDefinition = {
   kind: 'MachinePower',
   description:
-    'Does what a power cut does: the network of the machine goes silent, then all its processes end at once, and nothing more is written to disk. It asks first if etcd would lose its quorum.',
+    'Simulates a power failure: the machine drops off the network, then all its processes end at once, and nothing more is written to disk. It asks first if etcd would lose its quorum.',
   examples: [
-    ['quorate machine kill cp1', 'the API keeps answering through the virtual IP'],
+    ['quorate machine kill cp1', 'the API stays available through the virtual IP'],
     ['quorate machine start cp1', 'it recovers by itself'],
   ],
   takes: ['cluster', 'act'],

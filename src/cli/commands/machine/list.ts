@@ -14,7 +14,7 @@ export const command: CommandDefinition = {
   description: 'Lists the machines of the cluster with role, address and state.',
   examples: [
     ['quorate machine list', ''],
-    ['quorate machine list -o json', 'as data'],
+    ['quorate machine list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

@@ -13,7 +13,7 @@ import { abortOnSignals } from '../../signals.ts';
 export const command: CommandDefinition = {
   kind: 'MachineLogs',
   description:
-    'Shows the last lines of the console and the system journal of a machine. Machines that quorate made on this host may be down; hosts over SSH must answer, and have no console. With --component it shows the log of one program, also of those in pods (etcd, kube-apiserver, the pod network and so on), which the journal does not contain. It needs no API server.',
+    'Shows the last lines of the console and the system journal of a machine. Machines that quorate created on this host may be down; hosts over SSH must be reachable, and have no console. With --component it shows the log of one component, including components in pods (etcd, kube-apiserver, the pod network and so on), which the journal does not contain. It needs no API server.',
   examples: [
     ['quorate machine logs cp1', ''],
     ['quorate machine logs cp1 --component etcd', 'why an etcd member does not start'],
@@ -22,14 +22,14 @@ export const command: CommandDefinition = {
   takes: ['cluster'],
   arguments: [new Argument('<machine>', 'its name')],
   options: [
-    new Option('--component <name>', 'only the log of this program').choices(COMPONENTS),
+    new Option('--component <name>', 'only the log of this component').choices(COMPONENTS),
     new Option('-n, --lines <count>', 'how many lines to start with').default('50'),
     new Option('--follow', 'keep showing new lines until Ctrl-C'),
   ],
   isInteractive: true,
 };
 
-/** Emits a `note` for each line. With `follow` it goes on until the context is aborted, and throws ABORTED then. */
+/** Emits a `note` for each line. With `follow`, runs until the context is aborted, then throws ABORTED. */
 export async function machineLogs(
   ctx: Context,
   spec: ClusterSpec,
@@ -48,7 +48,7 @@ interface LogFlags {
   readonly component?: LogComponent;
 }
 
-/** The end of ssh or journalctl may be noticed before our own signal. */
+/** ssh or journalctl may exit before our own signal handler runs. */
 const SIGNAL_MS = 200;
 
 export async function run(

@@ -60,7 +60,7 @@ export function powerMachines(
 
 function providerOf({ provider, spec }: Fleet): MachineProvider {
   if (provider) return provider;
-  throw new QuorateError('SPEC_UNSUPPORTED', `quorate did not make the machines of cluster ${spec.name}`, {
+  throw new QuorateError('SPEC_UNSUPPORTED', `quorate did not create the machines of cluster ${spec.name}`, {
     hint: 'start and stop them where you manage them',
   });
 }

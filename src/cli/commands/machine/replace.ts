@@ -14,17 +14,17 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 export const command: CommandDefinition = {
   kind: 'MachineReplace',
   description:
-    'Removes what is left of a machine from the cluster and makes a new one with the same name. Its member leaves etcd only if the others keep their quorum. It works for every machine, whether it answers or not.',
+    'Removes what is left of a machine from the cluster and creates a new machine with the same name. Its etcd member is removed only if etcd keeps its quorum. It works for every machine, reachable or not.',
   examples: [
     ['quorate machine replace cp2', 'its disk is lost, or the whole machine'],
-    ['quorate machine replace cp2 --yes', 'without asking'],
+    ['quorate machine replace cp2 --yes', 'skip the confirmation'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<machine>', 'its name')],
   options: BUNDLE_OPTIONS,
 };
 
-/** Throws MACHINE_NOT_FOUND, ETCD_UNAVAILABLE, and as changeCluster. */
+/** Throws MACHINE_NOT_FOUND, ETCD_UNAVAILABLE, and changeCluster's errors. */
 export function replaceMachine(
   ctx: Context,
   spec: ClusterSpec,

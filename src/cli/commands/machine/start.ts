@@ -8,7 +8,7 @@ export const command: CommandDefinition = {
     'Boots machines that are down, with their data. Without names it starts all of them, which brings back the whole cluster after a reboot of this host.',
   examples: [
     ['quorate machine start cp1', ''],
-    ['quorate machine start', 'all of them'],
+    ['quorate machine start', 'all machines'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[machines...]', 'names, as shown by quorate machine list')],

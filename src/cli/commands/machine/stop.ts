@@ -4,10 +4,10 @@ import { runPower } from './power.ts';
 
 export const command: CommandDefinition = {
   kind: 'MachinePower',
-  description: 'Shuts machines down cleanly; without names all of them. It asks first if etcd would lose its quorum.',
+  description: 'Shuts machines down cleanly; without names, all machines. It asks first if etcd would lose its quorum.',
   examples: [
     ['quorate machine stop worker1', ''],
-    ['quorate machine stop --yes', 'all of them, before you shut down this host'],
+    ['quorate machine stop --yes', 'all machines, before you shut down this host'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[machines...]', 'names, as shown by quorate machine list')],

@@ -8,7 +8,7 @@ import { writeOutputFile } from '../../output-file.ts';
 export const command: CommandDefinition = {
   kind: 'MonitoringExport',
   description:
-    'Renders them from the cluster file; the cluster need not run. prometheus: a file for rule_files. prometheus-scrape: a file for scrape_config_files. prometheus-operator: Services, ServiceMonitors, a PrometheusRule and the dashboard, for kube-prometheus-stack (docs/guides/own-prometheus.md says which of its own monitors to switch off). grafana: a dashboard to import.',
+    'Renders alert rules, scrape targets or a dashboard from the cluster file; the cluster need not be running. prometheus: a file for rule_files. prometheus-scrape: a file for scrape_config_files. prometheus-operator: Services, ServiceMonitors, a PrometheusRule and the dashboard, for kube-prometheus-stack (docs/guides/own-prometheus.md says which of its own monitors to switch off). grafana: a dashboard to import.',
   examples: [
     ['quorate monitoring export --format prometheus > quorate-rules.yaml', ''],
     ['quorate monitoring export --format prometheus-operator | quorate kubectl -- apply -f -', 'into this cluster'],
@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
   options: [
     new Option('--format <format>', 'what to export').choices(EXPORT_FORMATS).makeOptionMandatory(),
     new Option('--dir <directory>', 'write a file into this directory instead of printing'),
-    new Option('--release <name>', 'the Helm release of kube-prometheus-stack, which selects monitors by it').default(
+    new Option('--release <name>', 'the Helm release of kube-prometheus-stack, used to select monitors').default(
       'kube-prometheus-stack',
     ),
     new Option('--namespace <name>', 'the namespace for monitors and rules').default('monitoring'),

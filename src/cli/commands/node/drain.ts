@@ -29,10 +29,10 @@ export const command: CommandDefinition = {
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<nodes...>', 'names, as shown by quorate node list')],
-  options: [new Option('--force', 'also delete pods without a controller, which do not come back')],
+  options: [new Option('--force', 'also delete pods without a controller, which are not recreated')],
 };
 
-/** What draining needs of the cluster. */
+/** The cluster access that a drain needs. */
 export interface DrainTools {
   readonly spec: ClusterSpec;
   readonly fleet: Fleet;
@@ -46,7 +46,7 @@ export interface NodeDrainOptions {
   readonly confirm: (nodes: readonly string[], risk?: string) => Promise<void>;
   /** Also deletes pods without a controller. */
   readonly force?: boolean;
-  /** For each node, milliseconds. */
+  /** The timeout per node, in milliseconds. */
   readonly deadlineMs?: Timeout;
 }
 
@@ -76,7 +76,7 @@ export async function drainNodes(
       const done: NodeDrainReport['nodes'][number][] = [];
       for (const name of nodes) {
         done.push({ name, ...(await drainNode(own, kube, name, { deadlineMs, force })) });
-        // From now on the user has cordoned it, not quorate for a change of its own.
+        // From now on the cordon belongs to the user, not to a change by quorate.
         await cordonNode(kube, name);
       }
       return done;
@@ -99,7 +99,7 @@ export async function run(
     ...(timeoutMs === undefined ? {} : { deadlineMs: exactly(timeoutMs) }),
     confirm: (nodes, risk) =>
       risk === undefined
-        ? session.confirm(`Move all pods off ${nodes.join(', ')}?`)
+        ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`)
         : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { warnings: [risk] }),
   });
   return { data: report, text: (theme) => renderDrain(report, theme) };
@@ -111,5 +111,5 @@ export function renderDrain({ nodes, durationMs }: NodeDrainReport, { style, gly
     return `${style.green(glyphs.ok)} drained ${name}: ${count(evicted.length, 'pod')} evicted${waiting}`;
   });
   const undo = `quorate node uncordon ${nodes.map(({ name }) => name).join(' ')}`;
-  return [...lines, `  ${style.dim(formatDuration(durationMs))}  to use them again: ${undo}`].join('\n');
+  return [...lines, `  ${style.dim(formatDuration(durationMs))}  to uncordon: ${undo}`].join('\n');
 }

@@ -17,8 +17,8 @@ export const node: CommandGroup = {
       summary: 'show every node, and whether it is cordoned',
       load: () => import('./list.ts'),
     },
-    { name: 'cordon', summary: 'keep new pods off nodes', load: () => import('./cordon.ts') },
-    { name: 'uncordon', summary: 'let pods onto nodes again', load: () => import('./uncordon.ts') },
-    { name: 'drain', summary: 'move all pods off nodes, and keep new ones off', load: () => import('./drain.ts') },
+    { name: 'cordon', summary: 'mark nodes as unschedulable', load: () => import('./cordon.ts') },
+    { name: 'uncordon', summary: 'mark nodes as schedulable', load: () => import('./uncordon.ts') },
+    { name: 'drain', summary: 'cordon nodes and evict their pods', load: () => import('./drain.ts') },
   ],
 };

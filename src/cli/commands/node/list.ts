@@ -13,7 +13,7 @@ export const command: CommandDefinition = {
     'Lists the nodes of the cluster with roles, kubelet version, readiness, zone and taints, and shows whether you or quorate cordoned a node.',
   examples: [
     ['quorate node list', ''],
-    ['quorate node list -o json', 'as data'],
+    ['quorate node list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

@@ -31,7 +31,7 @@ export async function setScheduling(
   return { verb, nodes };
 }
 
-/** The names, each once. Throws NODE_NOT_FOUND. */
+/** The names without duplicates. Throws NODE_NOT_FOUND. */
 export async function nodesNamed(kube: KubeClient, names: readonly string[]): Promise<readonly string[]> {
   const known = (await readNodes(kube)).map(({ name }) => name);
   const unknown = names.filter((name) => !known.includes(name));

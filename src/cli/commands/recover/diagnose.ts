@@ -22,7 +22,7 @@ import { noteLines } from '../../render/notes.ts';
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Observes machines, etcd members and data, and shows what has failed, how it can tell, and the command that repairs it. Changes nothing. Exits with 6 if it knows the repair, and with 7 if the cluster is unhealthy for another reason.',
+    'Observes machines, etcd members and data, and shows what has failed, the evidence, and the command that repairs it. Changes nothing. Exits with 6 if it knows the repair, and with 7 if the cluster is unhealthy for another reason.',
   examples: [
     ['quorate recover', ''],
     ['quorate recover -o json', 'for a script that alerts someone'],
@@ -39,7 +39,7 @@ export interface Diagnosis extends Examination {
   readonly notes?: readonly Note[];
 }
 
-/** Throws STORE_UNREACHABLE for bare machines whose bucket cannot be read. */
+/** Throws STORE_UNREACHABLE if the machines are empty and the bucket cannot be read. */
 export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<Diagnosis> {
   const fleet = openFleet(ctx, spec, options);
   const observed = await inspect(ctx, fleet);
@@ -49,20 +49,20 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   return { cluster: spec.name, ...(await examine(ctx, fleet, observed)), problems, notes: healthNotes(spec, observed) };
 }
 
-/** Backups in the bucket show that bare machines had a cluster. */
+/** Backups in the bucket show that empty machines once had a cluster. */
 async function lostCluster(ctx: Context, fleet: Fleet): Promise<Situation> {
   if (fleet.spec.etcd.snapshots.s3 === undefined) return noCluster(fleet.spec);
   const { archives, problems } = await listArchives(ctx, fleet);
   const [newest] = archives;
   if (newest !== undefined) {
-    const backups = `the bucket has ${count(archives.length, 'backup')}, the newest of ${newest.label.takenAt}`;
+    const backups = `the bucket has ${count(archives.length, 'backup')}, the newest from ${newest.label.takenAt}`;
     return totalLoss(['no machine is part of a cluster', backups]);
   }
   const unread = problems.find(({ place }) => place === BUCKET);
   if (unread === undefined) return noCluster(fleet.spec);
   throw new QuorateError(
     'STORE_UNREACHABLE',
-    `no machine is part of a cluster, and the bucket, which may have backups of one, cannot be read: ${unread.problem}`,
+    `no machine is part of a cluster, and the bucket cannot be checked for backups: ${unread.problem}`,
     unread.hint === undefined ? {} : { hint: unread.hint },
   );
 }
@@ -72,7 +72,7 @@ function noCluster({ name }: ClusterSpec): Situation {
     id: 'no-cluster',
     title: `cluster ${name} does not exist`,
     found: ['no machine is part of a cluster'],
-    does: 'creates a new, empty cluster; to bring back one that existed: quorate restore FILE',
+    does: 'creates a new, empty cluster; to restore an earlier cluster: quorate restore FILE',
     command: 'quorate up',
   };
 }
@@ -96,8 +96,8 @@ function renderVerdict({ cluster, situations, checks, problems }: Diagnosis, the
     `${style.red(glyphs.failed)} cluster ${cluster} is unhealthy, and no repair is known for it: ${count(problems.length, 'problem')}`,
     ...problems.map(({ title, detail }) => `  ${glyphs.bullet} failed: ${title}: ${detail}`),
     ...checks.map(({ evidence, fix }) => `  ${glyphs.bullet} possible cause: ${evidence}; ${fix}`),
-    `  wait whether it recovers: ${style.cyan('quorate health --wait')}`,
-    `  bring the cluster in line with its file: ${style.cyan('quorate up')}`,
+    `  wait for it to recover: ${style.cyan('quorate health --wait')}`,
+    `  apply the cluster file again: ${style.cyan('quorate up')}`,
   ].join('\n');
 }
 

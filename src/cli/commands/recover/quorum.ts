@@ -6,10 +6,10 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 export const command: CommandDefinition = {
   kind: 'QuorumRecovery',
   description:
-    'For etcd members that are permanently lost. Removes what is left of them, and keeps every write on the disk of the survivor: empty stand-ins on its machine give it a majority until the lost members are removed from etcd. Then new members join, as in cluster.yaml. Asks for the name of the cluster first.',
+    "For etcd members that are permanently lost. Removes what is left of them, and keeps every write on the disk of the survivor: temporary empty members on the survivor's machine restore the quorum until the lost members are removed from etcd. Then new members join, as in cluster.yaml. Asks for the name of the cluster first.",
   examples: [
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3', ''],
-    ['quorate recover quorum --survivor cp1 --lost cp2,cp3 --confirm demo', 'without asking'],
+    ['quorate recover quorum --survivor cp1 --lost cp2,cp3 --confirm demo', 'skip the confirmation'],
   ],
   takes: ['cluster', 'act'],
   options: [

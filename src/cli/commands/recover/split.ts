@@ -9,11 +9,11 @@ export const command: CommandDefinition = {
     'For etcd members that disagree about who is in the cluster. Stops the API servers and etcd members of one side, and moves their data to /var/lib/etcd/removed-…. Writes that only this side accepted are not in the cluster afterwards. Asks for the name of the cluster first.',
   examples: [
     ['quorate recover split --discard cp1', ''],
-    ['quorate recover split --discard cp1 --confirm demo', 'without asking'],
+    ['quorate recover split --discard cp1 --confirm demo', 'skip the confirmation'],
   ],
   takes: ['cluster', 'act'],
   options: [
-    new Option('--discard <machines>', 'all machines of the side to give up: cp1')
+    new Option('--discard <machines>', 'all machines of the side to discard: cp1')
       .argParser((text: string) => text.split(',').filter(Boolean))
       .makeOptionMandatory(),
     new Option('--confirm <name>', 'the name of the cluster, instead of typing it'),

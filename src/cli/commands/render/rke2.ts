@@ -15,15 +15,15 @@ export const command: CommandDefinition = {
     'For people who run RKE2 on the machines of a cluster file. Prints the files, or writes them into a directory and shows the commands to install RKE2 and to join the machines. None of the files can start a second cluster, not even on a reinstalled machine. Contacts no machine.',
   examples: [
     ['quorate render rke2 --dir rke2', 'rke2/cp1/config.yaml and so on, and the commands'],
-    ['quorate render rke2 --dir rke2 --profile cis', 'hardened as the CIS benchmark asks'],
+    ['quorate render rke2 --dir rke2 --profile cis', 'hardened for the CIS benchmark'],
     ['quorate render rke2 --dir rke2 worker3', 'for a machine that joins later'],
     ['quorate render rke2 cp1', 'only print the file of cp1'],
   ],
   takes: ['cluster'],
   arguments: [new Argument('[machine...]', 'names of machines (default: all)')],
   options: [
-    new Option('--dir <directory>', 'write a directory for each machine into this one'),
-    new Option('--profile <profile>', 'harden RKE2; hosts need more settings, which are among the commands').choices(
+    new Option('--dir <directory>', 'write one subdirectory per machine into this directory'),
+    new Option('--profile <profile>', 'harden RKE2; the printed commands include the required host settings').choices(
       PROFILES,
     ),
   ],
@@ -49,8 +49,8 @@ interface RenderOptions {
 }
 
 /**
- * Writes files when there is a `dir`. Only without names, the steps also start the cluster. Throws as rke2Machines, and
- * USAGE if a file cannot be written.
+ * Writes files if `dir` is given. The steps start the cluster only if no names are given. Throws rke2Machines' errors,
+ * and USAGE if a file cannot be written.
  */
 export async function renderRke2(
   spec: ClusterSpec,
@@ -84,7 +84,7 @@ export async function run(
 ): Promise<Result> {
   const made = await renderRke2(await session.spec(), names, options);
   for (const { setting, instead } of made.left)
-    session.ctx.emit('warning', { text: `${setting} is not in these files: RKE2 has it in ${instead}` });
+    session.ctx.emit('warning', { text: `${setting} is not in these files: RKE2 configures it in ${instead}` });
   return { data: made, text: (theme) => renderResult(made, theme, options.dir) };
 }
 

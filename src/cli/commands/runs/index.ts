@@ -7,7 +7,7 @@ export const runs: CommandGroup = {
     'Every command that changes a cluster writes a journal on this host. quorate keeps the newest 200, and never reads them to decide anything.',
   examples: [
     ['quorate runs list', ''],
-    ['quorate runs show', 'the last one'],
+    ['quorate runs show', 'the newest run'],
   ],
   commands: [
     { name: 'list', alias: 'ls', summary: 'list the runs on this host, newest first', load: () => import('./list.ts') },

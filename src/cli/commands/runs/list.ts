@@ -20,7 +20,7 @@ export const command: CommandDefinition = {
   examples: [
     ['quorate runs list', ''],
     ['quorate runs list --cluster demo -n 5', ''],
-    ['quorate runs list -o json', 'as data'],
+    ['quorate runs list -o json', 'as JSON'],
   ],
   options: [...STORED_OPTIONS, new Option('-n, --lines <n>', 'how many').default(DEFAULT_LINES).argParser(parseLines)],
 };

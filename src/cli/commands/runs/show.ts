@@ -13,10 +13,10 @@ export const command: CommandDefinition = {
   description:
     'Shows the phases and steps of a run with times and outcomes, and its errors. The default is the newest run.',
   examples: [
-    ['quorate runs show', 'the last one'],
-    ['quorate runs show 20261120T193000', 'the beginning of its name is enough'],
+    ['quorate runs show', 'the newest run'],
+    ['quorate runs show 20261120T193000', 'a name prefix is enough'],
   ],
-  arguments: [new Argument('[run]', 'its name, as shown by quorate runs list')],
+  arguments: [new Argument('[run]', "the run's name, as shown by quorate runs list")],
   options: STORED_OPTIONS,
 };
 

@@ -15,15 +15,15 @@ import type { Call, CommandDefinition, Result, Session } from '../../command.ts'
 
 export const command: CommandDefinition = {
   kind: 'SecurityCheck',
-  description: `Compares the running cluster with the ${BENCHMARK}: owners and modes of files, flags and configuration of running programs, and objects in the API. Without --section it also checks that the firewall is loaded and that components run with the flags of their manifests. Shows what it found for each control, and how to fix what fails. Changes nothing. The exit code is 7 if a control fails, and 12 if something could not be read. Controls that are yours to decide do not count.`,
+  description: `Compares the running cluster with the ${BENCHMARK}: owners and modes of files, flags and configuration of running components, and objects in the API. Without --section it also checks that the firewall is loaded and that components run with the flags of their manifests. Shows what it found for each control, and how to fix what fails. Changes nothing. The exit code is 7 if a control fails, and 12 if something could not be read. Controls marked as yours to decide do not affect the exit code.`,
   examples: [
     ['quorate security check', 'the whole cluster'],
-    ['quorate security check cp1 w1', 'only what these machines show'],
+    ['quorate security check cp1 w1', 'only these machines'],
     ['quorate security check --section 1.2 5', 'the API server, and policies'],
     ['quorate security check -o json > report.json', 'for an auditor'],
   ],
   takes: ['cluster'],
-  arguments: [new Argument('[machine...]', 'only these machines, without controls of the whole cluster')],
+  arguments: [new Argument('[machine...]', 'only these machines, without cluster-wide controls')],
   options: [new Option('--section <numbers...>', 'only these sections or controls of the benchmark: 1.2 5.2.2')],
 };
 
@@ -65,11 +65,11 @@ export function renderSecurity(report: SecurityReport, theme: Theme): string {
   const code = exitCodeOf(report);
   const paint = code === 0 ? style.green : code === FAMILIES.incomplete ? style.yellow : style.red;
   const more = inForce.filter(({ state }) => state !== 'not-applicable');
-  const beside = more.some(({ state }) => state === 'failed') ? '; a check beside the benchmark failed' : '';
+  const beside = more.some(({ state }) => state === 'failed') ? '; an additional check failed' : '';
   return [
     `${paint(`cluster ${cluster}: ${summary}${beside}`)}  ${style.dim(report.benchmark)}`,
-    ...silent.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} did not answer: ${reason}`)),
-    ...(more.length === 0 ? [] : ['', style.bold('Beside the benchmark'), ...controlLines(more, theme)]),
+    ...silent.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} is unreachable: ${reason}`)),
+    ...(more.length === 0 ? [] : ['', style.bold('Additional checks'), ...controlLines(more, theme)]),
     '',
     renderTable(columns(controls), sectionsOf(controls), theme),
     ...shown.flatMap((state) => [
@@ -104,7 +104,7 @@ function columns(controls: readonly CheckedControl[]): Column<string>[] {
 
 const isOpen = (state: State) => state === 'failed' || state === 'yours' || state === 'unknown';
 
-/** A line for each control. What several have in common is below the last of them. */
+/** One line per control. Details that several controls share follow the last of them. */
 function controlLines(controls: readonly CheckedControl[], theme: Theme): readonly string[] {
   return controls.flatMap((control, index) => {
     const next = controls[index + 1];

@@ -42,7 +42,7 @@ export interface NewToken {
   readonly token: string;
   /** Milliseconds since the Unix epoch. */
   readonly expiresMs: number;
-  /** Run on a machine, it adds it as a worker. */
+  /** The command that joins a machine as a worker. */
   readonly joinCommand: string;
 }
 
@@ -59,7 +59,7 @@ export async function newToken(
   return { id: token.id, token: text, expiresMs, joinCommand: joinCommand(spec, kube, text) };
 }
 
-/** With the hash of the authority, so that no other server can pose as the cluster. */
+/** With the CA certificate hash, so that no other server can pose as the cluster. */
 function joinCommand(spec: ClusterSpec, kube: KubeClient, token: string): string {
   const ca = Buffer.from(kube.config.getCurrentCluster()?.caData ?? '', 'base64').toString();
   const pin = ['--discovery-token-ca-cert-hash', caHash(ca)];
@@ -80,6 +80,8 @@ export async function run({ ctx, spec }: Session, { options }: Call<CreateFlags>
   const made = await newToken(ctx, cluster, kube, wanted);
   ctx.emit('note', { text: `token ${made.id} expires in ${formatDuration(ttl)}; keep it secret` });
   if (printJoinCommand)
-    ctx.emit('note', { text: 'it is for a worker; once the machine has joined, let it reach the others: quorate up' });
+    ctx.emit('note', {
+      text: 'the token is for a worker; after the machine has joined, open the firewalls for it: quorate up',
+    });
   return { data: made, text: () => (printJoinCommand ? made.joinCommand : made.token) };
 }

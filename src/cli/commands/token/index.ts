@@ -4,7 +4,7 @@ export const token: CommandGroup = {
   name: 'token',
   summary: 'manage bootstrap tokens, for machines that you join by hand',
   description:
-    'Bootstrap tokens as kubeadm makes and reads them. You need them only for machines that you join by hand: quorate up gives its nodes certificates.',
+    'Manages kubeadm-compatible bootstrap tokens. You need them only for machines that you join by hand: quorate up gives its nodes certificates.',
   examples: [
     ['quorate token create --print-join-command', 'the command to run on the new machine'],
     ['quorate token list', ''],

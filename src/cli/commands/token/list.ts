@@ -9,10 +9,10 @@ import type { CommandDefinition, Result, Session } from '../../command.ts';
 export const command: CommandDefinition = {
   kind: 'TokenList',
   description:
-    'Lists the bootstrap tokens of the cluster with ID, expiry, usages and description, also those that kubeadm made.',
+    'Lists the bootstrap tokens of the cluster with ID, expiry, usages and description, including tokens that kubeadm created.',
   examples: [
     ['quorate token list', ''],
-    ['quorate token list -o json', 'as data'],
+    ['quorate token list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

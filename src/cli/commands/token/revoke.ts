@@ -44,7 +44,7 @@ function idOf(ctx: Context, token: string): string {
   if (secret !== undefined) ctx.redactor.add(secret);
   if (id !== undefined) return id;
   throw new QuorateError('USAGE', 'this is not a bootstrap token', {
-    hint: 'pass its ID (six of a-z and 0-9), as shown by quorate token list',
+    hint: 'pass its ID (six characters of a-z and 0-9), as shown by quorate token list',
   });
 }
 

@@ -64,7 +64,7 @@ export function drillWords(
 
 /** `1204 operations, 3 failed; api-write-new has not worked for 1.2 s`. */
 export function probeWords({ operations, failed, silent }: NonNullable<RunningDrill['probes']>): string {
-  const outages = silent.map(({ series, sinceMs }) => `${series} has not worked for ${formatDuration(sinceMs)}`);
+  const outages = silent.map(({ series, sinceMs }) => `${series} has been failing for ${formatDuration(sinceMs)}`);
   return [`${count(operations, 'operation')}, ${failed} failed`, ...outages].join('; ');
 }
 

@@ -27,10 +27,10 @@ import {
 export const command: CommandDefinition = {
   kind: 'EtcdAlarmsCleared',
   description:
-    'For NOSPACE: deletes all old revisions, defragments every member one at a time while etcd keeps its quorum, clears the alarm, and writes and deletes a key to prove that writes work. CORRUPT is refused, because such a member needs new data: quorate etcd member replace.',
+    'For NOSPACE: deletes all old revisions, defragments every member one at a time while etcd keeps its quorum, disarms the alarm, and writes and deletes a key to prove that writes work. CORRUPT is refused, because a corrupt member must be replaced: quorate etcd member replace.',
   examples: [
-    ['quorate etcd alarms clear', 'show what it would do, and ask'],
-    ['quorate etcd alarms clear --yes', 'without asking'],
+    ['quorate etcd alarms clear', 'show the plan, and ask'],
+    ['quorate etcd alarms clear --yes', 'skip the confirmation'],
   ],
   takes: ['cluster', 'act'],
 };
@@ -47,7 +47,7 @@ export interface ClearReport {
   readonly durationMs: number;
 }
 
-/** Throws ETCD_ALARMED for CORRUPT and when the alarm comes back, ETCD_UNAVAILABLE, and as changeCluster. */
+/** Throws ETCD_ALARMED for CORRUPT and when the alarm comes back, ETCD_UNAVAILABLE, and changeCluster's errors. */
 export function clearAlarms(ctx: Context, spec: ClusterSpec, options: ChangeOptions): Promise<ClearReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'etcd alarms clear' }, async ({ apply }) => {
     const etcd = await openEtcd(ctx, spec, options);
@@ -70,18 +70,18 @@ export function clearAlarms(ctx: Context, spec: ClusterSpec, options: ChangeOpti
 /** Also clears the alarms of members that have left. */
 export const clearAlarmsPhase: Phase<Compacted | Defragmented | undefined> = {
   id: 'clear-alarms',
-  title: 'Clear the alarms of etcd',
+  title: 'Clear etcd alarms',
   needs: ['etcd', 'kube'],
   plan: (spec, observed) => {
     const { alarms, members } = clusterView(spec, observed);
     refuseCorrupt(members);
     if (alarms.length === 0) return [];
-    const whose = alarms.map(({ alarm, memberId, member }) => `${alarm} of ${member ?? `${memberId}, which has left`}`);
+    const whose = alarms.map(({ alarm, memberId, member }) => `${alarm} on ${member ?? `${memberId}, which has left`}`);
     if (!isFull(alarms)) return [disarmStep(whose.join(', '))];
     const { machines } = chooseToDefrag(spec, observed, [], true);
     return [
       ...compactSteps(observed, 0),
-      ...defragSteps(machines, 'its quota is used up'),
+      ...defragSteps(machines, 'the database has reached its quota'),
       disarmStep(whose.join(', ')),
     ];
   },
@@ -95,7 +95,7 @@ function refuseCorrupt(members: ClusterView['members']): void {
   const names = members.filter(({ alarms }) => alarms.includes('CORRUPT')).map(({ name }) => name);
   if (names.length === 0) return;
   throw new QuorateError('ETCD_ALARMED', `CORRUPT: the data of ${names.join(', ')} differs from the other members`, {
-    hint: `give it new data: quorate etcd member replace ${names[0]}`,
+    hint: `replace the member: quorate etcd member replace ${names[0]}`,
     data: { members: names },
   });
 }
@@ -112,8 +112,8 @@ function disarmStep(why: string): Step<undefined> {
       await checkWrite(ctx, via);
       const { alarms } = clusterView(tools.fleet.spec, { etcd: await readEtcd(ctx, [via]) });
       if (alarms.length === 0) return undefined;
-      throw new QuorateError('ETCD_ALARMED', `raised again at once: ${alarms.map(({ alarm }) => alarm).join(', ')}`, {
-        hint: 'the data in use fills the quota (see quorate etcd status): delete some of it, then run the same command again',
+      throw new QuorateError('ETCD_ALARMED', `etcd raised ${alarms.map(({ alarm }) => alarm).join(', ')} again`, {
+        hint: 'live data fills the quota (see quorate etcd status): delete some objects, then run the same command again',
       });
     },
   };

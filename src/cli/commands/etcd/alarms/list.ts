@@ -6,10 +6,10 @@ import { renderAlarms } from '../../../screens/etcd-alarms.ts';
 
 export const command: CommandDefinition = {
   kind: 'EtcdAlarmList',
-  description: 'Lists the alarms of etcd, each with its member and the command that helps.',
+  description: 'Lists etcd alarms, each with its member and the command that fixes it.',
   examples: [
     ['quorate etcd alarms list', ''],
-    ['quorate etcd alarms list -o json', 'as data'],
+    ['quorate etcd alarms list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

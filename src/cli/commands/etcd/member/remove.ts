@@ -15,15 +15,15 @@ import type { Call, CommandDefinition, Result, Session } from '../../../command.
 export const command: CommandDefinition = {
   kind: 'EtcdMemberRemoval',
   description:
-    'Removes a member that is left over from a lost machine, or a learner that is stuck, if etcd keeps its quorum without it. A voter whose machine is in cluster.yaml is refused without --force, because its API server could not serve; the next apply would add it again.',
+    'Removes a member that is left over from a lost machine, or a learner that is stuck, if etcd keeps its quorum without it. Removing a voter whose machine is in cluster.yaml needs --force, because its API server could not serve; the next apply would add it again.',
   examples: [
     ['quorate etcd member remove 8e9e05c52164694d', 'by its ID'],
     ['quorate etcd member remove 10.87.0.14', 'by its address: a learner that never started has no name'],
     ['quorate etcd member remove cp2 --force', 'although its machine is in cluster.yaml'],
   ],
   takes: ['cluster', 'act'],
-  arguments: [new Argument('<member>', 'its name, ID or address, as shown by quorate etcd members')],
-  options: [new Option('--force', 'also a voter whose machine is in cluster.yaml')],
+  arguments: [new Argument('<member>', 'member name, ID or address, as shown by quorate etcd members')],
+  options: [new Option('--force', 'remove a voter even if its machine is in cluster.yaml')],
 };
 
 export interface RemovalReport {
@@ -34,7 +34,7 @@ export interface RemovalReport {
   readonly durationMs: number;
 }
 
-/** Throws ETCD_MEMBER_NOT_FOUND, ETCD_MEMBER_IN_USE, ETCD_UNAVAILABLE, and as changeCluster. */
+/** Throws ETCD_MEMBER_NOT_FOUND, ETCD_MEMBER_IN_USE, ETCD_UNAVAILABLE, and changeCluster's errors. */
 export function removeMember(
   ctx: Context,
   spec: ClusterSpec,
@@ -54,8 +54,8 @@ export function removeMember(
 export function refuseInUse(spec: ClusterSpec, { id, machine, isLearner }: MemberView): void {
   if (machine === undefined || isLearner || !spec.machines.includes(machine)) return;
   const { name } = machine;
-  throw new QuorateError('ETCD_MEMBER_IN_USE', `${name} is in cluster.yaml, and cannot serve without its member`, {
-    hint: `for new data: quorate etcd member replace ${name}; for a new machine: quorate machine replace ${name}; to remove the machine, delete it from cluster.yaml and run quorate up`,
+  throw new QuorateError('ETCD_MEMBER_IN_USE', `${name} is in cluster.yaml, and cannot serve without its etcd member`, {
+    hint: `to replace the member: quorate etcd member replace ${name}; to replace the machine: quorate machine replace ${name}; to remove the machine, delete it from cluster.yaml and run quorate up`,
     data: { machine: name, member: id },
   });
 }

@@ -13,16 +13,16 @@ import type { Call, CommandDefinition, Result, Session } from '../../../command.
 export const command: CommandDefinition = {
   kind: 'EtcdMemberReplace',
   description:
-    'For a member whose data is lost or damaged, whose process crashes, or which is stuck as a learner. Its API server stops after clients have moved to the others, the old member leaves etcd if the quorum allows it, and its data is moved aside (/var/lib/etcd/removed-…; the newest copy is kept). Then a new member joins as a learner, catches up and gets its vote. For a machine that is permanently lost, use quorate machine replace.',
+    'For a member whose data is lost or damaged, whose process crashes, or which is stuck as a learner. Its API server stops after clients have moved to the others, the old member leaves etcd if the quorum allows it, and its data is moved aside (/var/lib/etcd/removed-…; the newest copy is kept). Then a new member joins as a learner, catches up and is promoted. For a machine that is permanently lost, use quorate machine replace.',
   examples: [
-    ['quorate etcd member replace cp2', 'show what it would do, and ask'],
-    ['quorate etcd member replace cp2 --yes', 'without asking'],
+    ['quorate etcd member replace cp2', 'show the plan, and ask'],
+    ['quorate etcd member replace cp2 --yes', 'skip the confirmation'],
   ],
   takes: ['cluster', 'act'],
-  arguments: [new Argument('<machine>', 'the name of its machine')],
+  arguments: [new Argument('<machine>', 'the machine that runs the member')],
 };
 
-/** Throws MACHINE_NOT_FOUND, ETCD_MEMBER_NOT_FOUND, MACHINE_UNREACHABLE, ETCD_UNAVAILABLE, and as changeCluster. */
+/** Throws MACHINE_NOT_FOUND, ETCD_MEMBER_NOT_FOUND, MACHINE_UNREACHABLE, ETCD_UNAVAILABLE, and like changeCluster. */
 export function replaceMemberOf(
   ctx: Context,
   spec: ClusterSpec,
@@ -34,10 +34,10 @@ export function replaceMemberOf(
     etcd.fleet.machine(name);
     const machine = spec.machines.find((candidate) => candidate.name === name);
     if (machine === undefined || !carriesEtcd(spec, machine)) {
-      throw new QuorateError('ETCD_MEMBER_NOT_FOUND', `${name} has no member of etcd by cluster.yaml`);
+      throw new QuorateError('ETCD_MEMBER_NOT_FOUND', `${name} is not an etcd member in cluster.yaml`);
     }
     if (etcd.observed.machines[name]?.facts === undefined) {
-      throw new QuorateError('MACHINE_UNREACHABLE', `${name} does not answer, so its member cannot get new data`, {
+      throw new QuorateError('MACHINE_UNREACHABLE', `${name} is unreachable, so its etcd member cannot be replaced`, {
         hint: `start it: quorate machine start ${name}; if it is permanently lost: quorate machine replace ${name}`,
         data: { machine: name },
       });

@@ -6,7 +6,7 @@ import type { Call, CommandDefinition, Result, Session } from '../../../command.
 export const command: CommandDefinition = {
   kind: 'SnapshotFetch',
   description:
-    'Copies a backup and its label to this host, from the first place that has it undamaged: the control plane that made it, another one, or the bucket. The bucket alone is enough, even if all machines are lost.',
+    'Copies a backup and its label to this host, from the first location with an intact copy: the control plane that made it, another control plane, or the bucket. The bucket alone is enough, even if all machines are lost.',
   examples: [
     ['quorate etcd snapshot fetch latest', 'into this directory'],
     ['quorate etcd snapshot fetch demo-20261121T114500Z-cp1 --to /srv/backups', ''],

@@ -10,10 +10,10 @@ import { problemLines } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotList',
   description:
-    'Lists the backups on control planes and in the bucket, the newest first, and names places that cannot be reached. Needs no key. Exits with 12 if it finds no backup and could not reach every place.',
+    'Lists the backups on control planes and in the bucket, the newest first, and names unreachable locations. Needs no key. Exits with 12 if it finds no backup and could not reach every location.',
   examples: [
     ['quorate etcd snapshot list', ''],
-    ['quorate etcd snapshot list -o json', 'as data'],
+    ['quorate etcd snapshot list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

@@ -10,7 +10,7 @@ import { problemLines } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotPrune',
   description:
-    'Removes backups from control planes and the bucket: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest one with a correct checksum and the newest one in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every place.',
+    'Removes backups from control planes and the bucket: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest with a correct checksum and the newest in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every location.',
   examples: [
     ['quorate etcd snapshot prune', 'according to the retention in cluster.yaml'],
     ['quorate etcd snapshot prune --older-than 7d', ''],
@@ -19,7 +19,7 @@ export const command: CommandDefinition = {
   takes: ['cluster', 'act'],
   options: [
     new Option('--older-than <age>', 'remove backups older than this: 12h, 7d, 4w').argParser(parseAge),
-    new Option('--keep <n>', 'how many of the newest to keep').argParser(parseKeep),
+    new Option('--keep <n>', 'how many of the newest backups to keep').argParser(parseKeep),
   ],
 };
 
@@ -62,7 +62,7 @@ export async function run(session: Session, { options: { olderThan, keep } }: Ca
 function render({ removed, kept, problems }: PruneReport, theme: Theme): string {
   const { style, glyphs } = theme;
   const what = removed.length === 0 ? 'nothing to remove' : `removed ${removed.join(', ')}`;
-  const where = problems.length === 0 ? '' : ' in the places that answer';
+  const where = problems.length === 0 ? '' : ' in the reachable locations';
   return [
     `${style.green(glyphs.ok)} ${what}; ${count(kept, 'backup')} left${where}`,
     ...problemLines(problems, theme),

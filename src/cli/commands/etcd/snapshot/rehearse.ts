@@ -10,9 +10,9 @@ import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotRehearsal',
   description:
-    "Restores a backup into an etcd and an API server on this host, reachable only from here. Compares keys, revisions and etcd's own hash with those of the cluster, reads objects and Secrets through the API, and removes everything again. Shows how long a restore takes and how old the data would be, and records the result for quorate status. It never asks, so a timer can run it. Exits with 8 if a check fails, and with 3 if this host lacks disk space or memory for it. The cluster is not touched. Needs about 1 GB of memory and three times the snapshot's size of disk.",
+    "Restores a backup into a temporary etcd and API server that only this host can reach. Compares keys, revisions and etcd's own hash with those of the cluster, reads objects and Secrets through the API, and cleans up. Shows how long a restore takes and how old the data would be, and records the result for quorate status. It never asks, so a timer can run it. Exits with 8 if a check fails, and with 3 if this host lacks disk space or memory for it. The cluster is not touched. Needs about 1 GB of memory and three times the snapshot's size in disk space.",
   examples: [
-    ['quorate etcd snapshot rehearse', 'the newest one'],
+    ['quorate etcd snapshot rehearse', 'the newest backup'],
     ['quorate etcd snapshot rehearse ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster', 'act'],
@@ -34,7 +34,7 @@ function render(report: RehearsalReport, theme: Theme): string {
       ? style.green(`${glyphs.ok} ${archive} can restore the cluster`)
       : style.red(`${glyphs.failed} ${archive} cannot restore the cluster`);
   const time =
-    restoreMs === undefined ? 'no API server answered' : `the API server answered after ${formatDuration(restoreMs)}`;
+    restoreMs === undefined ? 'no API server responded' : `the API server responded after ${formatDuration(restoreMs)}`;
   return [
     renderConditions(conditions, theme),
     '',

@@ -16,8 +16,8 @@ export const command: CommandDefinition = {
   ],
   takes: ['cluster', 'act'],
   options: [
-    new Option('--machine <name>', 'the control plane that makes it'),
-    new Option('--to <dir>', 'also copy it to this directory'),
+    new Option('--machine <name>', 'the control plane that takes the backup'),
+    new Option('--to <dir>', 'also copy the backup to this directory'),
   ],
 };
 

@@ -14,10 +14,13 @@ const WHICH = 'a name from quorate etcd snapshot list, a file on this host, or l
 export const BACKUP = new Argument('[backup]', WHICH).default('latest');
 export const ARCHIVE = new Argument('<archive>', WHICH);
 
-/** A backup is opened with keys, and with programs of its versions. */
+/** Reading a backup needs keys, and binaries of the backup's versions. */
 export const OPEN_OPTIONS = [
-  new Option('--identity <file>', 'private key that opens backups (default: the one on this host)'),
-  new Option('--passphrase-file <file>', 'passphrase of a locked identity: that of --identity, else the one in labels'),
+  new Option('--identity <file>', 'private key that decrypts backups (default: the key on this host)'),
+  new Option(
+    '--passphrase-file <file>',
+    "passphrase for the --identity key, or else for the key in the backup's label",
+  ),
   ...BUNDLE_OPTIONS,
 ];
 
@@ -41,9 +44,9 @@ export function problemLines(problems: readonly StoreProblem[], { style, glyphs 
   ]);
 }
 
-/** Exit code 10 says that a backup is damaged, so a binary that cannot be obtained must not have it. */
+/** Exit code 10 means a damaged backup, so an unavailable binary must not use that code. */
 export function refuseWithoutEtcdutl({ code, family, message, hint }: ErrorData): void {
   if (family !== 'artifact' || code === 'ARCHIVE_DAMAGED') return;
-  const text = `the backup was not checked: etcdutl, which reads it, is unavailable\n${message}`;
+  const text = `the backup was not checked: etcdutl is unavailable\n${message}`;
   throw new QuorateError('HOST_TOOL_MISSING', text, { hint });
 }

@@ -8,9 +8,9 @@ import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, refuseWithoutEtcdutl
 export const command: CommandDefinition = {
   kind: 'SnapshotStatus',
   description:
-    'Shows when and where a backup was made, its versions, revision and number of objects, where it is stored, and who can open it. Needs a key only for a file without its label.',
+    'Shows when and where a backup was made, its versions, revision and number of objects, where it is stored, and who can decrypt it. Needs a key only for a file without its label.',
   examples: [
-    ['quorate etcd snapshot status', 'the newest one'],
+    ['quorate etcd snapshot status', 'the newest backup'],
     ['quorate etcd snapshot status demo-20261121T114500Z-cp1', ''],
   ],
   takes: ['cluster'],

@@ -9,10 +9,10 @@ import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, problemLines, refuse
 export const command: CommandDefinition = {
   kind: 'SnapshotVerify',
   description:
-    'Opens a backup and checks all of it: encryption, label, every file, cluster, etcd version and the snapshot itself. Exits with 0 if it is undamaged, 10 if it is damaged, and 3 without a key or etcdutl, or for another cluster or version. With --all it exits with 12 if a place or a copy cannot be read. To prove that it can restore the cluster, use rehearse.',
+    'Decrypts a backup and checks its encryption, label, every file, cluster, etcd version and the snapshot itself. Exits with 0 if it is intact, 10 if it is damaged, and 3 without a key or etcdutl, or for another cluster or version. With --all it exits with 12 if a location or a copy cannot be read. To prove that it can restore the cluster, use rehearse.',
   examples: [
-    ['quorate etcd snapshot verify', 'the newest one'],
-    ['quorate etcd snapshot verify --all', 'every one that can be reached'],
+    ['quorate etcd snapshot verify', 'the newest backup'],
+    ['quorate etcd snapshot verify --all', 'every reachable backup'],
     ['quorate etcd snapshot verify ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster'],
@@ -29,7 +29,7 @@ export async function run(session: Session, { args, options }: Call<VerifyFlags,
   return { data: { ...report, ok: exitCode === 0 }, text: (theme) => render(report, theme), exitCode };
 }
 
-/** Damage counts before what could not be checked. Throws HOST_TOOL_MISSING. */
+/** Damage takes precedence over backups that could not be checked. Throws HOST_TOOL_MISSING. */
 export function exitCodeOf({ archives, problems }: VerifyReport): number {
   const errors = archives.flatMap(({ error }) => error ?? []);
   if (errors.some(isDamage)) return FAMILIES.artifact;
@@ -44,7 +44,7 @@ function render({ archives, problems }: VerifyReport, theme: Theme): string {
   const { style, glyphs } = theme;
   const line = ({ name, ok, meta, error, durationMs }: Verification) =>
     ok
-      ? `${style.green(glyphs.ok)} ${name} is undamaged  ${style.dim(`revision ${meta?.revision}, ${formatDuration(durationMs)}`)}`
+      ? `${style.green(glyphs.ok)} ${name} is intact  ${style.dim(`revision ${meta?.revision}, ${formatDuration(durationMs)}`)}`
       : `${style.red(glyphs.failed)} ${name}${isDamage(error) ? '' : ' was not checked'}: ${error?.message}  ${style.dim(error?.code ?? '')}`;
   return [...archives.map(line), ...problemLines(problems, theme)].join('\n');
 }

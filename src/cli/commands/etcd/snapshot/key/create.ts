@@ -7,13 +7,13 @@ import type { Call, CommandDefinition, Result, Session } from '../../../../comma
 export const command: CommandDefinition = {
   kind: 'SnapshotKeyCreation',
   description:
-    'If no key on this host opens the backups, makes one, and adds its public half to the control planes. With a passphrase, every new backup contains the key, locked with it. Existing backups do not change.',
+    'If no key on this host decrypts the backups, creates a key and adds its public key to the control planes. With a passphrase, every new backup contains the private key, encrypted with that passphrase. Existing backups do not change.',
   examples: [
     ['quorate etcd snapshot key create', ''],
     ['quorate etcd snapshot key create --passphrase-file pass.txt', ''],
   ],
   takes: ['cluster', 'act'],
-  options: [new Option('--passphrase-file <file>', 'lock the key with this passphrase, and add it to every backup')],
+  options: [new Option('--passphrase-file <file>', 'encrypt the key with this passphrase, and add it to every backup')],
 };
 
 export async function run(
@@ -22,7 +22,7 @@ export async function run(
 ): Promise<Result> {
   const { ctx } = session;
   const spec = await session.spec();
-  await session.confirm(`Change who can open new backups of ${spec.name}?`);
+  await session.confirm(`Change who can decrypt new backups of ${spec.name}?`);
   const passphrase = passphraseFile === undefined ? undefined : await readPassphrase(ctx, passphraseFile);
   const report = await setBackupKey(ctx, spec, passphrase === undefined ? {} : { passphrase });
   return { data: report, text: (theme) => render(report, theme) };
@@ -32,8 +32,8 @@ function render(report: BackupKeyReport, { style, glyphs }: Theme): string {
   const { recipients, identityPath, isLocked, machines, skipped } = report;
   return [
     `${style.green(glyphs.ok)} new backups are encrypted for ${recipients.join(', ')}`,
-    `  the private key is in ${identityPath}: keep a copy in another place`,
-    ...(isLocked ? ['  every new backup contains it, locked with the passphrase'] : []),
+    `  the private key is in ${identityPath}: keep a copy elsewhere`,
+    ...(isLocked ? ['  every new backup contains the key, encrypted with the passphrase'] : []),
     `  updated: ${machines.join(', ')}${skipped.length === 0 ? '' : `; not reached: ${skipped.join(', ')}`}`,
   ].join('\n');
 }

@@ -6,7 +6,7 @@ import type { Call, CommandDefinition, Result, Session } from '../../../../comma
 export const command: CommandDefinition = {
   kind: 'SnapshotKeyExport',
   description:
-    'Copies the private key that opens the backups to a new file. Keep it in another place than this host. With the key and a backup, anyone can read everything in the cluster, including Secrets. To restore with the copy: quorate restore BACKUP --identity FILE.',
+    'Copies the private key that decrypts the backups to a new file. Store the copy away from this host. With the key and a backup, anyone can read everything in the cluster, including Secrets. To restore with the copy: quorate restore BACKUP --identity FILE.',
   examples: [
     ['quorate etcd snapshot key export /media/usb/prod.agekey', ''],
     ['quorate -f prod.yaml etcd snapshot key export prod.agekey', 'then move it into a password manager'],
@@ -22,6 +22,6 @@ export async function run(session: Session, { args }: Call<object, [string]>): P
   return {
     data: { cluster: name, path },
     text: ({ style, glyphs }) =>
-      `${style.green(glyphs.ok)} ${path} opens the backups of ${name}: keep it in another place than this host`,
+      `${style.green(glyphs.ok)} ${path} decrypts the backups of ${name}: store it away from this host`,
   };
 }

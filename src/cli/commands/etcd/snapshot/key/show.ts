@@ -5,7 +5,7 @@ import type { CommandDefinition, Result, Session } from '../../../../command.ts'
 export const command: CommandDefinition = {
   kind: 'SnapshotKey',
   description:
-    'Shows the public keys that backups are encrypted for, where the private keys are on this host, and whether backups contain one behind a passphrase. Shows no secret.',
+    'Shows the public keys that backups are encrypted for, where the private keys are on this host, and whether backups contain a passphrase-protected key. Shows no secret.',
   examples: [['quorate etcd snapshot key show', '']],
   takes: ['cluster'],
 };
@@ -20,14 +20,15 @@ function render(report: KeyReport, { style, glyphs }: Theme): string {
   const rows = recipients.map(
     ({ recipient, isHere }) => `  ${recipient}${isHere ? style.green('  its private key is on this host') : ''}`,
   );
-  const none = isLocked === undefined ? '  unknown: no control plane answers' : '  none yet: quorate up makes one';
+  const none =
+    isLocked === undefined ? '  unknown: no control plane is reachable' : '  none yet: quorate up creates a key';
   const canOpen = recipients.length === 0 || recipients.some(({ isHere }) => isHere);
-  const locked = isLocked ? 'yes, every backup contains the locked key' : 'no';
+  const locked = isLocked ? 'yes, every backup contains the encrypted key' : 'no';
   return [
     `Public keys (${source}):`,
     ...(rows.length === 0 ? [none] : rows),
     `Private keys on this host: ${identities === 0 ? `none at ${identityPath}` : `${identities} in ${identityPath}`}`,
     ...(isLocked === undefined ? [] : [`With a passphrase: ${locked}`]),
-    ...(canOpen ? [] : [style.yellow(`${glyphs.warning} this host cannot open the backups of ${cluster}`)]),
+    ...(canOpen ? [] : [style.yellow(`${glyphs.warning} this host cannot decrypt the backups of ${cluster}`)]),
   ].join('\n');
 }
