@@ -7,7 +7,7 @@ const namesIn = (stdout: string) =>
   );
 
 describe('quorate artifacts', () => {
-  it('lists those that are named, whatever they are for', async () => {
+  it('lists the named artifacts, whatever their purpose', async () => {
     const { stdout } = await cli(['artifacts', 'list', 'agnhost', 'prometheus', 'kubelet', '-o', 'json']);
     expect(namesIn(stdout)).toEqual(['kubelet', 'prometheus', 'agnhost']);
   });

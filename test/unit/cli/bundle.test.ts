@@ -11,7 +11,7 @@ const launcher = join(dir, 'package', 'quorate');
 const bundle = join(dir, 'package', 'dist', 'package', 'quorate.js');
 const env = { LANG: 'C.UTF-8', QUORATE_STATE_DIR: join(dir, 'state'), QUORATE_CACHE_DIR: join(dir, 'cache') };
 
-/** Two of the same spelling are two mistakes: ten in all. */
+/** A repeated misspelling counts twice: ten mistakes in all. */
 const TEN_MISTAKES = `apiVersion: quorate/v1
 kind: Klaster
 metadata:
@@ -115,7 +115,7 @@ describe('the npm package', () => {
 });
 
 describe('the bundled CLI', () => {
-  it('tells its version and the commit that it was built from', async () => {
+  it('prints its version and the commit that it was built from', async () => {
     const { exitCode, stdout } = await quorate('version', '-o', 'json');
     const { stdout: head } = await execa('git', ['rev-parse', 'HEAD']);
     expect(exitCode).toBe(0);
@@ -154,7 +154,7 @@ describe('the bundled CLI', () => {
     expect(error.data.problems.length).toBeGreaterThanOrEqual(10);
   });
 
-  it('ends quietly when its reader goes away', async () => {
+  it('exits quietly when its output pipe closes', async () => {
     const child = spawn('sh', ['-c', '"$0" --help | head -1', launcher], { env: { ...process.env, ...env } });
     const stderr: string[] = [];
     child.stderr.on('data', (chunk) => stderr.push(String(chunk)));
@@ -162,9 +162,9 @@ describe('the bundled CLI', () => {
     expect(stderr.join('')).toBe('');
   });
 
-  it('stops in order on Ctrl-C, with the exit code of an interrupted program', async () => {
+  it('stops gracefully on Ctrl-C, with the exit code of an interrupted program', async () => {
     const running = execa(launcher, ['doctor', '--debug'], { reject: false, env, cwd: dir });
-    // The first command that it tells of: it is at work, and a measurement of the disk is still to come.
+    // After the first logged command, doctor is running and has yet to measure the disk.
     running.stderr.once('data', () => running.kill('SIGINT'));
     const { exitCode, stderr } = await running;
     expect(exitCode).toBe(130);
@@ -186,7 +186,7 @@ describe('the bundled CLI', () => {
     expect(await running).toMatchObject({ exitCode: 130, stdout: 'kubelet: one', stderr: '' });
   });
 
-  it('leaves the heavy parts alone until they are needed', async () => {
+  it('loads heavy modules only when they are needed', async () => {
     const script = `const before = process.memoryUsage().rss; process.argv = ['node', 'quorate', 'version'];
       process.on('exit', () => { process.stderr.write(String(Math.round((process.memoryUsage().rss - before) / 1e6))); });
       await import(${JSON.stringify(bundle)});`;

@@ -20,7 +20,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-it('takes ./cluster.yaml, and the demo where it is named or nothing else is there', async () => {
+it('uses ./cluster.yaml, or the demo if it is named or there is no file', async () => {
   const nameOf = async (options: Parameters<typeof findSpec>[0]) => (await findSpec(options)).spec.name;
   expect(await nameOf({})).toBe('demo');
   await writeFile('cluster.yaml', renderClusterYaml({ name: 'lab' }));
@@ -29,7 +29,7 @@ it('takes ./cluster.yaml, and the demo where it is named or nothing else is ther
   await expect(findSpec({ cluster: 'other' })).rejects.toMatchObject({ code: 'CLUSTER_NOT_FOUND' });
 });
 
-it('does not take the demo for a link that leads nowhere', async () => {
+it('does not fall back to the demo for a broken link', async () => {
   await symlink('../prod/cluster.yaml', 'cluster.yaml');
   await expect(findSpec({})).rejects.toMatchObject({
     code: 'SPEC_NOT_FOUND',

@@ -54,7 +54,7 @@ const reportOf = ({ manifest: own }: StoredRun, verdict: Verdict) =>
     summarize: sumUp,
   });
 
-/** A run whose repetitions ended without a history: nothing can be told of them. */
+/** A run whose repetitions ended without a history: their verdict is unknown. */
 async function storeUnknown(): Promise<StoredRun> {
   const run = await createRun(manifest);
   const repetitions = [{ repetition: 1, seed: 1, history: 'api-server-kill-1.ndjson', error: 'cp2: no answer' }];
@@ -63,29 +63,29 @@ async function storeUnknown(): Promise<StoredRun> {
   return { ...run, manifest: whole };
 }
 
-describe('a wrong quorate drill', () => {
+describe('an invalid drill command', () => {
   it.each([
     ['no scenario', ['run'], 'no scenario is named'],
     ['an unknown scenario', ['run', 'no-such-drill'], 'there is no scenario "no-such-drill"'],
-    ['a repetition of none', ['run', '--repeat', '0'], '"0" is not a number of repetitions'],
-    ['a seed that is none', ['run', '--seed', '4294967296'], '"4294967296" is not a seed'],
+    ['zero repetitions', ['run', '--repeat', '0'], '"0" is not a number of repetitions'],
+    ['an invalid seed', ['run', '--seed', '4294967296'], '"4294967296" is not a seed'],
     ['an unknown family', ['run', '--family', 'etcd,plumbing'], 'plumbing'],
     ['an unknown scenario to show', ['show', 'no-such-drill'], 'there is no scenario "no-such-drill"'],
     ['a missing run', ['check'], "missing required argument 'drill-run'"],
-  ])('%s ends with 2 before anything is touched', async (_name, argv, text) => {
+  ])('%s exits with 2 before anything is touched', async (_name, argv, text) => {
     const { exitCode, stdout, stderr } = await cli(['drill', ...argv]);
     expect([exitCode, stdout]).toEqual([2, '']);
     if (!argv.includes('--family')) expect(stderr).toContain(text);
   });
 
-  it('asks for a run that is not there', async () => {
+  it('reports a run that does not exist', async () => {
     const { exitCode, stdout } = await cli(['drill', 'report', '-o', 'json']);
     expect([exitCode, JSON.parse(stdout).error.code]).toEqual([3, 'DRILL_RUN_NOT_FOUND']);
   });
 });
 
 describe('quorate drill check and report', () => {
-  it('end with 9 when it cannot be told, as one document', async () => {
+  it('exit with 9 for an unknown verdict, and print one document', async () => {
     const { manifest: own } = await storeUnknown();
     const check = await cli(['drill', 'check', 'latest', '-o', 'json']);
     const document = JSON.parse(check.stdout);
@@ -98,7 +98,7 @@ describe('quorate drill check and report', () => {
     expect(document.scenarios[0].runs[0]).toMatchObject({ error: 'cp2: no answer', verdict: 'unknown' });
   });
 
-  it('leave the repetition out that goes on while its operator lives, and say that it does', async () => {
+  it('omit a repetition that is still running, and say so', async () => {
     const run = await createRun({ ...manifest, repeat: 3, operator: await processIdentity(process.pid) });
     const repetitions = [1, 2].map((repetition) => ({
       repetition,
@@ -141,7 +141,7 @@ describe('a report that cannot be written', () => {
     ['--junit', tmpdir(), 'it is a directory', 'name a file that you can write'],
     ['--html', '', 'it is not the name of a file', 'name a file that you can write'],
     ['--junit', '/dev/null/x.xml', 'a part of its path is not a directory', 'name a file that you can write'],
-  ])('ends %s %s before anything is asked or broken', async (option, path, reason, hint) => {
+  ])('fails %s %s before any prompt or fault', async (option, path, reason, hint) => {
     for (const argv of [['run', 'api-server-kill', '--yes'], ['report']]) {
       const { exitCode, stdout } = await cli(['drill', ...argv, option, path, '-o', 'json']);
       const { error } = JSON.parse(stdout);
@@ -150,7 +150,7 @@ describe('a report that cannot be written', () => {
     }
   });
 
-  it('is a warning once the drill is over, with the way to have it all the same', async () => {
+  it('is a warning once the drill is over, with the command to write the report again', async () => {
     const run = await createRun(manifest);
     const { events, emit } = recordingContext();
     const lost = join(dir, 'gone', 'x.html');
@@ -178,7 +178,7 @@ describe('quorate drill list', () => {
 });
 
 describe('quorate drill report of one cluster', () => {
-  it('means the newest run of the file, whatever was drilled since', async () => {
+  it('shows the newest run of that cluster, whatever was drilled since', async () => {
     const file = join(dir, 'other.yaml');
     await cli(['init', '--name', 'other', '-f', file]);
     const { manifest: own } = await createRun({
@@ -202,7 +202,7 @@ describe('results of drills', () => {
     expect((['pass', 'fail', 'unknown'] as const).map(exitCodeOf)).toEqual([0, 8, 9]);
   });
 
-  it('say what may be taken away before it is asked for', () => {
+  it('show the possible impact before the confirmatione it is asked for', () => {
     const radius = blastRadius(
       makeSpec(),
       [
@@ -220,13 +220,13 @@ describe('results of drills', () => {
       "cluster demo: 3 voters, quorum 2, tolerates 1 failure; at the worst moment it tolerates 0 more failures
         api-server-kill  Title of api-server-kill
             hits one of cp1, cp2, cp3
-            takes away no etcd member: then it tolerates 1 more failure
+            takes down no etcd member: then it tolerates 1 more failure
             clients: new connections are served again: at most 3.0 s
         etcd-kill  Title of etcd-kill
             hits the etcd leader: one of cp1, cp2, cp3
-            takes away 1 etcd member at once: then it tolerates 0 more failures
+            takes down 1 etcd member at once: then it tolerates 0 more failures
             clients: new connections are served again: at most 3.0 s
-      2 scenarios, 5 times each, seed 7: at least 1 min 45 s, at most 10 min 5 s, plus the time that the cluster needs to recover"
+      2 scenarios, 5 times each, seed 7: at least 1 min 45 s, at most 10 min 5 s, plus recovery time"
     `);
     const many = blastRadius(
       makeSpec(),
@@ -240,7 +240,7 @@ describe('results of drills', () => {
         c  Title of c
         d  Title of d
         e  Title of e  beyond tolerance
-      5 scenarios, once, seed 7: at least 55.0 s, at most 5 min 5 s, plus the time that the cluster needs to recover"
+      5 scenarios, once, seed 7: at least 55.0 s, at most 5 min 5 s, plus recovery time"
     `);
   });
 
@@ -263,7 +263,7 @@ describe('results of drills', () => {
 
   it('say what was healed', () => {
     const healthy = { cluster: 'demo', healed: [], left: [], healthy: true, conditions: [] };
-    expect(renderHealing(healthy, PLAIN_THEME)).toBe('no faults of drills are left\ncluster demo is healthy');
+    expect(renderHealing(healthy, PLAIN_THEME)).toBe('no drill faults remain\ncluster demo is healthy');
   });
 });
 
@@ -301,7 +301,7 @@ describe('a drill while it runs', () => {
   it('is two lines: where it stands and what is being done, and what clients see', () => {
     expect(renderFrame(viewAt(6_000), 7_000, PLAIN_THEME).join('\n')).toMatchInlineSnapshot(`
       "⠋ api-server-kill 2/5, 7 of 30  injected: kube-apiserver of cp2 gets SIGKILL · 7s
-          1204 operations, 3 failed; api-write-new has not worked for 800 ms"
+          1204 operations, 3 failed; api-write-new has been failing for 800 ms"
     `);
     expect(renderFrame(viewAt(20_000), 20_000, PLAIN_THEME)).toEqual([]);
   });

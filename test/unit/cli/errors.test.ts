@@ -22,7 +22,7 @@ describe('an error for people', () => {
     `);
   });
 
-  it('is no error when the user stopped it', () => {
+  it('is not shown as an error when the user stopped the command', () => {
     expect(renderError(new QuorateError('ABORTED', 'stopped on request'), PLAIN_THEME, quiet)).toMatchInlineSnapshot(`
       "stopped: stopped on request
         hint: run the same command again to continue
@@ -30,7 +30,7 @@ describe('an error for people', () => {
     `);
   });
 
-  it('tells the whole chain of causes with --debug', () => {
+  it('shows the whole chain of causes with --debug', () => {
     const outer = new QuorateError('INTERNAL', 'outer', { cause: new TypeError('inner') });
     expect(renderError(outer, PLAIN_THEME, { debug: true })).toMatch(
       /QuorateError: outer[\s\S]*caused by: TypeError: inner/,

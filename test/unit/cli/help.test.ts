@@ -19,29 +19,32 @@ const nameOf = (command: Command): string =>
 const commands = [...allCommands(program)];
 
 describe('help', () => {
-  it('of quorate alone lists every command, and it is no error', async () => {
+  it('lists every command when quorate has no arguments, and exits with 0', async () => {
     const { exitCode, stdout, stderr } = await cli([]);
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).not.toContain('__complete');
     await expect(stdout).toMatchFileSnapshot('../../golden/cli/help.txt');
   });
 
-  it.each(commands.map((command) => [nameOf(command), command] as const))('of %s teaches', async (name, command) => {
-    const words = name.split(' ');
-    const isPassThrough = command.name() === 'kubectl';
-    const argv = isPassThrough ? ['help', ...words] : [...words, '--help'];
-    const { exitCode, stdout } = await cli(argv);
-    expect(exitCode).toBe(0);
-    expect(stdout).toContain('Examples:');
-  });
+  it.each(commands.map((command) => [nameOf(command), command] as const))(
+    'is complete for %s',
+    async (name, command) => {
+      const words = name.split(' ');
+      const isPassThrough = command.name() === 'kubectl';
+      const argv = isPassThrough ? ['help', ...words] : [...words, '--help'];
+      const { exitCode, stdout } = await cli(argv);
+      expect(exitCode).toBe(0);
+      expect(stdout).toContain('Examples:');
+    },
+  );
 
   // The texts of all commands are in docs/reference/cli.md, which a test keeps current.
-  it.each(['machine', 'drill run'])('of %s has this layout', async (name) => {
+  it.each(['machine', 'drill run'])('has the expected layout for %s', async (name) => {
     const { stdout } = await cli([...name.split(' '), '--help']);
     await expect(stdout).toMatchFileSnapshot(`../../golden/cli/help-${name.replace(' ', '-')}.txt`);
   });
 
-  it('of a command in a group is that of the command, however it is asked for', async () => {
+  it('is shown for the subcommand, however it is requested', async () => {
     const wanted = await cli(['drill', 'run', '--help']);
     for (const words of [
       ['drill', 'run'],
@@ -59,7 +62,7 @@ describe('help', () => {
     }
   });
 
-  it('of a group without a verb goes to standard error, with the exit code of a wrong command line', async () => {
+  it('goes to standard error for a group without a subcommand, with the usage exit code', async () => {
     const { exitCode, stdout, stderr } = await cli(['machine']);
     expect([exitCode, stdout]).toEqual([2, '']);
     expect(stderr).toContain('quorate machine kill cp1');

@@ -39,10 +39,10 @@ describe('the flags of quorate hubble observe', () => {
   });
 
   it.each([
-    [['--server', 'x:4245'], '--server: quorate connects to the cluster by itself'],
+    [['--server', 'x:4245'], '--server: not supported, because quorate manages the connection'],
     [['-fo', 'table'], '-o table needs all flows at once'],
     [['--last', 'ten'], '--last ten: not a number'],
-    [['agent-events'], 'agent-events are read on one node'],
+    [['agent-events'], 'agent-events can only be read on a single node'],
   ])('%j are refused: %s', (words, message) => {
     expect(() => readFlags(words)).toThrow(message);
   });

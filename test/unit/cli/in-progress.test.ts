@@ -25,12 +25,12 @@ describe('--timeout', () => {
       [
         'not met: node w2 has registered: registered so far: cp1',
         'not finished: w2: install 3 packages',
-        'the command ran past its --timeout of 2 min',
+        'the command exceeded its --timeout of 2 min',
       ].join('\n'),
     );
   });
 
-  it('says only that time is up when nothing was under way', () => {
-    expect(watchInProgress().describe(1_000)).toBe('the command ran past its --timeout of 1.0 s');
+  it('says only that it expired when nothing was in progress', () => {
+    expect(watchInProgress().describe(1_000)).toBe('the command exceeded its --timeout of 1.0 s');
   });
 });

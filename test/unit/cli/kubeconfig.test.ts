@@ -53,7 +53,7 @@ describe('the kubeconfig', () => {
     expect(merged['current-context']).toBe('quorate-demo');
   });
 
-  it('is taken out again without a trace', async () => {
+  it('is removed again without a trace', async () => {
     writeFileSync(path, entry('prod', 'https://prod:6443'));
     await mergeKubeconfig(path, entry('quorate-demo', 'https://new:6443'));
     expect(await removeFromKubeconfig(path, 'demo')).toBe(true);
@@ -61,7 +61,7 @@ describe('the kubeconfig', () => {
     expect(await removeFromKubeconfig(path, 'demo')).toBe(false);
   });
 
-  it('is taken out with the contexts of its people, and others keep theirs', async () => {
+  it('is removed with the contexts of its users, and others keep theirs', async () => {
     const person = { name: 'alice@quorate-demo', user: { token: 't' } };
     const context = { name: person.name, context: { cluster: 'quorate-demo', user: person.name } };
     const text = writeYaml({
@@ -89,7 +89,7 @@ describe('the kubeconfig', () => {
     expect(readFileSync(path)).toEqual(text.subarray(text.indexOf('\n') + 1));
   });
 
-  it('refuses a file that is no kubeconfig, and leaves it alone', async () => {
+  it('refuses a file that is not a kubeconfig, and leaves it alone', async () => {
     writeFileSync(path, 'shopping: [milk]\n');
     await expect(mergeKubeconfig(path, entry('quorate-demo', 'https://x:6443'))).rejects.toThrow('is not a kubeconfig');
     expect(readFileSync(path, 'utf8')).toBe('shopping: [milk]\n');
@@ -99,7 +99,7 @@ describe('the kubeconfig', () => {
     await expect(mergeKubeconfig(dir, entry('quorate-demo', 'https://x:6443'))).rejects.toThrow('EISDIR');
   });
 
-  it('keeps the old file, and only where there was another one', async () => {
+  it('keeps a copy of the old file only if it differed', async () => {
     const old = entry('prod', 'https://prod:6443');
     writeFileSync(path, old);
     const previous = `${path}.before-quorate`;

@@ -28,7 +28,7 @@ describe('confirm', () => {
     return stderr();
   };
 
-  it.each(['y\n', 'Y\n', 'yes\n', ' yes \n'])('goes on with %j', async (typed) => {
+  it.each(['y\n', 'Y\n', 'yes\n', ' yes \n'])('continues with %j', async (typed) => {
     await expect(ask(typed)).resolves.toBe(`${question} [y/N] `);
   });
 
@@ -103,7 +103,7 @@ describe('completion', async () => {
     expect(completionsFor(program, ['machine', 'kill', '-o', 'json'], 'c').wants).toBe('machines');
   });
 
-  it('answers on the command line with help behind a tab, and machine names of the demo', async () => {
+  it('answers on the command line with help after a tab, and machine names of the demo', async () => {
     expect((await cli(['__complete', '--', 'versi'])).stdout).toMatch(/^version\tshow the versions/);
     expect((await cli(['__complete', '--', 'machine', 'kill', 'cp'])).stdout.split('\n')[0]).toMatch(
       /^cp1\tcontrol-plane /,

@@ -67,7 +67,7 @@ describe('quorate machine exec', () => {
     expect(result).toMatchObject({ exitCode: 2, stderr: expect.stringContaining(text) });
   });
 
-  it('hands everything behind the name of the machine to the command', async () => {
+  it('passes everything after the name of the machine to the command', async () => {
     const argv = ['machine', 'exec', '--cluster', 'demo', 'cp1', '--', 'etcdctl', '-o', 'json', 'member', 'list'];
     const [name, words] = await argumentsOf(['machine', 'exec'], argv);
     expect(name).toBe('cp1');

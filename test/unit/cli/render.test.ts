@@ -63,7 +63,7 @@ const RUN: readonly QuorateEvent[] = [
 ];
 const viewAt = (t: number) => RUN.filter((event) => event.t <= t).reduce(reduceView, EMPTY_VIEW);
 
-describe('the picture of what is going on', () => {
+describe('the progress frame', () => {
   it('shows how much of an artifact is there, and how long the rest will take', () => {
     expect(renderFrame(viewAt(7_000), 8_000, { ...PLAIN_THEME, width: 80 }).join('\n')).toMatchInlineSnapshot(`
       "⠋ get artifacts  0 of 1 step · 8s
@@ -107,7 +107,7 @@ describe('the picture of what is going on', () => {
 });
 
 describe('lines that stay', () => {
-  it('tell phases, failures, slow artifacts, warnings and notes', async () => {
+  it('show phases, failures, slow artifacts, warnings and notes', async () => {
     let view = EMPTY_VIEW;
     const lines: string[] = [];
     for (const event of RUN) {
@@ -136,7 +136,7 @@ describe('the plain renderer', () => {
     return out.join('');
   };
 
-  it('writes one line an event that matters, without escape codes', () => {
+  it('writes one line per relevant event, without escape codes', () => {
     expect(collect(false)).toMatchInlineSnapshot(`
       "warning: one control plane only
       get artifacts: 1 step
@@ -177,7 +177,7 @@ describe('the JSON renderer', () => {
 });
 
 describe('the live region', () => {
-  it('redraws in place, prints above itself, and gives the cursor back', () => {
+  it('redraws in place, prints above itself, and restores the cursor', () => {
     const out: string[] = [];
     const region = makeLiveRegion({ write: (text) => out.push(text) });
     region.draw(['one', 'two']);

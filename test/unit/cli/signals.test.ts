@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { abortOnSignals } from '../../../src/cli/signals.ts';
 
-describe('a command that shows what comes until Ctrl-C', () => {
+describe('a command that streams output until Ctrl-C', () => {
   it('is stopped by it, and leaves no handler behind', () => {
     const before = process.listenerCount('SIGHUP');
     const { signal, remove } = abortOnSignals();

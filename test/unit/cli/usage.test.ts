@@ -12,7 +12,7 @@ describe('a wrong command line', () => {
     ['a missing argument', ['machine', 'kill']],
     ['too many arguments', ['version', 'now']],
     ['a file without its option', ['up', 'prod.yaml']],
-    ['a duration that is none', ['up', '--timeout', '10']],
+    ['an invalid duration', ['up', '--timeout', '10']],
     ['a file and a cluster at once', ['status', '-f', 'a.yaml', '--cluster', 'b']],
     ['apply without a file', ['apply']],
     ['apply with the name of a cluster', ['apply', '--cluster', 'b']],
@@ -34,7 +34,7 @@ describe('a wrong command line', () => {
     ['etcd help nonsense', "unknown command 'nonsense'", 'quorate etcd --help'],
     ['machine --nonsense --help', "unknown option '--nonsense'", 'quorate machine --help'],
     ['up --nonsense --help', "unknown option '--nonsense'", 'quorate up --help'],
-  ])('is not answered with help that was asked for: %s', async (line, message, hint) => {
+  ])('is an error even when help is requested: %s', async (line, message, hint) => {
     const { exitCode, stdout, stderr } = await cli(line.split(' '));
     expect([exitCode, stdout]).toEqual([2, '']);
     expect(stderr).toContain(`error: ${message}\n`);
@@ -42,7 +42,7 @@ describe('a wrong command line', () => {
   });
 
   it.each(['machine kill --help', 'machine kill cp1 --help', 'etcd help members', 'up --cluster help --help'])(
-    'is not what %s is',
+    'is not reported for %s',
     async (line) => {
       const { exitCode, stdout, stderr } = await cli(line.split(' '));
       expect([exitCode, stderr]).toEqual([0, '']);
@@ -54,7 +54,7 @@ describe('a wrong command line', () => {
     ['backup', 'quorate etcd snapshot'],
     ['destroy', 'quorate down'],
     ['ssh', 'quorate machine shell'],
-  ])('leads from %s, as other tools say, to %s', async (word, meant) => {
+  ])('maps %s, a command of other tools, to %s', async (word, meant) => {
     expect((await cli([word])).stderr).toContain(`did you mean: ${meant}\n`);
   });
 
@@ -84,7 +84,7 @@ describe('a wrong command line', () => {
 });
 
 describe('global options', () => {
-  it('count before and behind the command, the inner one wins', async () => {
+  it('apply before and after the command, and the innermost wins', async () => {
     const before = await cli(['-o', 'json', 'version']);
     const both = await cli(['-o', 'plain', 'version', '-o', 'json']);
     expect(JSON.parse(before.stdout).kind).toBe('Version');

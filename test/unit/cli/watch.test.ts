@@ -40,7 +40,7 @@ async function show(output: 'json' | 'plain', isTTY: boolean, act: (stdin: PassT
 }
 
 describe('quorate status --watch', () => {
-  it('with -o json writes one document a line whenever something has happened, and only then', async () => {
+  it('with -o json writes one document per line after each change, and only then', async () => {
     const written = await show('json', false, (_stdin, end) => end());
     const documents = written.map((line) => JSON.parse(line) as Picture & { kind: string });
     expect(documents.map(({ kind, situations }) => [kind, situations.map(({ command }) => command)])).toEqual([
@@ -73,10 +73,10 @@ describe('quorate status --watch', () => {
     const [, frame] = written;
     const news = ['survives no failure', 'quorate machine start cp1', 'QuorumToleranceZero', 'a fault is injected'];
     for (const text of news) expect(frame).toContain(text);
-    expect(frame).toMatch(/q quits; \d+ more lines in a taller window/);
+    expect(frame).toMatch(/q quits; \d+ more lines? in a taller window/);
   });
 
-  it.each(['q', '\u0003'])('on a terminal draws in place until %j is typed, and gives the screen back', async (key) => {
+  it.each(['q', '\u0003'])('on a terminal draws in place until %j is typed, and restores the screen', async (key) => {
     const written = await show('plain', true, (stdin) => stdin.write(key));
     expect(written[0]).toBe('\u001b[?1049h\u001b[?25l');
     expect(written.at(-1)).toBe('\u001b[?25h\u001b[?1049l');

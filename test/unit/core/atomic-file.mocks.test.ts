@@ -10,7 +10,7 @@ vi.mock('node:fs/promises', async (original) => ({
   rename: () => Promise.reject(Object.assign(new Error('EBUSY: resource busy or locked'), { code: 'EBUSY' })),
 }));
 
-it('is overwritten in place', async () => {
+it('a file that cannot be renamed over is overwritten in place', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-mounted-'));
   const path = join(directory, 'cluster.yaml');
   try {

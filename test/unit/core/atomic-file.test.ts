@@ -42,7 +42,7 @@ describe('a file of the user that is replaced', () => {
     expect(statSync(path)).toMatchObject({ uid: 1234, gid: 2345 });
   });
 
-  it('stays behind its links', async () => {
+  it('keeps its links', async () => {
     mkdirSync(join(directory, 'dotfiles'));
     const real = join(directory, 'dotfiles', 'cluster.yaml');
     writeFileSync(real, 'old', { mode: 0o640 });
@@ -54,14 +54,14 @@ describe('a file of the user that is replaced', () => {
     expect(statSync(real).mode & 0o777).toBe(0o640);
   });
 
-  it('is made where a link leads that ends in nothing yet', async () => {
+  it('is created at the target of a dangling link', async () => {
     symlinkSync('real', path);
     await replaceUserFile(path, 'new', 0o600);
     expect(lstatSync(path).isSymbolicLink()).toBe(true);
     expect(readFileSync(join(directory, 'real'), 'utf8')).toBe('new');
   });
 
-  it('is refused where links go in a circle', async () => {
+  it('is refused if links form a loop', async () => {
     symlinkSync('cluster.yaml', path);
     await expect(replaceUserFile(path, 'new')).rejects.toThrow('ELOOP');
   });

@@ -22,7 +22,7 @@ async function identity(name: string) {
   }
 }
 
-it('is known by its file, and gone after stop', async () => {
+it('a background program is recorded in its process file, and exits on stop', async () => {
   const program = await startBackground(recordingContext(), directory, 'sleeper', ['sleep', '300']);
   const found = await identity('sleeper');
   expect(await isProcessAlive(found)).toBe(true);
@@ -32,7 +32,7 @@ it('is known by its file, and gone after stop', async () => {
   await program.stop();
 });
 
-it('says how it ended, and what it said last', async () => {
+it('a background program reports its exit and its last output', async () => {
   const ctx = recordingContext();
   ctx.redactor.add('secret-word');
   const script = 'for n in 1 2 3 4 5 6 7; do echo "line $n"; done; echo secret-word >&2; exit 3';
@@ -44,7 +44,7 @@ it('says how it ended, and what it said last', async () => {
   expect(words).not.toContain('line 1\n');
 });
 
-it('ends with the abort of its context', async () => {
+it('a background program exits when its context is aborted', async () => {
   const ctx = recordingContext();
   await startBackground(ctx, directory, 'sleeper', ['sleep', '300']);
   const found = await identity('sleeper');
@@ -52,7 +52,7 @@ it('ends with the abort of its context', async () => {
   while (await isProcessAlive(found)) await new Promise((resolve) => setTimeout(resolve, 20));
 });
 
-it('what a dead owner left running is ended by its file, and nothing else is', async () => {
+it('only the programs of a dead owner are killed', async () => {
   const program = await startBackground(recordingContext(), directory, 'left', ['sleep', '300']);
   const found = await identity('left');
   await endProcesses(directory);
@@ -62,7 +62,7 @@ it('what a dead owner left running is ended by its file, and nothing else is', a
   expect(parseProcessFile('boot\n1 (init) S')).toBeUndefined();
 });
 
-it('directories of living owners stay, those of dead ones go', async () => {
+it('directories of live owners stay, and those of dead owners are removed', async () => {
   const own = await openScratch(directory, 'work');
   const [name = ''] = await readdir(directory);
   const [, pid, ticks, boot, namespace] = name.split('.');

@@ -16,7 +16,7 @@ describe('a command', () => {
     expect(ctx.events.map(({ code }) => code)).toEqual(['command.finished']);
   });
 
-  it('that fails is an error, unless that is allowed', async () => {
+  it('throws on failure, unless failures are allowed', async () => {
     await expect(sh('echo why >&2; exit 3')).rejects.toMatchObject({
       code: 'COMMAND_FAILED',
       message: expect.stringMatching(/exited with code 3:\nwhy$/),
@@ -30,7 +30,7 @@ describe('a command', () => {
     expect(result).toMatchObject({ stdout: 'yes', argv: ['sh', '-c', 'printf "$LAUNCHED"'] });
   });
 
-  it('that a signal ends has no exit code', async () => {
+  it('has no exit code when a signal kills it', async () => {
     await expect(sh('kill -9 $$')).rejects.toMatchObject({
       code: 'COMMAND_FAILED',
       message: expect.stringContaining('was terminated by SIGKILL'),
@@ -38,12 +38,12 @@ describe('a command', () => {
     expect(await sh('kill -9 $$', { allowFailure: true })).toMatchObject({ exitCode: -1, signal: 'SIGKILL' });
   });
 
-  it('that takes too long is ended, also where failures are allowed', async () => {
+  it('is killed on timeout, even if failures are allowed', async () => {
     const late = sh('exec sleep 60', { timeoutMs: 100, allowFailure: true });
     await expect(late).rejects.toMatchObject({ code: 'COMMAND_TIMED_OUT' });
   });
 
-  it('that is not there, or cannot be run, is an error even where failures are allowed', async () => {
+  it('throws if it is missing or not executable, even if failures are allowed', async () => {
     const run = (program: string) => runCommand(recordingContext(), [program], { allowFailure: true });
     await expect(run('/no/such/program')).rejects.toMatchObject({ code: 'COMMAND_NOT_FOUND' });
     await expect(run('/etc')).rejects.toMatchObject({ code: 'COMMAND_FAILED' });
@@ -56,7 +56,7 @@ describe('a command', () => {
     await expect(running).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  it('says what it says while it runs', async () => {
+  it('streams its output while it runs', async () => {
     const pieces: string[] = [];
     const { stdout } = await sh('printf a; printf b >&2', { onOutput: (text) => pieces.push(text) });
     expect(pieces.sort()).toEqual(['a', 'b']);
@@ -64,7 +64,7 @@ describe('a command', () => {
   });
 });
 
-describe('a command that goes on until it is stopped', () => {
+describe('a command that runs until it is stopped', () => {
   it('is reported and not collected: a week of it needs no memory', async () => {
     let bytes = 0;
     const onOutput = (text: string) => {

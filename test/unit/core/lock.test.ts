@@ -1,4 +1,4 @@
-// Two operators at once: the second is told who is at work, and takes over when that one is dead.
+// Two operators at once: the second learns who holds the lock, and takes over when the holder has died.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { access, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -20,7 +20,7 @@ afterEach(() => rm(directory, { recursive: true, force: true }));
 const take = (work: () => Promise<string>) => withLock(recordingContext(), path, 'cluster demo', work, 'fail');
 
 describe('a lock', () => {
-  it('of a living process is refused with its id; once that is killed, the next one takes it over', async () => {
+  it('is refused with the pid of its live owner, and is taken over once the owner is killed', async () => {
     const other = spawn('sleep', ['infinity']);
     await once(other, 'spawn');
     const owner = { ...(await processIdentity(other.pid ?? 0)), since: Date.now() };
@@ -40,11 +40,11 @@ describe('a lock', () => {
     await expect(access(path)).rejects.toThrow();
   });
 
-  it('is held while the work lasts, and given back when it fails', async () => {
+  it('is held while the work lasts, and released when it fails', async () => {
     const failing = take(async () => {
       await expect(take(async () => 'second')).rejects.toMatchObject({
         code: 'LOCKED',
-        message: 'cluster demo is in use: another step of this command uses it',
+        message: 'cluster demo is in use: another step of this command holds the lock',
       });
       throw new Error('broken');
     });

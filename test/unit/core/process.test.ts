@@ -11,7 +11,7 @@ afterEach(() => {
   parent = undefined;
 });
 
-/** A process that ends with its standard input, beneath a parent that never asks how. */
+/** A process that exits when its standard input closes, under a parent that never reaps it. */
 async function startZombie(): Promise<number> {
   parent = spawn('sh', ['-c', 'exec 3<&0; cat <&3 >/dev/null & echo $!; exec sleep 600'], {
     stdio: ['pipe', 'pipe', 'ignore'],
@@ -29,7 +29,7 @@ describe('a process', () => {
     expect(await isProcessAlive({ ...own, bootId: '0a4c2f6e-0000-4000-8000-000000000000' })).toBe(false);
   });
 
-  it('still runs when it had its number at that moment', async () => {
+  it('still runs when it had its pid at that moment', async () => {
     expect(await isStillRunning(process.pid, Date.now())).toBe(true);
     expect(await isStillRunning(process.pid, Date.now() - 86_400_000)).toBe(false);
   });
@@ -41,11 +41,11 @@ describe('a process', () => {
     parent?.stdin?.end();
     await eventually(async () => expect(await isProcessAlive(identity)).toBe(false));
     expect(await isStillRunning(pid, Date.now())).toBe(false);
-    // It is there all the same.
+    // The zombie is still in /proc.
     expect(await processIdentity(pid)).toEqual(identity);
   });
 
-  it('that was never there is dead, and has no identity', async () => {
+  it('counts as dead and has no identity if it never existed', async () => {
     const own = await processIdentity(process.pid);
     // Beyond PID_MAX_LIMIT, 2^22 (proc_sys_kernel(5)).
     const pid = 2 ** 22 + 1;

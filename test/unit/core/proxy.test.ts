@@ -51,7 +51,7 @@ describe('the proxy for a URL', () => {
 });
 
 describe('passwords of proxies', () => {
-  it('are known, as they are written and as they are meant', () => {
+  it('are found in encoded and decoded form', () => {
     const env = {
       https_proxy: 'http://me:hunter%402@proxy.corp:3128',
       HTTP_PROXY: 'me:swordfish@proxy.corp',

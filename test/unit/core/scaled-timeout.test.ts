@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { scaledTimeout } from '../../../src/core/scaled-timeout.ts';
 
-it('does not give up because this process was kept from reading', async () => {
+it('a scaled timeout does not expire because this process was blocked', async () => {
   const limit = scaledTimeout(20);
   const end = Date.now() + 100;
   while (Date.now() < end);
@@ -12,7 +12,7 @@ it('does not give up because this process was kept from reading', async () => {
   limit.end();
 });
 
-it('gives up when nothing comes', async () => {
+it('a scaled timeout expires without a response', async () => {
   const { signal } = scaledTimeout(1);
   await new Promise((resolve) => {
     signal.addEventListener('abort', resolve, { once: true });

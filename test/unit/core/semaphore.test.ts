@@ -24,7 +24,7 @@ describe('slots', () => {
     expect(order).toEqual(order.map((_, index) => index));
   });
 
-  it('are not waited for by what was stopped, and none is lost', async () => {
+  it('are not lost when a waiting task is aborted', async () => {
     const slots = new Semaphore(1);
     let end = () => {};
     const first = slots.use(silentContext(), () => new Promise<void>((resolve) => (end = resolve)));

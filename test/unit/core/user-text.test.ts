@@ -1,4 +1,4 @@
-// Files of people, as Notepad, PowerShell, old Macs and old code pages leave them.
+// Users' files, as Notepad, PowerShell, old Macs and old code pages save them.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

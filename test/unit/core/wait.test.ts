@@ -20,7 +20,7 @@ const said = (ctx: ReturnType<typeof recordingContext>) =>
   );
 
 describe('waiting for a condition', () => {
-  it('takes what the probe throws for not yet, and says each new reason once', async () => {
+  it('retries when the probe throws, and reports each new reason once', async () => {
     const ctx = recordingContext();
     await waitFor(ctx, OPTIONS, probe('starting', 'starting', new Error('refused'), true));
     expect(said(ctx)).toEqual(['running: starting', 'running: refused', 'ok: ']);
@@ -59,7 +59,7 @@ describe('waiting for a condition', () => {
     expect(said(ctx).at(-1)).toBe('failed: no route\nto the host');
   });
 
-  it('throws at once what waiting does not mend: defects of the request, and what the caller names', async () => {
+  it('throws immediately for invalid requests and for errors that the caller marks as final', async () => {
     const usage = new QuorateError('USAGE', 'wrong');
     const refused = new QuorateError('KUBE_FAILED', 'forbidden');
     const isFinal = (error: unknown) => hasCode(error, 'KUBE_FAILED');
@@ -77,7 +77,7 @@ describe('waiting for a condition', () => {
 });
 
 describe('abortError', () => {
-  it('tells an answer that came too late from a user who stopped the run', async () => {
+  it('distinguishes a timeout from a stop by the user', async () => {
     const late = AbortSignal.timeout(0);
     await new Promise((resolve) => late.addEventListener('abort', resolve, { once: true }));
     expect(abortError(late).message).toBe('no answer in time');

@@ -27,7 +27,7 @@ const TEXTS = [
 ];
 
 describe('written YAML', () => {
-  it.each(TRAPS)('keeps %j a text, as a value and as a key', (text) => {
+  it.each(TRAPS)('keeps %j a string, as a value and as a key', (text) => {
     const value = { [text]: [text], in: { flow: text } };
     for (const flow of [false, true]) {
       const written = writeYaml(value, { flow });

@@ -42,7 +42,7 @@ describe('quorate artifacts bundle', () => {
     expect(sbom.components).toMatchObject([{ name: 'runc', version: 'v1.5.2' }]);
   });
 
-  it('also takes the programs that open backups', () => {
+  it('includes the binaries that read backups', () => {
     const artifacts = requiredArtifacts({ kubernetesVersion: VERSION });
     const added = withRehearsal(artifacts, VERSION).slice(artifacts.length);
     expect(added).toMatchObject([{ kind: 'binary', name: 'kube-apiserver', version: VERSION }]);

@@ -131,7 +131,7 @@ const certificateIn = (kubeconfig: string) => {
 };
 
 describe('access for a person', () => {
-  it('is a certificate with a role, valid for eight hours unless they say otherwise', async () => {
+  it('is a certificate with a role, valid for eight hours unless another expiry is given', async () => {
     const before = Date.now();
     const { kubeconfig, access } = await give({ for: 'alice' });
     const info = inspectCertificate(certificateIn(kubeconfig));
@@ -171,7 +171,7 @@ describe('access for a person', () => {
     expect(ctx.redactor.redact(user['client-key-data'])).toBe('[redacted]');
   });
 
-  it('can be the rights of a group alone', async () => {
+  it('can be limited to the permissions of a group', async () => {
     const { kubeconfig, access } = await give({ for: 'alice', group: ['developers'] });
     expect(access).not.toHaveProperty('role');
     expect(inspectCertificate(certificateIn(kubeconfig)).organizations[0]).toBe('developers');
@@ -198,10 +198,10 @@ describe('access for a person', () => {
 describe('the options of a person', () => {
   it.each([
     [{ role: 'view' }, '--role needs --for'],
-    [{ for: 'system:kube-scheduler' }, 'is a name of the cluster'],
-    [{ for: 'alice', group: ['system:masters'] }, 'is a name of the cluster'],
-    [{ for: 'alice', group: ['kubeadm:cluster-admins'] }, 'is a name of the cluster'],
-    [{ for: 'alice', group: ['quorate:access:bob-00000000'] }, 'is a name of the cluster'],
+    [{ for: 'system:kube-scheduler' }, 'is reserved for Kubernetes components'],
+    [{ for: 'alice', group: ['system:masters'] }, 'is reserved for Kubernetes components'],
+    [{ for: 'alice', group: ['kubeadm:cluster-admins'] }, 'is reserved for Kubernetes components'],
+    [{ for: 'alice', group: ['quorate:access:bob-00000000'] }, 'is reserved for Kubernetes components'],
     [{ for: ' ' }, 'cannot be a name'],
     [{ for: 'a\nb' }, 'cannot be a name'],
     [{ for: 'a'.repeat(65) }, 'cannot be a name'],
@@ -221,7 +221,7 @@ const standing = (name: string, subject: object, namespace?: string): Stored => 
 });
 
 describe('people with access', () => {
-  it('are listed with their rights, and with bindings that have no end', async () => {
+  it('are listed with their permissions, and with bindings that never expire', async () => {
     bindings.push(
       standing('cluster-admin', { kind: 'Group', name: 'system:masters' }),
       standing('kubeadm:cluster-admins', { kind: 'Group', name: 'kubeadm:cluster-admins' }),
@@ -245,7 +245,7 @@ describe('people with access', () => {
     `);
   });
 
-  it('lose it at once, and a later certificate does not bring the first one back', async () => {
+  it('lose access immediately, and a later certificate does not restore the first', async () => {
     const { access: lost } = await give({ for: 'alice' });
     const { ended, remaining } = await revokeAccess(api.kube, ['alice']);
     expect([ended, remaining, bindings]).toEqual([[lost], [], []]);
@@ -262,7 +262,7 @@ describe('people with access', () => {
     expect(bindings).toHaveLength(1);
   });
 
-  it('hear of bindings that count until the certificate expires', async () => {
+  it('are warned of bindings that apply until the certificate expires', async () => {
     bindings.push(
       standing('by-hand', { kind: 'User', name: 'alice' }),
       standing('developers', { kind: 'Group', name: 'developers' }, 'shop'),
@@ -271,7 +271,7 @@ describe('people with access', () => {
     await give({ for: 'alice', group: ['developers'] });
     const report = await revokeAccess(api.kube, ['alice']);
     expect(report.remaining.map(({ binding }) => binding)).toEqual(['by-hand', 'developers']);
-    expect(renderEnded(report, PLAIN_THEME)).toContain('count until the certificate expires');
+    expect(renderEnded(report, PLAIN_THEME)).toContain('apply until the certificate expires');
   });
 
   it('cannot lose what they do not have', async () => {
@@ -283,7 +283,7 @@ describe('people with access', () => {
     expect((await listAccess(api.kube)).access).toEqual([access]);
   });
 
-  it('disappear when the authority that signed their certificate is replaced', async () => {
+  it('disappear when the CA that signed their certificate is replaced', async () => {
     await give({ for: 'alice' });
     const { certificate } = await createCa('kubernetes', Date.now());
     const trust = (bundle: string) => {

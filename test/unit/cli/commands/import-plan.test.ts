@@ -172,7 +172,7 @@ describe('the first cluster.yaml', () => {
     expect(warnings.filter(({ message }) => message.includes('Pod Security'))).toEqual([]);
   });
 
-  it("of a module gets those that it lacks, and keeps the module's own", async () => {
+  it("gets missing security settings, and keeps the module's own", async () => {
     const own = readFileSync(await clusterFile(), 'utf8')
       .replace('baseline', 'privileged')
       .replace(/^ {2}kubelet:.*\n/m, '');
@@ -182,7 +182,7 @@ describe('the first cluster.yaml', () => {
     expect([security?.podSecurity?.enforce, kubelet]).toEqual(['privileged', SECURITY_DEFAULTS.kubelet]);
   });
 
-  it('is the only one that gets them', async () => {
+  it('is the only file that gets security settings', async () => {
     const file = await clusterFile(without('worker10'));
     writeFileSync(file, readFileSync(file, 'utf8').replace(/^ {2}(security|kubelet| {2}podS| {2}longL).*\n/gm, ''));
     await importOnce(save(output(NAMES)), file);

@@ -113,7 +113,7 @@ describe('machines that Terraform has made', () => {
     expect(result.text(PLAIN_THEME)).toContain('+ cp4  role: control-plane, zone: a, address: 10.0.0.14');
   });
 
-  it('give known ones their new values only', async () => {
+  it('update only the changed values of known machines', async () => {
     const ssh = { host: '203.0.113.11', user: 'admin' };
     await importFrom(made([plane(1, { ssh, provider_id: 'aws:///a/i-1' }), ...three.slice(1)]));
     const [before = '', after = ''] = [TEXT, read()].map((text) => /.*name: cp1.*\n/.exec(text)?.[0]);
@@ -122,13 +122,13 @@ describe('machines that Terraform has made', () => {
     expect(read().replace(after, before)).toBe(TEXT);
   });
 
-  it('that are all there change nothing, and a dry run neither', async () => {
+  it('change nothing if they are already listed, or in a dry run', async () => {
     expect((await importFrom(made(three))).data).toMatchObject({ written: false, changes: [] });
     expect((await importFrom(made(five), undefined, { dryRun: true })).data).toMatchObject({ written: false });
     expect(read()).toBe(TEXT);
   });
 
-  it('are not written if they make no valid cluster', async () => {
+  it('are not written if they make the cluster invalid', async () => {
     const error = await refusal(importFrom(made([...three, plane(4)])));
     expect(error.message).toContain('use 3 or 5 control planes');
     expect(read()).toBe(TEXT);
@@ -175,7 +175,7 @@ describe('machines that Terraform destroys', () => {
     expect(read()).toBe(TEXT);
   });
 
-  it('are no matter if Terraform never managed them', async () => {
+  it('are ignored if Terraform never managed them', async () => {
     expect((await importFrom(made(three), undefined, { keep: ['cp4', 'cp5'] })).data).toMatchObject({ written: false });
     expect(namesIn(read())).toHaveLength(6);
   });
@@ -186,7 +186,7 @@ describe('machines that Terraform destroys', () => {
   });
 });
 
-describe('machines that Terraform makes again', () => {
+describe('machines that Terraform replaces', () => {
   const other = (number: number) => plane(number, { address: `10.0.0.${90 + number}` });
 
   it('leave the cluster first, one control plane at a time', async () => {
@@ -196,7 +196,7 @@ describe('machines that Terraform makes again', () => {
     expect(two.hint).toContain('one control plane at a time');
   });
 
-  it('are taken over once the cluster has forgotten the old ones', async () => {
+  it('are imported once the old machines have left the cluster', async () => {
     const source = made([plane(1), other(2), plane(3), worker]);
     const error = await refusal(importFrom(source, cluster(...ALL)));
     expect(error).toMatchObject({ code: 'MACHINE_IN_CLUSTER', data: { replaced: ['cp2'] } });
@@ -244,7 +244,7 @@ describe('the source', () => {
 describe('the machines of a cluster', () => {
   const spec = makeSpec();
 
-  it('are those with a node or a member of etcd', async () => {
+  it('are those with a node or an etcd member', async () => {
     const healthy = await healthyCluster(spec);
     const standing = existingMachinesOf(spec, healthy);
     expect([standing.isBuilt, standing.has('w1'), standing.has('cp3'), standing.has('cp4')]).toEqual([
@@ -256,7 +256,7 @@ describe('the machines of a cluster', () => {
     expect(existingMachinesOf(spec, absentCluster(spec)).isBuilt).toBe(false);
   });
 
-  it('are unknown while etcd, the API or all machines are silent', async () => {
+  it('are unknown while etcd, the API or all machines are unreachable', async () => {
     const { etcd: _etcd, ...silent } = await healthyCluster(spec);
     const { kube: _kube, ...headless } = await healthyCluster(spec);
     const machines = Object.fromEntries(

@@ -41,7 +41,7 @@ describe('machine logs of a host that quorate did not make', () => {
     await expect(run).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  it('says which machine does not answer, and which there is not', async () => {
+  it('reports an unreachable machine and an unknown machine', async () => {
     const { ctx, provider, drivers } = hosts(journal(''));
     await provider.stop(ctx, spec, spec.machines[0] ?? expect.fail('is there'));
     const options = { lines: 50, follow: false, drivers };
@@ -73,7 +73,7 @@ describe('machine logs --component', () => {
     answer: ({ argv: [, ...args] }) => ({ stdout: execFileSync('sh', args.with(3, root), { encoding: 'utf8' }) }),
   };
 
-  it('of a static pod is what its containers said, the one before the last one included', async () => {
+  it('shows the container logs of a static pod, including the previous container', async () => {
     keep({
       '3.log.20260807-010203.gz': 'packed',
       '3.log': '2026-08-07T01:02:03Z stderr F old\n2026-08-07T01:02:03Z stderr F panic: no space\n',
@@ -84,13 +84,13 @@ describe('machine logs --component', () => {
     expect(lines()).toEqual(['panic: no space', 'starting']);
   });
 
-  it('of a service is its part of the journal', async () => {
+  it('shows the journal of a service', async () => {
     const { ctx, drivers, commands } = hosts(journal('started'));
     await machineLogs(ctx, spec, 'cp1', { lines: 7, follow: false, component: 'kubelet', drivers });
     expect(commands()[0]?.argv).toContain('--unit=kubelet.service');
   });
 
-  it('says so where the component has never run', async () => {
+  it('warns if the component has never run', async () => {
     const { ctx, drivers } = hosts(script);
     await machineLogs(ctx, spec, 'cp1', { lines: 7, follow: false, component: 'kube-scheduler', drivers });
     expect(ctx.events).toContainEqual(

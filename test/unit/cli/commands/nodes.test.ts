@@ -68,7 +68,7 @@ const fleet = createFleet({ ...spec, machines: [] }, () => expect.fail('no machi
 const tools = (observed = healthy) => ({ spec, fleet, kube: api.kube, observe: async () => observed });
 const patches = () => api.requests.filter(({ method }) => method === 'PATCH').map(({ path }) => path);
 
-/** The cluster with the etcd member of one machine silent. */
+/** The cluster with one unreachable etcd member. */
 function silent(name: string): Observed {
   const members = (healthy.etcd?.members ?? []).map(({ status, ...member }) =>
     member.name === name || !status ? member : { ...member, status },
@@ -77,7 +77,7 @@ function silent(name: string): Observed {
 }
 
 describe('the list of nodes', () => {
-  it('tells by whom a node was cordoned', async () => {
+  it('shows who cordoned a node', async () => {
     const nodes = await listNodes(api.kube);
     expect(nodes.map(({ name, cordonedBy, cordonedFor }) => [name, cordonedBy, cordonedFor])).toEqual([
       ['cp1', undefined, undefined],
@@ -122,14 +122,14 @@ describe('draining', () => {
     return { asked, report };
   };
 
-  it('asks, cordons in the name of the owner, and says how to go back', async () => {
+  it('asks, cordons on behalf of the user, and shows how to uncordon', async () => {
     const { asked, report } = await drain(['w1', 'w2']);
     expect(asked).toEqual([[['w1', 'w2'], undefined]]);
     expect(patches()).toEqual(['/api/v1/nodes/w1', '/api/v1/nodes/w2']);
     expect(renderDrain({ ...report, durationMs: 1_500 }, PLAIN_THEME)).toMatchInlineSnapshot(`
       "✓ drained w1: 0 pods evicted
       ✓ drained w2: 0 pods evicted
-        1.5 s  to use them again: quorate node uncordon w1 w2"
+        1.5 s  to uncordon: quorate node uncordon w1 w2"
     `);
   });
 

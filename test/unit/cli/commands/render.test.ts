@@ -44,7 +44,7 @@ describe('render rke2', () => {
     for (const name of ['cp1', 'w1']) expect(statSync(join(dir, 'out', name, 'config.yaml')).mode & 0o777).toBe(0o600);
   });
 
-  it('gives the same as data, for one machine', async () => {
+  it('prints JSON for one machine', async () => {
     const { stdout, stderr } = await render('w1', '--dir', join(dir, 'one'), '-o', 'json');
     const path = join(dir, 'one/w1/config.yaml');
     expect(stderr).toBe('');

@@ -57,7 +57,7 @@ async function withAuthority(): Promise<string> {
 }
 
 describe('bootstrap tokens', () => {
-  it('are made as kubeadm makes them, with the line to join by, and stay out of events', async () => {
+  it('are made as kubeadm makes them, with a join command, and stay out of events', async () => {
     const certificate = await withAuthority();
     const made = await newToken(ctx, spec, api.kube, { ttlMs: 3_600_000, description: 'rack 7' });
     expect(made.token).toMatch(/^[a-z0-9]{6}\.[a-z0-9]{16}$/);
@@ -106,7 +106,7 @@ describe('bootstrap tokens', () => {
     expect(ctx.redactor.redact('0123456789abcdef')).toBe('[redacted]');
   });
 
-  it('cannot be revoked when there is none, or when what was given is none', async () => {
+  it('cannot be revoked if they are unknown or malformed', async () => {
     await expect(revokeTokens(ctx, spec, api.kube, ['cccccc'])).rejects.toMatchObject({ code: 'TOKEN_NOT_FOUND' });
     const wrong = revokeTokens(ctx, spec, api.kube, ['cccccc.too-short-secret']);
     await expect(wrong).rejects.toMatchObject({ code: 'USAGE', message: expect.not.stringContaining('too-short') });

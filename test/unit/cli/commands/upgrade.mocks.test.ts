@@ -1,4 +1,4 @@
-// The version in cluster.yaml and the one that runs go on saying the same; and what is said while no API answers.
+// cluster.yaml keeps matching the running version. Also covers the output while the API is unreachable.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -92,7 +92,7 @@ describe('upgrade', () => {
 });
 
 describe('upgrade --rollback', () => {
-  it('goes on to where an interrupted way back was going, and writes that', async () => {
+  it('continues an interrupted rollback, and writes its version', async () => {
     seen.observed = recorded({ kubernetesVersion: 'v1.36.3', previousVersion: 'v1.36.0', rollingBackTo: 'v1.36.2' });
     await upgrade(ctx, spec, { to: 'previous', confirm });
     expect(seen.wanted).toEqual(['v1.36.2']);
@@ -106,7 +106,7 @@ describe('upgrade --rollback', () => {
     });
   });
 
-  it('points to quorate recover when no API answers that could tell', async () => {
+  it('points to quorate recover when the API is unreachable', async () => {
     seen.observed = mute();
     await expect(upgrade(ctx, spec, { to: 'previous', confirm })).rejects.toMatchObject({
       code: 'API_UNREACHABLE',
@@ -120,13 +120,13 @@ describe('the report of versions', () => {
   const upstream = { versions: ['v1.36.9', 'v1.36.8', 'v1.35.12'], checkedAt: '2026-12-20T19:00:00Z' };
   const releases = async () => upstream;
 
-  it('lists what can be installed also when no API answers, and says where to look', async () => {
+  it('lists what can be installed also when the API is unreachable, and says where to look', async () => {
     seen.observed = mute();
     const report = await upgradeReport(ctx, spec, { releases, today });
     expect(report.targets.map(({ version }) => version)).toEqual(expect.arrayContaining(['v1.36.9', 'v1.36.3']));
     expect(report.targets.filter(({ ok }) => ok)).toEqual([]);
     const screen = renderVersions(report, PLAIN_THEME);
-    expect(screen).toContain('the API does not answer; see: quorate status');
+    expect(screen).toContain('the API is unreachable; see: quorate status');
     expect(screen).toContain('v1.36.3');
     expect(screen).not.toContain('Nodes');
   });
@@ -154,7 +154,7 @@ describe('the report of versions', () => {
     expect(await availability({ monitoring: { ...spec.monitoring, enabled: true } })).toBe('released');
   });
 
-  it('says since when it knows the releases if upstream does not answer', async () => {
+  it('shows the date of its release list if upstream is unreachable', async () => {
     const silent = async () => ({ ...upstream, problem: 'dl.k8s.io cannot be resolved' });
     const report = await upgradeReport(ctx, spec, { releases: silent, today });
     const screen = renderVersions(report, PLAIN_THEME);
@@ -162,7 +162,7 @@ describe('the report of versions', () => {
     expect(screen).toContain('as of 2026-12-20T19:00:00Z');
   });
 
-  it('says that a way back has not ended', async () => {
+  it('says that a rollback has not finished', async () => {
     seen.observed = recorded({ rollingBackTo: 'v1.36.1' });
     const report = await upgradeReport(ctx, spec, { releases, today });
     expect(report).toMatchObject({ version: 'v1.36.3', rollingBackTo: 'v1.36.1', previous: 'v1.36.1' });

@@ -48,7 +48,7 @@ describe('the screen of a plan', () => {
     ).toBe('1 step');
   });
 
-  it('shows the parts of a step below it, one a line', () => {
+  it('shows the details of a step below it, one per line', () => {
     expect(lines(roll('cp1', { details: ['install kubelet', 'write static pods'] }))).toEqual([
       '  + cp1: do it  it differs',
       '      install kubelet',
@@ -56,7 +56,7 @@ describe('the screen of a plan', () => {
     ]);
   });
 
-  it('shows them for several machines once where all have the same, and else with their machine', () => {
+  it('shows shared details once, and other details with their machine', () => {
     expect(lines(roll('cp1', { details: ['a', 'b'] }), roll('cp2', { details: ['a', 'b'] }))).toEqual([
       '  + cp1, cp2: do it  it differs',
       '      a',
@@ -73,7 +73,7 @@ describe('the screen of a plan', () => {
     ]);
   });
 
-  it('says what the quorum gate will, of several machines what it says of the first', () => {
+  it('shows the quorum gate result, for a group that of its first machine', () => {
     const disruptive = (quorum: string) => ({ disruptive: true, quorum });
     expect(lines(roll('cp4', disruptive('4 voters')), roll('cp5', disruptive('5 voters')))).toEqual([
       '  ~ cp4, cp5: do it  it differs  4 voters',
@@ -94,12 +94,12 @@ describe('the screen of a plan', () => {
     ]);
   });
 
-  it('dims the parts', () => {
+  it('dims the details', () => {
     const text = renderPlan(report(roll('cp1', { details: ['a part'] })), { ...PLAIN_THEME, style: makeStyle(true) });
     expect(text).toContain('      \u001b[2ma part\u001b[22m');
   });
 
-  it('names who is left out, in one line', () => {
+  it('names skipped machines, in one line', () => {
     const text = renderPlan({ ...report(step({})), skipped: [{ name: 'w2', reason: 'no route\nmore' }] }, PLAIN_THEME);
     expect(text.split('\n')[1]).toBe('! w2 is skipped: no route');
   });

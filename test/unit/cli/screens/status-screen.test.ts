@@ -32,7 +32,7 @@ function without(observed: Observed, ...names: string[]): Observed {
 }
 
 describe('the status screen', () => {
-  it('of a healthy cluster', async () => {
+  it('shows a healthy cluster', async () => {
     await expect(screen(healthy)).toMatchFileSnapshot('../../../golden/status/healthy.txt');
   });
 
@@ -40,7 +40,7 @@ describe('the status screen', () => {
     await expect(screen(without(healthy, 'cp3'))).toMatchFileSnapshot('../../../golden/status/one-down.txt');
   });
 
-  it('takes a member that was removed for one that is to come, and no design', () => {
+  it('treats a removed member as yet to join, not as by design', () => {
     const members = (healthy.etcd?.members ?? []).filter(({ name }) => name !== 'cp3');
     expect(screen({ ...healthy, etcd: { alarms: [], members } })).toContain(
       'survives no failure: 2 of 2 voters up, 2 needed; 1 member of 3 has yet to join; the next failure stops writes',
@@ -56,19 +56,19 @@ describe('the status screen', () => {
   it.each([
     ['stopped', 'Quorum       all machines are off: '],
     ['absent', 'Quorum       no machine exists: '],
-  ] as const)('misses no quorum where every machine is %s', (state, line) => {
+  ] as const)('does not report a lost quorum when every machine is %s', (state, line) => {
     const { kube: _kube, etcd: _etcd, ...rest } = healthy;
     const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state }]));
     const shown = screen({ ...rest, machines });
     expect(shown).toContain(line);
     expect(shown).not.toContain('quorum lost');
-    expect(shown).toContain('Backups      unknown: no control plane can be asked');
+    expect(shown).toContain('Backups      unknown: no control plane is reachable');
     const [first] = spec.machines.map(({ name }) => name);
     const silent = { ...machines, [first ?? '']: { name: first ?? '', state: 'unreachable' as const } };
     expect(screen({ ...rest, machines: silent })).toContain('quorum lost');
   });
 
-  it('of load balancers on machines of their own, which carry no node', async () => {
+  it('shows dedicated load balancers, which have no node', async () => {
     const dedicated = makeSpec({ loadBalancers: 2 });
     const report = statusReport(dedicated, await healthyCluster(dedicated));
     await expect(`${renderStatus(report, PLAIN_THEME)}\n`).toMatchFileSnapshot('../../../golden/status/balancers.txt');

@@ -9,7 +9,7 @@ import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, problemLines, refuse
 export const command: CommandDefinition = {
   kind: 'SnapshotVerify',
   description:
-    'Decrypts a backup and checks its encryption, label, every file, cluster, etcd version and the snapshot itself. Exits with 0 if it is intact, 10 if it is damaged, and 3 without a key or etcdutl, or for another cluster or version. With --all it exits with 12 if a location or a copy cannot be read. To prove that it can restore the cluster, use rehearse.',
+    'Decrypts a backup and checks its encryption, label, files, cluster, etcd version and the snapshot itself. Exits with 0 if it is intact, 10 if it is damaged, and 3 without a key or etcdutl, or for another cluster or version. With --all it exits with 12 if a location or a copy cannot be read. To prove that it can restore the cluster, use rehearse.',
   examples: [
     ['quorate etcd snapshot verify', 'the newest backup'],
     ['quorate etcd snapshot verify --all', 'every reachable backup'],
