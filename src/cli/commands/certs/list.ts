@@ -58,7 +58,7 @@ function columns({ style }: Theme): Column<CertificateRow>[] {
   return [
     { header: 'MACHINE', value: ({ machine }) => machine },
     { header: 'NAME', value: ({ name }) => name },
-    { header: 'AUTHORITY', value: ({ authority }) => authority },
+    { header: 'CA', value: ({ authority }) => authority },
     { header: 'EXPIRES', value: ({ ends }) => ends.slice(0, 10) },
     {
       header: 'DAYS',
