@@ -32,18 +32,18 @@ import { type DriverOptions, type OpenCluster, observeWithRetries, openFleet } f
 import type { Phase } from './step.ts';
 
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
-  /** Gets the plan before anything is changed, and throws to decline. Not called when there is nothing to do. */
+  /** Called with the plan before any change; throws to decline. Not called for an empty plan. */
   readonly confirm?: (plan: PlanReport) => Promise<void>;
 }
 
 export interface ChangeSettings extends ChangeOptions {
   /** The command, for locks and journal: `etcd defrag`. */
   readonly verb: string;
-  /** It may run at the same time as another change. */
+  /** A minor change may run concurrently with another change. */
   readonly isMinor?: boolean;
 }
 
-/** What the work of changeCluster can do to the cluster. */
+/** The operations that changeCluster gives to its `work` callback. */
 export interface Change {
   /**
    * Shows the plan, asks, and runs its steps as the only operator. If the plan has a `rest`, waits until the cluster is
@@ -51,7 +51,7 @@ export interface Change {
    * ETCD_QUORUM_AT_RISK, and what steps throw.
    */
   apply<T>(cluster: OpenCluster, plan: ChangePlan<T>): Promise<Applied<T>>;
-  /** Runs something without a plan as the only operator. Its context aborts when the lock is lost. Throws LOCKED. */
+  /** Runs `act` without a plan, under the operator lock. Its context aborts if the lock is lost. Throws LOCKED. */
   alone<T>(cluster: OpenCluster, act: (ctx: Context) => Promise<T>): Promise<T>;
 }
 
@@ -61,7 +61,7 @@ export interface ChangePlan<T = unknown> {
   readonly rest?: readonly Phase[];
   /** The cluster as it will be after `phases`; the plan of `rest` is made from it. */
   readonly expected?: (observed: Observed) => Observed;
-  /** The API is down or about to be replaced: nothing is planned from what it says. */
+  /** The API is down or about to be replaced, so the plan does not use it. */
   readonly ignoresApi?: boolean;
 }
 
@@ -79,12 +79,12 @@ export interface ChangeReport {
   readonly changes: number;
   readonly phases: ApplyResult['phases'];
   readonly conditions: readonly CheckedCondition[];
-  /** Machines that did not answer. */
+  /** Unreachable machines. */
   readonly skipped: PlanReport['skipped'];
   readonly durationMs: number;
 }
 
-/** For observing when the API does not matter: an API server that is down is asked for half a minute. */
+/** Skips the API, because an API server that is down takes half a minute to time out. */
 export const MACHINES_ONLY: ObserveOptions = { parts: [] };
 
 /** Runs `work` with the lock of the cluster and a journal, and returns what it returns. Throws LOCKED. */
@@ -108,7 +108,7 @@ export function changeCluster<T>(
   return withLock(ctx, path, `cluster ${spec.name}`, run, 'fail');
 }
 
-/** A journal goes from run.started to run.finished. */
+/** Emits run.started and run.finished, which open and close the journal. */
 async function recorded<T>(ctx: Context, spec: ClusterSpec, verb: string, work: () => Promise<T>): Promise<T> {
   const { name: cluster, file } = spec;
   ctx.emit('run.started', { verb, cluster, file, pid: process.pid });
@@ -167,8 +167,8 @@ export function planOf(
 }
 
 /**
- * Without the record, nodes and versions of a living cluster, a plan would be one for a new cluster. Throws
- * QUORUM_RECOVERY_UNFINISHED, ETCD_SPLIT, API_UNREACHABLE. An API that is down is no reason: the change may repair it.
+ * Refuses to mistake an unreadable cluster for a new one. An API that is down is allowed: the change may repair it.
+ * Throws QUORUM_RECOVERY_UNFINISHED, ETCD_SPLIT, API_UNREACHABLE.
  */
 function refuseUnreadable(observed: Observed): void {
   refuseUnfinishedRecovery(observed);
@@ -194,7 +194,7 @@ async function refuseEarly(
   await refuseWithoutPods(ctx, fleet, observed, all);
 }
 
-/** Looks again once no other operator can change the cluster, and asks again if there is more to do by then. */
+/** Observes again under the operator lock, and asks for confirmation again if the plan has grown. */
 function run(
   ctx: Context,
   { fleet, observed: seen }: OpenCluster,

@@ -1,4 +1,4 @@
-// What a release of Kubernetes consists of has to be certain before a cluster is compared with it or changed.
+// Resolves the component versions of a Kubernetes release before a cluster is compared with it or changed.
 import { isKnownRelease } from '../artifacts/components.ts';
 import { learnRelease } from '../artifacts/releases/learn.ts';
 import type { Context } from '../core/context.ts';
@@ -8,7 +8,7 @@ import { type FleetOptions, openFleet } from './open-cluster.ts';
 /** Machines that are down must not hold up a download. */
 const ANSWER_MS = 15_000;
 
-/** Throws as learnRelease. A machine that runs the release answers for hosts without a network. */
+/** Throws the errors of learnRelease. Offline, a machine that runs the release supplies the versions. */
 export async function ensureReleaseKnown(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<void> {
   const { kubernetesVersion: version } = spec;
   if (isKnownRelease(version)) return;
@@ -23,7 +23,7 @@ export async function ensureReleaseKnown(ctx: Context, spec: ClusterSpec, option
         return await kubeadm(name, 'config', 'images', 'list', '--kubernetes-version', version);
       }),
     ).catch(() => {
-      throw new Error(`no machine that answers has kubeadm ${version}`);
+      throw new Error(`no reachable machine has kubeadm ${version}`);
     });
   await learnRelease(ctx, version, { bundle: options.bundle, askMachine });
 }

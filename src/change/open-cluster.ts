@@ -22,11 +22,11 @@ export interface DriverOptions {
 }
 
 export interface FleetOptions extends DriverOptions {
-  /** Asked before the network. */
+  /** Tried before downloading. */
   readonly bundle?: BundleOpener;
   /** Machines of the cluster that are not in cluster.yaml. */
   readonly leaving?: readonly MachineSpec[];
-  /** Machines whose data of another cluster may be deleted. */
+  /** Machines from which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
 }
 
@@ -56,7 +56,7 @@ export async function observeWithRetries(
     throwIfAborted(ctx);
     const { kube, kubeError } = observed;
     if (kube !== undefined || kubeError === undefined || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
-    ctx.emit('note', { text: `looking again: ${kubeError.message}` });
+    ctx.emit('note', { text: `retrying: ${kubeError.message}` });
     await sleep(READ_PAUSE_MS, ctx);
   }
 }
@@ -67,8 +67,8 @@ export interface OpenCluster {
 }
 
 /**
- * Observes the cluster, with machines that will leave it and a pod network that some nodes still have. `looks`: what to
- * find out beside the facts of machines.
+ * Observes the cluster, including machines that will leave it and a former pod network that some nodes still run.
+ * `looks`: extra checks beyond the machines' facts.
  */
 export async function openCluster(
   ctx: Context,

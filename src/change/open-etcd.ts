@@ -50,7 +50,7 @@ async function explainSilence(ctx: Context, fleet: Fleet): Promise<QuorateError>
 async function describeMember(ctx: Context, machine: Machine): Promise<string> {
   try {
     const { version, knowsLeader } = await readMemberStatus(ctx, machine);
-    return `its member runs (${version}) and ${knowsLeader ? 'follows a leader' : 'knows no leader'}`;
+    return `its member runs (${version}) and ${knowsLeader ? 'follows a leader' : 'has no leader'}`;
   } catch (error) {
     try {
       if (!(await isRunning(ctx, machine, 'etcd'))) return 'etcd is not running';

@@ -17,10 +17,10 @@ export const SERIAL_LANE = 'one-at-a-time';
 
 export const SERVING_LANE = 'serving-certificates';
 
-/** `reverts`: a file that people have changed, and lose their changes of. `warning`: stands above the plan, once. */
+/** `reverts`: a file whose manual changes are overwritten. `warning`: printed once, above the plan. */
 export type Detail = string | { readonly text: string; readonly reverts: string } | { readonly warning: string };
 
-/** One thing to do. It must bear to run again after it was killed half-way. */
+/** One unit of work. It must be idempotent, because a run can be killed halfway. */
 export interface Step<T = unknown> {
   /** Unique within its phase: `cp1/kubelet`. */
   readonly id: string;
@@ -33,11 +33,11 @@ export interface Step<T = unknown> {
   /** Its parts, when it does several things that are rolled back together. */
   readonly details?: readonly string[];
   readonly disruption?: Disruption;
-  /** It deletes pods that the API must admit again. */
+  /** The step deletes pods, so the API must admit their replacements. */
   readonly replacesPods?: true;
-  /** Details for the plan that need another look: pods that will move, lines of a file that change. */
+  /** Details for the plan that need a query: pods that will move, lines of a file that change. */
   explain?(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'kube'>): Promise<readonly Detail[]>;
-  /** What it returns is handed to the caller of changeCluster. */
+  /** The result is passed to the caller of changeCluster. */
   run(ctx: Context, tools: Toolbox): Promise<T>;
 }
 
@@ -47,9 +47,9 @@ export interface Phase<T = unknown> {
   readonly title: string;
   /** What to observe for it, beside the machines. */
   readonly needs?: readonly ObservedPart[];
-  /** The machine that it removes from the cluster, and that may come back with another address. */
+  /** The machine that the phase removes. It may come back with another address. */
   readonly retires?: string;
-  /** It is skipped for a new cluster. */
+  /** The phase is skipped for a new cluster. */
   readonly isForLiving?: true;
   /**
    * Pure. `results`: what earlier steps have returned. Empty when there is nothing to do. Throws when it must not touch

@@ -14,13 +14,13 @@ export interface Toolbox {
   readonly fleet: Fleet;
   /** Downloads what the cache does not have. */
   artifacts(ctx: Context, wanted: readonly Artifact[]): Promise<readonly CachedArtifact[]>;
-  /** Given by the user, with packages for machines too. */
+  /** The user's offline bundle, which also has packages for machines. */
   readonly bundle?: BundleOpener;
-  /** The authorities and keys of the cluster. */
+  /** The CAs and keys of the cluster. */
   shared(ctx: Context): Promise<SharedMaterial>;
   /** Waits for an API server that is ready. */
   kube(ctx: Context): Promise<KubeClient>;
-  /** Some seconds sooner, for steps that repeat what a starting API server refuses. */
+  /** Returns a few seconds sooner than `kube`, for steps that retry requests to a starting API server. */
   startingKube(ctx: Context): Promise<KubeClient>;
   observe(ctx: Context, parts?: readonly ObservedPart[]): Promise<Observed>;
   /** Asks the quorum gate again, for a step that has waited since. `what` names the action in errors. */

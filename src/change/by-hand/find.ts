@@ -1,4 +1,4 @@
-// Reads from the machines what people have changed in files that quorate writes.
+// Finds manual changes to the files that quorate manages on machines.
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
@@ -14,15 +14,15 @@ import type { OpenCluster } from '../open-cluster.ts';
 export interface HandChange {
   readonly machine: string;
   readonly path: string;
-  /** As quorate wrote it. */
+  /** The content that quorate wrote. */
   readonly written: string;
   readonly current: string;
 }
 
-/** Machines that are asked at the same time. */
+/** How many machines are read in parallel. */
 const ASKED_AT_ONCE = 16;
 
-/** On these machines. Where earlier versions kept no copy, the file is compared with what it should be. */
+/** If an older quorate kept no copy of a file, the file is compared with its desired content. */
 export async function findHandChanges(
   ctx: Context,
   { fleet, observed }: OpenCluster,
@@ -46,7 +46,7 @@ export async function findHandChanges(
       found.push({ machine, path, written, current });
     }
     const extra = isNode(input.machine) ? textOf(await remote.readFile(ctx, KUBELET_DEFAULTS_PATH)) : undefined;
-    // Packages bring the file without flags.
+    // Distribution packages ship this file without flags.
     const hasFlags = extra !== undefined && /^[^#\n]*[=\s"']--?[a-z]/m.test(extra);
     return hasFlags ? [...found, { machine, path: KUBELET_DEFAULTS_PATH, written: '', current: extra }] : found;
   });

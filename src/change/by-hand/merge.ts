@@ -1,4 +1,4 @@
-// From settings on machines to one cluster.yaml: what all machines get, what one gets, and what contradicts. Pure.
+// Merges the machines' settings into cluster.yaml: shared ones, per-machine ones and conflicts. Pure.
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../core/errors.ts';
 import { groupBy } from '../../spec/checks/view.ts';
@@ -13,7 +13,7 @@ import type { HandChange } from './find.ts';
 import { type Rest, type Setting, translate } from './translate.ts';
 
 export interface ImportedSetting extends Edit {
-  /** Where people have made it. */
+  /** The machines on which the setting was changed. */
   readonly machines: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export interface LeftChange extends Rest {
 export interface SettingsImport {
   readonly settings: readonly ImportedSetting[];
   readonly left: readonly LeftChange[];
-  /** Of `quorate validate`, about the new settings. */
+  /** What `quorate validate` says about the new settings. */
   readonly warnings: readonly Problem[];
   /** cluster.yaml with the settings. */
   readonly text: string;
@@ -87,21 +87,21 @@ function leftOut(
   return { machine, file, lines: [`+ ${formatPath(place)}: ${assignment([], value)}`], reason };
 }
 
-/** One field in several files of a machine: flags win over the configuration, and later flags over earlier ones. */
+/** Resolves a field set in several files: flags override the configuration, and later flags earlier ones. */
 function winnerOf(same: readonly Found[]) {
   const winner = same.findLast(({ isFlag }) => isFlag) ?? same.at(-1);
   const losers = same.filter(({ value }) => !isDeepStrictEqual(value, winner?.value));
   return { winner: winner ?? [], left: losers.map((one) => leftOut(one, `a flag in ${winner?.file} overrides it`)) };
 }
 
-/** One setting as it is on several machines. */
+/** Merges the values that several machines have for one setting. */
 function mergeGroup(spec: ClusterSpec, names: readonly string[], group: readonly Found[], text: string) {
   const [first] = group;
   if (first === undefined) return { settings: [], left: [] };
   const { path, value, isOfMachine } = first;
   const isSame = group.every((other) => isDeepStrictEqual(other.value, value));
   const isOnAll = names.length === spec.machines.length && spec.machines.filter(isNode).length === group.length;
-  // A machine's own field would hide the one for all.
+  // A per-machine field would override the cluster-wide field.
   const isShared = isSame && isOnAll && path[0] === 'kubelet' && spec.machines.every((one) => !hasField(one, path));
   if (isOfMachine && !isShared) {
     const settings = group.map((one): Placed => {
@@ -119,7 +119,7 @@ function mergeGroup(spec: ClusterSpec, names: readonly string[], group: readonly
     return { settings: [{ path: place, value: all, sources: group }], left: [] };
   }
   const machines = group.map(({ machine }) => machine).join(' and ');
-  const reason = `it differs between ${machines}: name the machine whose value counts`;
+  const reason = `the value differs between ${machines}: name the machine to import it from`;
   return { settings: [], left: group.map((one) => leftOut(one, reason)) };
 }
 
@@ -129,13 +129,13 @@ interface Named {
   readonly name: string;
 }
 
-/** Those of cluster.yaml and of all machines. */
+/** Merges the entries of cluster.yaml and of all machines by name. */
 function byName(known: unknown, entries: readonly Named[]): readonly Named[] {
   const all: readonly Named[] = [...(Array.isArray(known) ? known : []), ...entries];
   return [...new Map(all.map((entry) => [entry.name, entry])).values()];
 }
 
-/** Errors, or else warnings. */
+/** Returns the errors, or the warnings if there are no errors. */
 function problemsOf(text: string): readonly Problem[] {
   try {
     return parseSpec(text).warnings;
@@ -162,7 +162,7 @@ function refuseWrong(settings: readonly Placed[], before: string): Checked {
     const place = formatPath(path);
     return problem.path === place || isBelow(problem.path, place) || isBelow(place, problem.path);
   };
-  // A setting can also make one wrong that cluster.yaml has.
+  // A new setting can also invalidate a setting that cluster.yaml already has.
   const isCause = (one: Placed) => {
     const others = settings.filter((other) => other !== one);
     return !problemsOf(withValues(before, others)).some(({ message }) => message === problem.message);

@@ -1,4 +1,4 @@
-// Says which fields of cluster.yaml mean the same as a change by hand. Pure.
+// Translates a manual change on a machine into fields of cluster.yaml. Pure.
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { writeYaml } from '../../core/yaml.ts';
@@ -21,23 +21,23 @@ import type { HandChange } from './find.ts';
 
 /** A setting that a person has made on one machine. */
 export interface Setting {
-  /** Below spec. */
+  /** Relative to `spec`. */
   readonly path: SpecPath;
   readonly value: unknown;
-  /** It may differ between machines. */
+  /** The setting may differ between machines. */
   readonly isOfMachine?: true;
-  /** It wins over the same field in the kubelet's configuration. */
+  /** A flag overrides the same field in the kubelet's configuration. */
   readonly isFlag?: true;
 }
 
 export interface Translation {
   readonly settings: readonly Setting[];
-  /** What no field says. */
+  /** Changes that no field can express. */
   readonly rest: readonly Rest[];
 }
 
 export interface Rest {
-  /** As a plan shows them. */
+  /** Diff lines, in the format of a plan. */
   readonly lines: readonly string[];
   readonly reason: string;
 }
@@ -67,7 +67,7 @@ const TRANSLATORS: Readonly<Record<string, Translator>> = {
   [SCHEDULER_CONFIG_PATH]: configuration(['scheduler', 'configuration']),
 };
 
-/** `minor`: of the cluster's Kubernetes. */
+/** `minor`: the cluster's Kubernetes minor version. */
 export function translate({ path, written, current }: HandChange, minor: number = NEWEST_MINOR): Translation {
   const translator = TRANSLATORS[path];
   if (translator === undefined) return { settings: [], rest: restOf(written, current, NO_FIELD) };
@@ -78,7 +78,7 @@ export function translate({ path, written, current }: HandChange, minor: number 
   } catch {
     return {
       settings: [],
-      rest: restOf(written, current, 'the file cannot be read: correct it, or let quorate up write it'),
+      rest: restOf(written, current, 'cannot parse the file: fix it, or let quorate up overwrite it'),
     };
   }
 }
@@ -89,7 +89,7 @@ function addedComments(written: string, current: string): readonly Rest[] {
   return lines.length === 0 ? [] : [{ lines, reason: 'comments are not imported' }];
 }
 
-/** Changes by hand, and so what a plan would take away with the opposite signs. */
+/** The manual changes as diff lines. A plan shows the same lines with opposite signs. */
 function restOf(written: string, current: string, reason: string): readonly Rest[] {
   const lines = changedLines(written, current);
   return lines.length === 0 ? [] : [{ lines, reason }];
@@ -120,7 +120,7 @@ function manifest(field: string, component: string): Translator {
       field,
       'extraArgs',
     ]);
-    // The pod of etcd can have no more volumes.
+    // etcd has no extraVolumes field.
     const volumes = field === 'etcd' ? [] : addedVolumes(before, after);
     const names = volumes.map(({ name }) => name);
     const others = restOf(writeYaml(without(before, names)), writeYaml(without(after, names)), NO_FIELD);
@@ -145,7 +145,7 @@ function without(pod: Pod, volumes: readonly string[]): unknown {
   return { ...pod, spec: { ...pod.spec, containers: [first, ...more], volumes: pod.spec.volumes?.filter(isLeft) } };
 }
 
-/** Files and directories of the machine, as extraVolumes has them. */
+/** The added hostPath volumes, in the format of extraVolumes. */
 function addedVolumes(before: Pod, after: Pod) {
   const known = new Set(before.spec.volumes?.map(({ name }) => name));
   const mounts = after.spec.containers[0]?.volumeMounts ?? [];
@@ -154,7 +154,7 @@ function addedVolumes(before: Pod, after: Pod) {
     const [mount] = own;
     if (known.has(name) || hostPath === undefined || mount === undefined || own.length > 1) return [];
     const { name: _name, mountPath, readOnly, ...more } = mount;
-    // Such as subPath, without which it would be another mount.
+    // extraVolumes cannot express options such as subPath.
     if (Object.keys(more).length > 0) return [];
     return [
       {
@@ -199,7 +199,7 @@ function etcdUnit(written: string, current: string): Translation {
   return { settings, rest: [...rest, ...restOf(others(written), others(current), NO_FIELD)] };
 }
 
-/** In a file of variables, or a unit. */
+/** Matches in an environment file or a systemd unit. */
 const KUBELET_VARIABLE =
   /^(?:Environment="KUBELET_\w+_ARGS=(.*)"|KUBELET_\w+_ARGS=(?:"((?:[^"\\]|\\[\s\S])*)"|'([^']*)'|(.*)))[ \t\r]*$/gm;
 
@@ -279,7 +279,7 @@ function whole(current: string, path: SpecPath): Translation {
 /** Values by name. */
 export type ParsedFlags = ReadonlyMap<string, readonly string[]>;
 
-/** `--a=b`, `--a b`, and `--a` for true. Of a flag that takes a single value, the last counts. */
+/** Parses `--a=b`, `--a b`, and `--a` for true. If a single-value flag is repeated, the last value wins. */
 export function flagsOf(words: readonly unknown[], component: string): ParsedFlags {
   const flags = new Map<string, readonly string[]>();
   const texts = words.map(String);

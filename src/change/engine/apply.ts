@@ -30,7 +30,7 @@ export interface ApplyResult {
 const CONNECT_RETRIES = 2;
 const RETRY_PAUSE_MS = 1_000;
 
-/** Throws the first failure, after steps on other machines have ended. The same call continues from there. */
+/** Throws the first failure once steps on other machines have ended. Calling it again resumes the run. */
 export async function applyPhases(
   ctx: Context,
   tools: Toolbox,
@@ -92,7 +92,7 @@ async function runLanes(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
     const turn = gate.then(async () => {
       if (failures.length > 0) throw new QuorateError('ABORTED', `${step.title} was not started: another step failed`);
       await checkQuorumGate(ctx, tools, step.title, disruption);
-      // It returns only when its member is back, promoted or gone.
+      // A step returns only when its etcd member is back, promoted or removed.
       return step.run(ctx, tools);
     });
     gate = turn.catch(() => {});
@@ -137,7 +137,7 @@ async function retryConnection<T>(ctx: Context, run: () => Promise<T>): Promise<
       return await run();
     } catch (error) {
       if (attempt >= CONNECT_RETRIES || toQuorateError(error).family !== 'connect') throw error;
-      ctx.emit('note', { text: `trying again: ${messageOf(error)}` });
+      ctx.emit('note', { text: `retrying: ${messageOf(error)}` });
       await sleep(RETRY_PAUSE_MS, ctx);
     }
   }

@@ -20,8 +20,8 @@ const ETCD_ATTEMPTS = 5;
 const ETCD_PAUSE_MS = 2_000;
 
 /**
- * Whether a machine may be disrupted now, from a new look at etcd. Throws ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK,
- * API_SERVERS_AT_RISK. `what` names the action in errors.
+ * Checks etcd's current state before a machine is disrupted. `what` names the action in errors. Throws
+ * ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK, API_SERVERS_AT_RISK.
  */
 export async function checkQuorumGate(
   ctx: Context,
@@ -35,7 +35,7 @@ export async function checkQuorumGate(
   const { leader, votes } = clusterView(spec, observed);
   if (leader === undefined) {
     throw new QuorateError('ETCD_UNAVAILABLE', `${what} on ${disruption.machine}: ${silence(observed)}`, {
-      hint: 'start its members (quorate status shows them), then run the same command again',
+      hint: 'start the etcd members (quorate status lists them), then run the same command again',
     });
   }
   // The user has agreed to the plan, and a single voter cannot be changed without an outage.
@@ -55,7 +55,7 @@ async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'obser
 }
 
 function silence({ etcd }: Observed): string {
-  return etcd === undefined ? 'etcd does not answer' : 'no member of etcd leads';
+  return etcd === undefined ? 'etcd does not answer' : 'etcd has no leader';
 }
 
 function refusal(title: string, { machine }: Disruption, decision: QuorumDecision): QuorateError {
@@ -64,7 +64,7 @@ function refusal(title: string, { machine }: Disruption, decision: QuorumDecisio
   });
 }
 
-/** Clients need an API server, too. A cluster with one control plane cannot be changed in any other way. */
+/** Keeps one API server ready for clients. A cluster with a single control plane is exempt. */
 function refuseLastApiServer(spec: ClusterSpec, observed: Observed, title: string, disruption: Disruption): void {
   const { machine, kind } = disruption;
   const ready = observed.apiServers.filter((server) => server.ready).map((server) => server.machine);
@@ -102,7 +102,7 @@ export function refuseCordoned(spec: ClusterSpec, observed: Observed, steps: rea
     if (decision.allowed || !ask([]).allowed) continue;
     const text = `${cordoned.join(', ')} cordoned, which counts as planned down: ${title} on ${disruption.machine} would have to wait`;
     throw new QuorateError('ETCD_QUORUM_AT_RISK', text, {
-      hint: `let pods onto it first: quorate node uncordon ${cordoned.join(' ')}`,
+      hint: `uncordon first: quorate node uncordon ${cordoned.join(' ')}`,
       data: { ...decision },
     });
   }
@@ -122,10 +122,14 @@ export async function refuseWithoutPods(
   const refused = await podRefusal(await connectKube(ctx, fleet));
   if (refused === undefined) return;
   const { command, does } = wayPast(refused);
-  throw new QuorateError('PODS_REFUSED', `${refused.reason}\nno machine was changed: its pods could not come back`, {
-    hint: `${command}\n${does}`,
-    data: { ...refused },
-  });
+  throw new QuorateError(
+    'PODS_REFUSED',
+    `${refused.reason}\nno machine was changed: evicted pods could not be recreated`,
+    {
+      hint: `${command}\n${does}`,
+      data: { ...refused },
+    },
+  );
 }
 
 /** Why etcd could lose its quorum if these machines go down one after the other; undefined when it keeps it. */
@@ -133,7 +137,7 @@ export function riskOfStopping(spec: ClusterSpec, observed: Observed, machines: 
   const voters = etcdMachines(spec).filter(({ name }) => machines.includes(name));
   if (voters.length === 0) return undefined;
   const { leader, votes } = clusterView(spec, observed);
-  if (leader === undefined) return `${silence(observed)}, so its quorum may not survive that`;
+  if (leader === undefined) return `${silence(observed)}, so quorum may be lost`;
   const down: string[] = [...votes.plannedDown];
   for (const { name } of voters) {
     const decision = mayDisrupt({ ...votes, plannedDown: down }, { kind: 'restart', machine: name });

@@ -1,4 +1,4 @@
-// Which changes of its pod network a living cluster cannot make, and why.
+// Which pod network changes a running cluster cannot make, and why.
 import { lacksNetwork } from '../../cluster/kube/without-network.ts';
 import { joinedByHand } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -19,7 +19,7 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChan
   if (was !== 'flannel' || is !== 'cilium') {
     const why =
       was === 'cilium' && is === 'flannel'
-        ? 'every node has changed to Cilium, and flannel would enforce no NetworkPolicy; build a new cluster, and move the workloads'
+        ? 'every node has migrated to Cilium, and flannel would enforce no NetworkPolicy; build a new cluster, and move the workloads'
         : 'every pod has an address and routes of the old network; build a new cluster, and move the workloads';
     return [{ field: `${FIELD}.cni`, was, is, why }];
   }
@@ -32,7 +32,7 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChan
             field: `${FIELD}.cni`,
             was,
             is,
-            why: `quorate cannot change machines that joined by hand: take these out of the cluster first: ${guests.join(', ')}`,
+            why: `quorate cannot change machines that were joined manually; remove them from the cluster first: ${guests.join(', ')}`,
           },
         ]),
     ...(cilium?.routing === 'native'
@@ -41,7 +41,7 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChan
             field: `${FIELD}.cilium.routing`,
             was: 'tunnel',
             is: 'native',
-            why: 'a cluster that had flannel has tunnels',
+            why: 'a cluster that migrates from flannel must use tunnel routing',
           },
         ]
       : []),
@@ -51,7 +51,7 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChan
             field: `${FIELD}.cilium.kubeProxyReplacement`,
             was: 'false',
             is: 'true',
-            why: 'nodes need kube-proxy while others still have flannel, and a cluster keeps it',
+            why: 'kube-proxy is needed while any node runs flannel, and cannot be removed later',
           },
         ]
       : []),
@@ -69,7 +69,7 @@ function settingChanges({ cilium }: Networking, { cilium: built }: ClusterRecord
             field: `${FIELD}.cilium.routing`,
             was: built.routing,
             is: cilium.routing,
-            why: 'during the change, nodes would not reach the pods of others',
+            why: 'during the change, pods on different nodes could not reach each other',
           },
         ]),
     ...(cilium.kubeProxyReplacement === built.kubeProxyReplacement

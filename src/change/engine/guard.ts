@@ -1,4 +1,4 @@
-// Refuses changes of cluster.yaml that a living cluster cannot make, before anything runs.
+// Refuses changes of cluster.yaml that a running cluster cannot make, before anything runs.
 import { parse } from 'yaml';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
@@ -25,8 +25,8 @@ export interface FieldChange {
 }
 
 /**
- * Throws IMMUTABLE_CHANGE with every field that cannot change, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, and the error
- * of a machine that refuses the login. `phases`: those of the whole change.
+ * Throws IMMUTABLE_CHANGE with every immutable field, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, or a machine's login
+ * error. `phases`: all phases of the change.
  */
 export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[] = []): void {
   refuseFailedLogins(spec, observed);
@@ -64,9 +64,9 @@ export function refuseForeign(spec: ClusterSpec, observed: Observed, command = '
   });
   if (foreign.length === 0) return;
   const wipe = `quorate ${command} --wipe-foreign ${foreign.map(({ name }) => name).join(' ')}`;
-  const text = `not of cluster ${spec.name}: ${foreign.map(({ what }) => what).join(', ')}`;
+  const text = `these machines do not belong to cluster ${spec.name}: ${foreign.map(({ what }) => what).join(', ')}`;
   throw new QuorateError('FOREIGN_MACHINE', text, {
-    hint: `check the address in cluster.yaml; to delete everything that the other cluster has there: ${wipe}`,
+    hint: `check the address in cluster.yaml; to wipe the other cluster from these machines: ${wipe}`,
   });
 }
 
@@ -74,10 +74,10 @@ export function refuseForeign(spec: ClusterSpec, observed: Observed, command = '
 export function refuseUnfinishedRecovery(observed: Observed): void {
   const holder = standInHolder(observed);
   if (holder === undefined) return;
-  throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins of lost members of etcd`);
+  throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins for lost etcd members`);
 }
 
-/** Its data may be intact, and the next mount would hide a new member's data. Throws MACHINE_UNFIT. */
+/** The unmounted disk may hold intact data, and mounting it would hide a new member's. Throws MACHINE_UNFIT. */
 function refuseUnmounted(spec: ClusterSpec, { machines }: Observed): void {
   const names = etcdMachines(spec).flatMap(({ name }) => (machines[name]?.facts?.isEtcdDiskAway ? name : []));
   if (names.length === 0) return;
@@ -86,7 +86,7 @@ function refuseUnmounted(spec: ClusterSpec, { machines }: Observed): void {
   });
 }
 
-/** Machines that do not answer are skipped, but a refused login needs its owner. */
+/** Unreachable machines are skipped, but the user has to fix a failed login. */
 function refuseFailedLogins(spec: ClusterSpec, observed: Observed): void {
   const refusals: readonly ErrorCode[] = [
     'SSH_AUTH_FAILED',
@@ -121,29 +121,29 @@ function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
       endpoint.name === undefined ? 'spec.controlPlaneEndpoint' : 'spec.loadBalancer.virtualIP',
       controlPlaneEndpoint,
       endpoint.authority,
-      'every kubelet has it. A DNS name can be added: keep the address as loadBalancer.virtualIP',
+      'every kubelet connects to this endpoint. A DNS name can be added: keep the address as loadBalancer.virtualIP',
     ),
     ...compare(
       'spec.networking.podSubnet',
       built?.podSubnet,
       networking.podSubnet,
-      'nodes and pods have addresses of it',
+      'nodes and pods have addresses in this subnet',
     ),
     ...compare(
       'spec.networking.serviceSubnet',
       built?.serviceSubnet,
       networking.serviceSubnet,
-      'Services and the certificate of the API server have addresses of it',
+      'Services and the API server certificate have addresses in this subnet',
     ),
     ...compare('spec.networking.dnsDomain', built?.dnsDomain, networking.dnsDomain, 'tokens and pods contain it'),
   ];
 }
 
-/** Machines keep programs and images whose version is right, however they were built. */
+/** Machines keep binaries and images of the right version, whether or not they are FIPS builds. */
 function fipsChange(spec: ClusterSpec, { kube }: Observed): FieldChange[] {
   const [was, is] = [kube?.record?.fips === true, spec.fips === true];
   if (kube?.record === undefined || was === is) return [];
-  const why = 'its programs and Secrets were made otherwise; build a new cluster';
+  const why = 'the binaries and Secrets were created for the other mode; build a new cluster';
   return [{ field: 'spec.fips', was: `${was}`, is: `${is}`, why }];
 }
 
@@ -179,7 +179,7 @@ function hasLeft({ kube, etcd }: Observed, { name, role, address }: MachineSpec)
   return !isMember && findByName(kube.nodes, name) === undefined;
 }
 
-/** Members can be exchanged only while some of them stay. */
+/** At least one etcd member must stay while the others are replaced. */
 function totalChange(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const members = observed.etcd?.members ?? [];
   const machines = etcdMachines(spec);
@@ -187,7 +187,7 @@ function totalChange(spec: ClusterSpec, observed: Observed): FieldChange[] {
   if (members.length === 0 || stays) return [];
   const was = members.map(peerAddress).sort();
   const is = machines.map(({ address }) => address).sort();
-  const why = 'none of them would be left; change some, apply, then change the others';
+  const why = 'no current member would remain; replace some, apply, then replace the rest';
   return [{ field: 'all members of etcd', was: was.join(' '), is: is.join(' '), why }];
 }
 
@@ -196,7 +196,7 @@ function refuseSkew(spec: ClusterSpec, observed: Observed): void {
   const verdict = versionChange(spec, observed);
   if (!verdict.ok) {
     const hint =
-      'write the version that runs into cluster.yaml; to return to older data, restore a backup of that version: quorate restore';
+      'set the running version in cluster.yaml; to return to older data, restore a backup of that version: quorate restore';
     throw new QuorateError('VERSION_SKEW', verdict.reason, verdict.isBack ? { hint } : {});
   }
   const target = parseVersion(spec.kubernetesVersion);

@@ -5,9 +5,9 @@ import type { QuorateEvent } from '../../core/events.ts';
 import { stateDir } from '../../core/paths.ts';
 import type { Redactor } from '../../core/redact.ts';
 
-/** Some months of runs, with some hundred KiB each. */
+/** Enough for a few months of runs, at a few hundred KiB each. */
 const KEPT_FILES = 200;
-/** A journal's file is called by the id of its run. */
+/** A journal file is named after its run id. */
 export const JOURNAL_SUFFIX = '.ndjson';
 
 export function runsDir(): string {
@@ -21,7 +21,7 @@ export interface Journal {
   location(): string | undefined;
 }
 
-/** The file starts with `run.started`, so commands that only read leave none. Every line is redacted. */
+/** The file is created on `run.started`, so read-only commands leave none. Every line is redacted. */
 export function createJournal(redactor: Redactor, dir: string = runsDir()): Journal {
   let stream: WriteStream | undefined;
   let path: string | undefined;

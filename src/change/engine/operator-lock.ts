@@ -37,7 +37,7 @@ export async function withOperatorLock<T>(
   verb: string,
   work: (ctx: Context) => Promise<T>,
 ): Promise<T> {
-  // Machines of role etcd too, because their renewal of certificates waits for this lock.
+  // Includes etcd machines, because their certificate renewal waits for this lock.
   const names = fleet.machines
     .filter(({ role }) => role === 'control-plane' || role === 'etcd')
     .map(({ name }) => name)
@@ -60,11 +60,11 @@ export async function withOperatorLock<T>(
   }
 }
 
-/** A cluster that is down must be changed, even if another operator could hold the machines that do not answer. */
+/** Only warns: a cluster that is down must stay repairable, even without a lock on most control planes. */
 function warnOfFew(ctx: Context, fleet: Fleet, observed: Observed, names: readonly string[]): void {
   const silent = fleet.controlPlanes.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
   if (silent.length === 0 || names.length > fleet.controlPlanes.length / 2) return;
-  const text = `${silent.map(({ name }) => name).join(', ')} did not answer: another operator could still change the cluster there`;
+  const text = `${silent.map(({ name }) => name).join(', ')} unreachable and not locked: another operator could still change the cluster`;
   ctx.emit('warning', { text });
 }
 
@@ -79,9 +79,9 @@ async function take(ctx: Context, fleet: Fleet, name: string, holder: Holder, de
   if (result.exitCode === 0) return;
   const other = result.exitCode === TAKEN ? parseHolder(result.stdout) : undefined;
   if (other !== undefined && dead === '' && (await isDead(other))) return take(ctx, fleet, name, holder, other.id);
-  const owner = other === undefined ? `cannot take its lock: ${result.stderr.trim()}` : describe(other);
+  const owner = other === undefined ? `cannot acquire the operator lock: ${result.stderr.trim()}` : describe(other);
   throw new QuorateError('LOCKED', `${name}: ${owner}`, {
-    hint: `wait until it ends; the lock of a killed run expires after ${formatDuration(LOCK_STALE_SECONDS * 1000)}`,
+    hint: `wait for the other run to finish; the lock of a killed run expires after ${formatDuration(LOCK_STALE_SECONDS * 1000)}`,
     data: { machine: name, ...(other === undefined ? {} : { who: other.who, verb: other.verb }) },
   });
 }
@@ -90,7 +90,7 @@ function describe({ who, verb, process }: Holder): string {
   return `${who} is running quorate ${verb} (process ${process.pid}) on this cluster`;
 }
 
-/** Only processes of this host can be known to be gone. */
+/** Only a process on this host can be proven dead. */
 async function isDead({ process: other }: Holder): Promise<boolean> {
   const own = await processIdentity(process.pid);
   const isNear = other.bootId === own.bootId && other.pidNamespace === own.pidNamespace;
@@ -112,7 +112,7 @@ async function keep(
   { id }: Holder,
   lost: AbortController,
 ): Promise<void> {
-  // Also after Ctrl-C, because undoing things can take minutes.
+  // Continues after Ctrl-C, because a rollback can take minutes.
   const own = { ...ctx, signal: timeoutSignal(BEAT_MS) };
   await Promise.all(
     names.map(async (name) => {

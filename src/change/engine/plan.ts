@@ -22,7 +22,7 @@ export interface PlannedPhase {
 
 interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings'> {}
 
-/** Pure. Throws as refuseImpossibleChanges, and what phases throw when they must not touch a machine. */
+/** Pure. Throws the errors of refuseImpossibleChanges, and of phases that must not touch a machine. */
 export function makePlan(
   wanted: ClusterSpec,
   observed: Observed,
@@ -38,10 +38,10 @@ export function makePlan(
     .filter(({ steps }) => steps.length > 0);
 }
 
-/** Machines that are asked at the same time. */
+/** How many steps are explained in parallel. */
 const EXPLAINED_AT_ONCE = 16;
 
-/** Adds the details that need another look at machines or the API. Leaves out those that fail. */
+/** Adds details that need a query to a machine or the API. Details whose query fails are omitted. */
 export async function explainPlan(
   ctx: Context,
   fleet: Fleet,
@@ -83,11 +83,11 @@ export interface PlanStep {
   readonly title: string;
   readonly why: string;
   readonly details?: readonly string[];
-  /** Files that people have changed by hand: the step writes them again. */
+  /** Manually changed files that the step overwrites. */
   readonly reverts?: readonly string[];
-  /** What it would break, such as pods that a new Pod Security level refuses. */
+  /** What the step would break, such as pods that a new Pod Security level refuses. */
   readonly warnings?: readonly string[];
-  /** It takes a part of the control plane down or changes etcd's members, so it has to pass the quorum gate. */
+  /** The step stops a control plane component or changes etcd membership, so it must pass the quorum gate. */
   readonly disruptive: boolean;
   /** What the gate will count: `3 voters, 1 planned down, tolerance left 0`. */
   readonly quorum?: string;
@@ -101,13 +101,13 @@ export interface PlanReport {
   readonly quorum: string;
   readonly changes: number;
   readonly phases: readonly { readonly id: string; readonly title: string; readonly steps: readonly PlanStep[] }[];
-  /** Machines that do not answer. */
+  /** Unreachable machines. */
   readonly skipped: readonly { readonly name: string; readonly reason: string }[];
 }
 
 export function planReport(spec: ClusterSpec, observed: Observed, planned: readonly PlannedPhase[]): PlanReport {
   let { votes } = clusterView(spec, observed);
-  // Each step finds the members as the steps before it leave them.
+  // Each step is judged against the membership that the earlier steps leave.
   const countVotes = (disruption: Disruption): string => {
     const { reason } = mayDisrupt(votes, { ...disruption, outageAccepted: true });
     votes = afterAction(votes, disruption);
@@ -139,7 +139,7 @@ export function planReport(spec: ClusterSpec, observed: Observed, planned: reado
   };
 }
 
-/** Not those that leave the cluster: the others can remove them without an answer. */
+/** Omits machines that are leaving: they can be removed while unreachable. */
 export function skippedMachines(spec: ClusterSpec, observed: Observed): PlanReport['skipped'] {
   return spec.machines.flatMap(({ name }) => {
     const { state, error } = observed.machines[name] ?? {};

@@ -21,7 +21,7 @@ export interface RunStep extends Span {
 
 export interface RunPhase extends Span {
   readonly id: string;
-  /** Those that started. */
+  /** The steps that started. */
   readonly steps: readonly RunStep[];
 }
 
@@ -31,7 +31,7 @@ export interface RunSummary {
   readonly verb: string;
   readonly cluster: string;
   readonly startedMs: number;
-  /** Until its end, or its last event. */
+  /** Until the run's end, or its last event. */
   readonly durationMs: number;
   readonly outcome: RunOutcome;
   /** How many steps succeeded. */
@@ -60,7 +60,7 @@ export function startOf({ events }: RunJournal): Of<'run.started'> | undefined {
   return eventsOf(events, 'run.started')[0];
 }
 
-/** `isRunning`: its process is alive. undefined for a journal without a run. */
+/** `isRunning`: the run's process is alive. Returns undefined for a journal without a run. */
 export function runReport(journal: RunJournal, isRunning: boolean): RunReport | undefined {
   const { id, path, events, damagedLines } = journal;
   const start = startOf(journal);

@@ -16,7 +16,7 @@ export interface RunChoice {
 
 /** The ids of all runs, newest first. */
 export async function runIds({ cluster, dir = runsDir() }: RunChoice = {}): Promise<string[]> {
-  // A quick guess: `a-demo` ends like `demo`, so the first event decides.
+  // Only a prefilter: `a-demo` also ends in `demo`, so the journal's first event decides.
   const ending = `${cluster === undefined ? '' : `-${cluster}`}${JOURNAL_SUFFIX}`;
   const names = (await namesIn(dir)).filter((name) => name.endsWith(ending));
   return names.map((name) => name.slice(0, -JOURNAL_SUFFIX.length)).sort((a, b) => (a < b ? 1 : -1));
@@ -42,7 +42,7 @@ export async function listRuns(choice: RunChoice & { readonly limit: number }): 
   return runs;
 }
 
-/** The run with this id or beginning of an id, else the newest. Throws RUN_NOT_FOUND. */
+/** The run with this id or id prefix; without one, the newest run. Throws RUN_NOT_FOUND. */
 export async function showRun(wanted: string | undefined, choice: RunChoice = {}): Promise<RunReport> {
   const { cluster, dir = runsDir() } = choice;
   const ids = (await runIds(choice)).filter((id) => wanted === undefined || id.startsWith(wanted));

@@ -25,7 +25,7 @@ import { checkQuorumGate } from './gate.ts';
 const API_DEADLINE_MS = 240_000;
 
 export interface ToolboxOptions {
-  /** Asked before the network. */
+  /** Tried before downloading. */
   readonly bundle?: BundleOpener;
 }
 
@@ -66,7 +66,7 @@ function sharedClient(connect: Toolbox['kube']): Toolbox['kube'] {
   };
 }
 
-/** The authorities and keys of the cluster, from machines that have them; new ones for a new cluster. */
+/** Loads the cluster's CAs and keys from the machines, or generates them for a new cluster. */
 async function loadShared(ctx: Context, fleet: Fleet): Promise<SharedMaterial> {
   // Machines may have been started since the run began.
   const observed = await observe(ctx, fleet, { parts: [] });
@@ -96,9 +96,13 @@ function refuseNewKeys(fleet: Fleet, observed: Observed): void {
   const silent = sharingMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts === undefined);
   if (silent.length > 0) {
     const names = silent.map(({ name }) => name).join(', ');
-    throw new QuorateError('MACHINE_UNREACHABLE', `${names}: no answer, so the cluster may already have keys`, {
-      hint: 'start it, or remove it from cluster.yaml if there has never been a cluster',
-    });
+    throw new QuorateError(
+      'MACHINE_UNREACHABLE',
+      `${names}: no answer, so cannot check whether the cluster already has keys`,
+      {
+        hint: 'start the machine, or remove it from cluster.yaml if there has never been a cluster',
+      },
+    );
   }
   const former = fleet.machines.filter(({ name, role }) => {
     const facts = observed.machines[name]?.facts;
@@ -107,7 +111,10 @@ function refuseNewKeys(fleet: Fleet, observed: Observed): void {
   });
   if (former.length === 0) return;
   const names = former.map(({ name }) => name).join(', ');
-  throw new QuorateError('PKI_LOST', `${names}: part of a cluster, but no machines that answer hold all of its keys`);
+  throw new QuorateError(
+    'PKI_LOST',
+    `${names}: part of a cluster, but the reachable machines do not have all of the cluster keys`,
+  );
 }
 
 /** Makes a value on first use. After a failure the next call tries again. */

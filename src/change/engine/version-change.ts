@@ -42,7 +42,7 @@ export function versionChange(spec: ClusterSpec, observed: Observed): VersionCha
   return { ...wayBack(newest, to, planes), isBack: true };
 }
 
-/** The kubelets of control planes: each is changed together with its API server. */
+/** Uses the control planes' kubelet versions: each kubelet is upgraded together with its API server. */
 function planeVersions(spec: ClusterSpec, observed: Observed): readonly Version[] {
   const names = controlPlanes(spec).map(({ name }) => name);
   return (observed.kube?.nodes ?? [])
@@ -51,8 +51,8 @@ function planeVersions(spec: ClusterSpec, observed: Observed): readonly Version[
 }
 
 /**
- * Patch releases store objects alike. An API server of a new minor version stores what an older one cannot read as
- * soon as no older one is left.
+ * Patch releases share a storage format. Once all API servers run a new minor version, they may store objects that the
+ * older version cannot read.
  */
 function wayBack(newest: Version, to: Version, planes: readonly Version[]): VersionVerdict {
   const step = `${formatVersion(newest)} back to ${formatVersion(to)}`;

@@ -1,4 +1,4 @@
-// Tests configuration with the program that will read it, before it replaces one that works.
+// Validates a configuration file with the program that will read it, before it replaces a working file.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -8,7 +8,7 @@ import checkCandidate from '../../node/scripts/check-candidate.sh';
 
 /** Candidates are tested below this directory. It is empty after a reboot. */
 const CANDIDATES_DIR = '/run/quorate/candidates';
-/** The programs take under a second, but may ask a slow name server. */
+/** A check takes under a second, but may query a slow DNS server. */
 const CHECK_TIMEOUT_MS = 30_000;
 const MAX_LINES = 12;
 
@@ -38,8 +38,8 @@ async function testOne(ctx: Context, machine: Machine, { path, check = [] }: Ren
   );
   if (exitCode === 0) return;
   const lines = `${stderr}\n${stdout}`.replaceAll(candidate, path).split('\n').filter(Boolean);
-  const words = lines.slice(-MAX_LINES).join('\n') || `it says nothing, and ends with ${exitCode}`;
-  throw new QuorateError('CONFIG_REJECTED', `${argv[0]} on ${machine.name} refuses the new ${path}:\n${words}`, {
+  const words = lines.slice(-MAX_LINES).join('\n') || `no output, exit code ${exitCode}`;
+  throw new QuorateError('CONFIG_REJECTED', `${argv[0]} on ${machine.name} rejects the new ${path}:\n${words}`, {
     data: { machine: machine.name, path, exitCode },
   });
 }

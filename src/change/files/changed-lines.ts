@@ -33,7 +33,7 @@ export async function explainFiles(
       const more = changed.length === 0 ? [] : [BY_QUORATE, ...shown(ctx, changed)];
       details.push({ text: block([BY_HAND, ...shown(ctx, lost), ...more]), reverts: path });
     } else if (changed.length > 0) details.push(block(shown(ctx, changed)));
-    else if (isChangedByHand(facts, path)) details.push(block(['changed by hand, and keeps its settings']));
+    else if (isChangedByHand(facts, path)) details.push(block(['changed by hand; the settings are kept']));
   }
   return details;
 }
@@ -52,10 +52,7 @@ function sortLines(all: readonly string[], undone: readonly string[]) {
   };
 }
 
-/**
- * What was written, where no copy tells. A manifest has the digest of what it was rendered from: if that is the same
- * as now, all differences are from people.
- */
+/** Infers what quorate wrote when no copy exists: if the manifest's digest is unchanged, all differences are manual. */
 function writtenWith(current: string, wanted: string | undefined): string | undefined {
   const digestIn = (text = '') => DIGEST.exec(text)?.[1];
   return digestIn(current) !== undefined && digestIn(current) === digestIn(wanted) ? wanted : undefined;
@@ -66,10 +63,10 @@ const DIGEST = new RegExp(`${POD_DIGEST_ANNOTATION}: (\\S+)`);
 function shown(ctx: Context, lines: readonly string[]): readonly string[] {
   const more = lines.length - SHOWN;
   const safe = lines.slice(0, SHOWN).map((line) => ctx.redactor.redact(hideSecrets(line)));
-  return more > 0 ? [...safe, `… ${more} lines more`] : safe;
+  return more > 0 ? [...safe, `… ${more} more ${more === 1 ? 'line' : 'lines'}`] : safe;
 }
 
-/** Undefined if there is none, or if it is not text. */
+/** Undefined for missing or binary content. */
 export function textOf(content: string | Uint8Array | undefined): string | undefined {
   if (typeof content === 'string' || content === undefined) return content;
   return isUtf8(content) ? Buffer.from(content).toString() : undefined;
@@ -105,7 +102,7 @@ const HIDDEN = '(hidden)';
 /** `auth_pass x`, `"password": "x"`, `--client-secret=x` */
 const NAMED_SECRET =
   /((?:pass(?:word|wd|phrase)?|secret|token|credential|private|api[-_]?key)[\w-]*["']?\s*[:=\s]\s*)(\S.*)$/i;
-/** Values that are no secret: paths, numbers, booleans. */
+/** Values that are not secret: paths, numbers, booleans. */
 const HARMLESS = /^["']?(\/[\w./-]*|\d+\w{0,2}|true|false)["',]*$/;
 const LONG_WORD = /[A-Za-z0-9+/_-]{40,}={0,2}/g;
 

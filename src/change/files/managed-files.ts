@@ -24,14 +24,14 @@ export interface ManagedFiles {
   readonly files: readonly RenderedFile[];
   /** Units that are enabled and active afterwards, in starting order. */
   readonly units: readonly string[];
-  /** Files of others that the units read only when they start or reload. */
+  /** Files managed elsewhere that the units read only when they start or reload. */
   readonly watches?: readonly WatchedFile[];
   readonly drift?: readonly Drift[];
   /** What the machine still has and should not have. */
   readonly retired?: Retired;
 }
 
-/** Something that is not in force, and the units whose restart repairs it. */
+/** A setting that is not in effect, and the units whose restart applies it. */
 interface Drift {
   readonly what: string;
   readonly units: readonly string[];
@@ -67,7 +67,7 @@ export function managedFilesStep(
   ];
 }
 
-/** Groups as one step, so that systemd reads its units only once. A single one that has work keeps its own name. */
+/** Merges groups, so that systemd reloads only once. If only one group has work, it keeps its name. */
 export function asOneGroup(
   facts: MachineFacts,
   groups: readonly ManagedFiles[],
@@ -134,7 +134,7 @@ export function isDifferent(facts: MachineFacts, file: RenderedFile): boolean {
   return seen === undefined || seen.sha256 !== sha256Of(file) || seen.mode !== file.mode;
 }
 
-/** True for a file that is as it should be, and whose copy is not. */
+/** True if the file is up to date but quorate's copy of it is not. */
 export function lacksCopy(facts: MachineFacts, file: RenderedFile): boolean {
   return !isDifferent(facts, file) && facts.files[copyPath(file.path)]?.sha256 !== sha256Of(file);
 }
@@ -149,7 +149,7 @@ export async function carryOutWork(ctx: Context, machine: Machine, work: Changes
     const argv = ['sh', '-c', UNITS_SCRIPT, 'units', hasUnits ? 'yes' : 'no', ...lists];
     await machine.exec(ctx, argv, { timeoutMs: 180_000 });
   }
-  // The units above may have used it until now.
+  // Last, because the units above may have used the retired files until now.
   if (work.retired) await retire(ctx, machine, work.retired);
 }
 
@@ -180,11 +180,11 @@ function whyOf(
   drift: readonly Drift[] = [],
 ): string {
   const isNew = changed.every(({ path }) => facts.files[path] === undefined);
-  if (changed.length > 0) return isNew ? 'not there yet' : `differs: ${changed.map(({ path }) => path).join(', ')}`;
+  if (changed.length > 0) return isNew ? 'not present yet' : `differs: ${changed.map(({ path }) => path).join(', ')}`;
   if (idle.length > 0)
     return `${shortUnits(idle)} not ${idle.every((unit) => facts.units[unit]?.active) ? 'enabled' : 'running'}`;
   if (drift.length > 0) return drift.map(({ what }) => what).join(', ');
-  if (restarts.length + reloads.length === 0) return 'cluster.yaml does not ask for it any more';
+  if (restarts.length + reloads.length === 0) return 'no longer in cluster.yaml';
   return `${shortUnits([...restarts, ...reloads])} older than its configuration`;
 }
 

@@ -72,7 +72,7 @@ function leftovers(
   return { units: component.units ?? [], paths };
 }
 
-/** Files that cluster.yaml no longer asks for. Without a copy of quorate's own, they are of the machine's owner. */
+/** Files that cluster.yaml no longer asks for. A file without a quorate copy belongs to the machine's owner. */
 function unchosen({ chosen }: Component, { spec, facts }: GroupInput): Retired | undefined {
   const wanted = chosen?.files(spec).map(({ path }) => path) ?? [];
   const written = Object.keys(facts.files).flatMap((path) => writtenPath(path) ?? []);

@@ -1,4 +1,4 @@
-// Tells what people have changed from what quorate has written: it keeps a copy of each file that it writes.
+// Detects manual changes by keeping a copy of each file that quorate writes.
 import type { Context } from '../../core/context.ts';
 import type { FileContent } from '../../core/file.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -13,17 +13,17 @@ export const writtenPath = (path: string): string | undefined =>
 
 const copyOf = ({ path, content }: FileContent): FileContent => ({ path: copyPath(path), content, mode: 0o600 });
 
-/** For all files of the catalogue. */
+/** Writes files and their copies. Use it for every file of the catalogue. */
 export function writeManaged(ctx: Context, machine: Machine, files: readonly FileContent[]): Promise<void> {
   return machine.writeFiles(ctx, [...files, ...files.map(copyOf)]);
 }
 
-/** For files that are as they should be. */
+/** Writes only the copies, for files that are up to date. */
 export function writeCopies(ctx: Context, machine: Machine, files: readonly FileContent[]): Promise<void> {
   return machine.writeFiles(ctx, files.map(copyOf));
 }
 
-/** False without a copy: versions before this one kept none. */
+/** False without a copy: older versions of quorate kept none. */
 export function isChangedByHand({ files }: MachineFacts, path: string): boolean {
   const [seen, written] = [files[path], files[copyPath(path)]];
   return seen !== undefined && written !== undefined && seen.sha256 !== written.sha256;

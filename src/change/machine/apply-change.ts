@@ -1,4 +1,4 @@
-// Changes the parts of a running machine in a safe order.
+// Changes the components of a running machine in a safe order.
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
@@ -25,7 +25,7 @@ import { isRunning, processesOf } from './processes.ts';
 /** An API server that stops serves for 5 s more, and gives open requests up to 60 s. */
 const STOP_DEADLINE_MS = 90_000;
 
-/** Carries a change out. The caller rolls back what fails. */
+/** Applies a change. The caller rolls back on failure. */
 export async function applyChange(
   ctx: Context,
   tools: Toolbox,
@@ -46,8 +46,8 @@ export async function applyChange(
 }
 
 /**
- * If only other pods change, the kubelet replaces them. A restart of etcd takes the API server with it, so that one
- * stops first, finishes its requests, and returns once the member serves.
+ * Restarting etcd breaks the local API server, so the API server stops first and starts once the member serves. The
+ * kubelet replaces other pods by itself.
  */
 async function changeStaticPods(ctx: Context, remote: Machine, input: GroupInput, work: GroupWork): Promise<void> {
   const etcd = work.changed.find(({ path }) => path === ETCD_MANIFEST);
@@ -79,23 +79,23 @@ async function isSamePod(ctx: Context, remote: Machine, { path, content }: Rende
 
 async function replaceMember(ctx: Context, remote: Machine, manifest: RenderedFile): Promise<void> {
   const before = await processesOf(ctx, remote, 'etcd');
-  // It reads its whole database at the start.
+  // etcd reads its whole database at startup.
   const deadlineMs = await memberDeadlineMs(ctx, remote);
   await writeManaged(ctx, remote, [manifest]);
   const condition = `the etcd member of ${remote.name} has been replaced and answers`;
   await waitFor(ctx, { condition, deadlineMs, intervalMs: 500 }, async () => {
     const now = await processesOf(ctx, remote, 'etcd');
-    if (now === '') return 'it does not run';
-    if (now === before) return 'the old one still runs';
+    if (now === '') return 'etcd is not running';
+    if (now === before) return 'the old etcd process is still running';
     const { knowsLeader } = await readMemberStatus(ctx, remote);
-    return knowsLeader || 'it knows no leader';
+    return knowsLeader || 'the member has no leader';
   });
 }
 
 export async function awaitStopped(ctx: Context, remote: Machine, program: string): Promise<void> {
-  const condition = `${program} of ${remote.name} has stopped`;
+  const condition = `${program} on ${remote.name} has stopped`;
   await waitFor(ctx, { condition, deadlineMs: STOP_DEADLINE_MS, intervalMs: 500 }, async () =>
-    (await processesOf(ctx, remote, program)) === '' ? true : 'it ends its requests',
+    (await processesOf(ctx, remote, program)) === '' ? true : 'still finishing its requests',
   );
 }
 
@@ -103,14 +103,14 @@ export async function awaitStopped(ctx: Context, remote: Machine, program: strin
  * Kills a program that has no clients. Its kubelet may restart it once before it notices that the manifest is gone.
  */
 export async function endNow(ctx: Context, remote: Machine, program: string): Promise<void> {
-  const condition = `${program} of ${remote.name} is gone`;
+  const condition = `${program} on ${remote.name} is gone`;
   await waitFor(ctx, { condition, deadlineMs: STOP_DEADLINE_MS, intervalMs: 200 }, async () => {
     await remote.exec(ctx, ['pkill', '-KILL', '-x', program.slice(0, 15)], { allowFailure: true });
-    return (await processesOf(ctx, remote, program)) === '' ? true : 'it is still there';
+    return (await processesOf(ctx, remote, program)) === '' ? true : 'the process is still running';
   });
 }
 
-/** A leader that stops causes an election, a second without writes. Handing over does not. */
+/** Stopping the leader causes an election and a second without writes. A leadership transfer does not. */
 export async function handOverLeadership(ctx: Context, remote: Machine): Promise<void> {
   try {
     const own = await readMemberStatus(ctx, remote);
@@ -120,6 +120,6 @@ export async function handOverLeadership(ctx: Context, remote: Machine): Promise
     if (heir !== undefined) await moveLeader(ctx, remote, heir.id);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
-    ctx.emit('note', { text: `${remote.name}: the leadership of etcd was not handed over: ${messageOf(error)}` });
+    ctx.emit('note', { text: `${remote.name}: cannot transfer etcd leadership: ${messageOf(error)}` });
   }
 }

@@ -41,7 +41,7 @@ export interface HealthyState {
 
 /** Throws WAIT_TIMED_OUT, or NODE_NOT_GOOD when a component keeps crashing. */
 export async function waitUntilHealthy(ctx: Context, tools: Toolbox, wanted: HealthyState): Promise<void> {
-  const condition = `${wanted.machine} is good again`;
+  const condition = `${wanted.machine} is healthy again`;
   const isFinal = (error: unknown) => hasCode(error, 'NODE_NOT_GOOD');
   const options = { condition, deadlineMs: GOOD_DEADLINE_MS, intervalMs: 1_000, successes: SUCCESSES, isFinal };
   let lastSeenMs = Date.now();
@@ -55,7 +55,7 @@ export async function waitUntilHealthy(ctx: Context, tools: Toolbox, wanted: Hea
       if (version !== wanted.etcd) return `its etcd member runs ${version}, not ${wanted.etcd}`;
     }
     if (wanted.pods !== undefined) {
-      // Its kubelet reports to this API server, so without it the API shows old states.
+      // The kubelet reports to this API server, so without it the API shows stale status.
       const probe = await tools.probe(ctx, remote.address);
       if (probe.ready || (await isRunning(ctx, remote, 'kube-apiserver'))) lastSeenMs = Date.now();
       if (Date.now() - lastSeenMs > scaled(NOT_THERE_MS)) {
@@ -93,7 +93,7 @@ async function readKubeletState(ctx: Context, remote: Machine): Promise<KubeletS
 
 function refuseCrashingKubelet(machine: string, { isActive, restarts }: KubeletState): void {
   if (isActive || restarts < HOPELESS_KUBELET_RESTARTS) return;
-  throw new QuorateError('NODE_NOT_GOOD', `the kubelet of ${machine} crashes again and again (${restarts} restarts)`);
+  throw new QuorateError('NODE_NOT_GOOD', `the kubelet of ${machine} keeps crashing (${restarts} restarts)`);
 }
 
 /**
@@ -105,9 +105,9 @@ async function kubeletProblem(
   machine: string,
   { isActive, startedMs }: KubeletState,
 ): Promise<string | undefined> {
-  if (!isActive) return 'its kubelet does not stay up';
+  if (!isActive) return 'its kubelet is not running';
   if ((await readNodeHeartbeat(kube, machine)) >= startedMs) return undefined;
-  return 'its kubelet has not been heard of since its start';
+  return 'its kubelet has not renewed its Lease since it started';
 }
 
 function missing(
@@ -118,12 +118,12 @@ function missing(
   for (const [name, digest] of Object.entries(pods)) {
     const pod = state.staticPods[`${name}-${machine}`];
     if (pod === undefined) return `the API does not show ${name}-${machine}`;
-    if (pod.digest !== digest) return `${name}-${machine} is still the old one`;
+    if (pod.digest !== digest) return `${name}-${machine} still runs the old manifest`;
     if (!pod.ready) return `${name}-${machine} is not ready${pod.waiting === undefined ? '' : ` (${pod.waiting})`}`;
   }
   if (kubelet === undefined) return undefined;
   const node = state.nodes.find(({ name }) => name === machine);
-  if (node?.version !== kubelet) return `its kubelet says ${node?.version ?? 'nothing'}, not ${kubelet}`;
+  if (node?.version !== kubelet) return `its kubelet reports ${node?.version ?? 'no version'}, not ${kubelet}`;
   return node.ready || awaitsNetwork(spec, node)
     ? undefined
     : `its node is not Ready: ${node.reason ?? 'no reason given'}`;
@@ -139,7 +139,7 @@ export function watchForCrashes({ machine, pods = {} }: HealthyState): (state: P
       before[name] ??= pod.restarts;
       if (pod.waiting === undefined || pod.restarts - before[name] < HOPELESS_RESTARTS) continue;
       const how = `${pod.waiting}, ${pod.restarts} restarts`;
-      throw new QuorateError('NODE_NOT_GOOD', `${name} on ${machine} crashes again and again (${how})`);
+      throw new QuorateError('NODE_NOT_GOOD', `${name} on ${machine} keeps crashing (${how})`);
     }
   };
 }

@@ -1,5 +1,4 @@
-// Takes an API server out of HAProxy before it stops: it gets no new connections, and open ones end in their own
-// time. NGINX has no such command.
+// Drains an API server in HAProxy before it stops, so that open connections can finish. NGINX has no such command.
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { renderScript } from '../../node/script.ts';
@@ -47,7 +46,9 @@ async function tellBalancers(
           .exec(ctx, ['sh', '-c', renderScript(tellHaproxy), 'rotation', machine, ...commands], { timeoutMs: 10_000 });
       } catch (error) {
         if (ctx.signal.aborted) throw error;
-        ctx.emit('note', { text: `the load balancer of ${name} was not told about ${machine}: ${messageOf(error)}` });
+        ctx.emit('note', {
+          text: `cannot update backend ${machine} in the load balancer on ${name}: ${messageOf(error)}`,
+        });
       }
     }),
   );

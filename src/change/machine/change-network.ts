@@ -1,4 +1,4 @@
-// Gives one node another pod network. Its pods leave or start again; everything else on the machine goes on.
+// Migrates one node to another pod network. Its pods are evicted or restarted; everything else keeps running.
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { uncordonNode } from '../../cluster/kube/cordon.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
@@ -30,7 +30,7 @@ const PODS_DEADLINE_MS = 600_000;
 /** Only one agent compiles here, and its node stays drained until the wait ends. */
 const REACHED_DEADLINE_MS = 180_000;
 
-/** Drains the node, changes it and lets pods back. Throws ROLLED_BACK, NODE_NOT_GOOD, DRAIN_BLOCKED. */
+/** Drains, migrates and uncordons the node. Throws ROLLED_BACK, NODE_NOT_GOOD, DRAIN_BLOCKED. */
 export async function changeNetwork(
   ctx: Context,
   tools: Toolbox,
@@ -46,7 +46,7 @@ export async function changeNetwork(
     } catch (error) {
       await moveBack(ctx, tools, name, change.from, error);
       if (cordon !== 'owner') await uncordonNode(await tools.kube(ctx), name).catch(() => {});
-      const text = `${messageOf(error)}\n${name} has ${change.from} again`;
+      const text = `${messageOf(error)}\n${name} was rolled back to ${change.from}`;
       throw new QuorateError('ROLLED_BACK', text, { cause: error, data: { machine: name } });
     }
   };
@@ -55,7 +55,7 @@ export async function changeNetwork(
   if (cordon !== 'owner') await uncordonNode(await tools.kube(ctx), name);
 }
 
-/** Bears to run again after it was killed, in either direction. */
+/** Idempotent: safe to rerun after an interruption, in either direction. */
 async function moveTo(ctx: Context, tools: Toolbox, name: string, network: OwnNetwork): Promise<void> {
   const remote = tools.fleet.machine(name);
   await remote.writeFiles(ctx, [{ path: HOLD_PLUGIN_PATH, content: renderScript(holdPods), mode: 0o755 }]);
@@ -83,15 +83,15 @@ async function moveBack(
   network: OwnNetwork,
   cause: unknown,
 ): Promise<void> {
-  // The next run continues, or goes back if cluster.yaml says so.
+  // The next run continues, or rolls back if cluster.yaml says so.
   if (ctx.signal.aborted || hasCode(cause, 'MACHINE_UNREACHABLE')) throw cause;
   const reason = firstLine(messageOf(cause));
-  ctx.emit('warning', { text: `${name} gets ${network} again, because its change has failed: ${reason}` });
+  ctx.emit('warning', { text: `${name} failed to migrate; rolling back to ${network}: ${reason}` });
   try {
     await moveTo(ctx, tools, name, network);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
-    const text = `${messageOf(cause)}\n${name} could not get ${network} again: ${messageOf(error)}`;
+    const text = `${messageOf(cause)}\n${name} could not be rolled back to ${network}: ${messageOf(error)}`;
     throw new QuorateError('NODE_NOT_GOOD', text, { cause: error, data: { machine: name } });
   }
 }
@@ -100,7 +100,7 @@ function runScript(ctx: Context, remote: Machine, script: string): Promise<unkno
   return remote.exec(ctx, ['sh', '-c', renderScript(script), 'pod-network'], { timeoutMs: 60_000 });
 }
 
-/** Those that a drain leaves: their DaemonSets make new ones, which wait for the network. */
+/** Deletes the pods that a drain leaves. Their DaemonSets create new pods, which wait for the network. */
 async function endPods(ctx: Context, tools: Toolbox, node: string): Promise<void> {
   const condition = `no pod of ${node} has an address`;
   await waitFor(ctx, { condition, deadlineMs: PODS_DEADLINE_MS, intervalMs: 1_000 }, async () => {
@@ -109,7 +109,7 @@ async function endPods(ctx: Context, tools: Toolbox, node: string): Promise<void
       (pod) => hasAddress(pod) && pod.metadata?.annotations?.[MIRROR_ANNOTATION] === undefined,
     );
     for (const pod of pods) if (pod.metadata?.deletionTimestamp === undefined) await deletePod(kube, pod);
-    return pods.length === 0 ? true : `still there: ${pods.map(podName).join(', ')}`;
+    return pods.length === 0 ? true : `still running: ${pods.map(podName).join(', ')}`;
   });
 }
 
@@ -117,25 +117,25 @@ async function awaitAgent(ctx: Context, tools: Toolbox, remote: Machine): Promis
   const condition = `Cilium's agent on ${remote.name} is ready`;
   await waitFor(ctx, { condition, deadlineMs: CILIUM_START_MS, intervalMs: 1_000 }, async () => {
     const [agent] = await agentsOn(await tools.kube(ctx), remote.name);
-    if (agent === undefined) return 'it has no pod';
+    if (agent === undefined) return 'the agent has no pod';
     if (!isReady(agent)) return `${podName(agent)} is not ready`;
     const { exitCode } = await remote.exec(ctx, ['test', '-e', CILIUM_CONFLIST_PATH], { allowFailure: true });
-    return exitCode === 0 ? true : 'it has not written its CNI configuration';
+    return exitCode === 0 ? true : 'the agent has not written its CNI configuration';
   });
 }
 
-/** Nodes that are asked whether they reach a changed one. */
+/** How many nodes check that they can reach a migrated node. */
 const WITNESSES = 3;
 
-/** Each agent has a pod of its own for this. Some of the other nodes still have flannel, some do not. */
+/** Probes the agent's health endpoint. Some of the other nodes may still run flannel. */
 async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const nodes = tools.fleet.spec.machines.filter((machine) => isNode(machine) && machine.name !== name);
   const ready = (await readNodes(await tools.kube(ctx))).flatMap((node) => (node.ready ? [node.name] : []));
   const witnesses = nodes.filter((machine) => ready.includes(machine.name)).slice(0, WITNESSES);
-  const condition = `pods on other nodes reach those of ${name}`;
+  const condition = `pods on other nodes reach the pods on ${name}`;
   await waitFor(ctx, { condition, deadlineMs: REACHED_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const address = await healthAddress(await tools.kube(ctx), name);
-    if (address === undefined) return 'its agent has no pod of its own yet';
+    if (address === undefined) return 'the agent has no health endpoint yet';
     const url = `http://${address}:${CILIUM_HEALTH_PORT}/hello`;
     const timeouts = ['--connect-timeout', String(scaled(3)), '--max-time', String(scaled(5))];
     const argv = ['curl', '-s', '-o', '/dev/null', '--noproxy', '*', ...timeouts, url];
@@ -143,7 +143,7 @@ async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promi
       const { exitCode } = await tools.fleet.machine(witness.name).exec(ctx, argv, { allowFailure: true });
       return exitCode === 0 ? [] : [witness.name];
     });
-    return silent.flat().length === 0 ? true : `not reached from ${silent.flat().join(', ')}`;
+    return silent.flat().length === 0 ? true : `unreachable from ${silent.flat().join(', ')}`;
   });
 }
 
@@ -157,11 +157,11 @@ function ciliumNode(name: string) {
   return { group: 'cilium.io', version: 'v2', plural: 'ciliumnodes', name };
 }
 
-/** Other agents would go on sending packets for its pods into their tunnels, as long as its CiliumNode exists. */
+/** Also deletes the CiliumNode: while it exists, other agents keep tunnelling packets to the node. */
 async function awaitNoAgent(ctx: Context, tools: Toolbox, name: string): Promise<void> {
-  const condition = `Cilium's agent on ${name} has ended`;
+  const condition = `Cilium's agent on ${name} has stopped`;
   await waitFor(ctx, { condition, deadlineMs: PODS_DEADLINE_MS, intervalMs: 500 }, async () =>
-    (await agentsOn(await tools.kube(ctx), name)).length === 0 ? true : 'its pod is still there',
+    (await agentsOn(await tools.kube(ctx), name)).length === 0 ? true : 'the agent pod still exists',
   );
   const kube = await tools.kube(ctx);
   try {

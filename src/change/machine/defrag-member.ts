@@ -25,13 +25,10 @@ export interface Defragmented {
   readonly durationMs: number;
 }
 
-/**
- * Returns when the member has caught up with the others. The gate has been asked. Throws COMMAND_FAILED,
- * WAIT_TIMED_OUT.
- */
+/** Returns when the member has caught up. Call it after the quorum gate. Throws COMMAND_FAILED, WAIT_TIMED_OUT. */
 export async function defragMember(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<Defragmented> {
   const remote = tools.fleet.machine(machine.name);
-  // The gate lets a restart of a silent member pass. Defragmenting needs one that answers.
+  // The gate allows restarting an unreachable member, but defragmenting needs a member that responds.
   await awaitSpare(ctx, tools.fleet.spec, remote);
   // A busy leader would block all writes, and then lose an election.
   await handOverLeadership(ctx, remote);
@@ -50,7 +47,7 @@ export async function defragMember(ctx: Context, tools: Toolbox, machine: Machin
 
 /** Throws ETCD_QUORUM_AT_RISK unless the others are a quorum without this member. */
 async function awaitSpare(ctx: Context, spec: ClusterSpec, remote: Machine): Promise<void> {
-  const condition = `etcd can do without the member of ${remote.name} for a moment`;
+  const condition = `etcd has quorum without the member on ${remote.name}`;
   let reason = 'no member answers';
   try {
     await waitFor(ctx, { condition, deadlineMs: SPARE_DEADLINE_MS, intervalMs: 1_000 }, async () => {
@@ -60,7 +57,7 @@ async function awaitSpare(ctx: Context, spec: ClusterSpec, remote: Machine): Pro
     });
   } catch (error) {
     if (!hasCode(error, 'WAIT_TIMED_OUT')) throw error;
-    throw new QuorateError('ETCD_QUORUM_AT_RISK', `defragment the member of ${remote.name}: ${reason}`, {
+    throw new QuorateError('ETCD_QUORUM_AT_RISK', `cannot defragment the etcd member on ${remote.name}: ${reason}`, {
       cause: error,
     });
   }
@@ -74,12 +71,12 @@ export function spareDecision(
 ): { allowed: boolean; reason: string } {
   const view = clusterView(spec, { etcd });
   const { member } = view.machine(machine);
-  if (member?.status === undefined) return { allowed: false, reason: 'it does not answer' };
+  if (member?.status === undefined) return { allowed: false, reason: 'the member does not answer' };
   const voters = view.votes.voters.map((voter) => (voter.name === member.name ? { ...voter, up: true } : voter));
   return mayDisrupt({ ...view.votes, voters }, { kind: 'restart', machine: member.name, outageAccepted: true });
 }
 
-/** Before the next member is taken, this one must have everything that was written meanwhile. */
+/** The member must catch up on the writes that it missed before the next member is defragmented. */
 async function awaitCaughtUp(
   ctx: Context,
   spec: ClusterSpec,
@@ -92,14 +89,14 @@ async function awaitCaughtUp(
   await waitFor(ctx, { condition, deadlineMs: databaseDeadlineMs(), intervalMs: 500 }, async () => {
     const { members, machine } = clusterView(spec, { etcd: await readEtcd(ctx, [remote]) });
     const own = machine(remote.name).member;
-    if (own?.status === undefined) return 'it does not answer';
+    if (own?.status === undefined) return 'the member does not answer';
     goal ??= Math.max(...members.map(({ status }) => status?.raftIndex ?? 0));
     seen = { id: own.id, sizeBytes: own.status.dbSizeBytes };
-    if (own.follows === undefined) return 'it knows no leader';
+    if (own.follows === undefined) return 'the member has no leader';
     const applied = own.status.raftAppliedIndex ?? own.status.raftIndex;
-    return applied >= goal ? true : `it has applied ${applied} of ${goal}`;
+    return applied >= goal ? true : `the member has applied ${applied} of ${goal}`;
   });
   if (seen === undefined)
-    throw new QuorateError('ETCD_UNAVAILABLE', `the member of ${remote.name} says nothing of itself`);
+    throw new QuorateError('ETCD_UNAVAILABLE', `the etcd member on ${remote.name} reports no status`);
   return seen;
 }

@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 
-/** owner: someone cordoned it, and it stays cordoned. change: a killed run has left it. */
+/** owner: a user cordoned the node, and it stays cordoned. change: an interrupted run left it cordoned. */
 type Cordon = 'none' | 'owner' | 'change';
 
 export function cordonOf(nodes: readonly ObservedNode[] = [], machine: MachineSpec): Cordon {

@@ -1,6 +1,5 @@
-// Members of one minor version of etcd cannot join a cluster that has gone to the next one, and it goes there a few
-// seconds after its last member has. Before an older member starts, the others have to go back
-// (etcd.io/docs/v3.7/downgrades).
+// etcd raises its cluster version seconds after the last member is upgraded, and then rejects members of an older minor
+// version. So the cluster is downgraded before an older member starts (etcd.io/docs/v3.7/downgrades).
 import {
   type EndpointStatus,
   etcdctl,
@@ -30,31 +29,31 @@ export function isOtherEtcd({ etcd }: Observed, version: string): boolean {
 }
 
 /**
- * Lets a member of this version (3.6.16) start. `machines` carry the members. If none answers, there is nothing to
- * agree with. Throws WAIT_TIMED_OUT when a silent member keeps the others from going back.
+ * Prepares etcd for a member of this version (3.6.16). `machines` run the members; if none responds, it does nothing.
+ * Throws WAIT_TIMED_OUT when an unreachable member blocks the downgrade.
  */
 export async function admitEtcdVersion(ctx: Context, machines: readonly Machine[], version: string): Promise<void> {
   const wanted = minorOf(version);
   const attempt = { ...TIMEOUT, allowFailure: true };
-  const condition = `etcd lets in a member of version ${version}`;
+  const condition = `etcd accepts a member of version ${version}`;
   await waitFor(ctx, { condition, deadlineMs: DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const answer = fromFirstMember(ctx, machines, async (machine): Promise<ProbeResult> => {
       const { statuses, isComplete } = await readVersions(ctx, machine);
       const isGoingBack = statuses.some(({ downgradeInfo }) => downgradeInfo?.enabled === true);
       if (statuses.every((status) => minorOf(status.version) <= wanted)) {
-        // An upgrade that stopped has left this. With it, the cluster would never go on.
+        // An interrupted upgrade left the downgrade enabled, which would pin the cluster version forever.
         if (isGoingBack && statuses.every(({ downgradeInfo }) => minorOf(downgradeInfo?.targetVersion) < wanted)) {
           await machine.exec(ctx, etcdctl('downgrade', 'cancel'), attempt);
         }
         return true;
       }
       const isBack = statuses.every(({ storageVersion }) => minorOf(storageVersion) <= wanted);
-      // The cluster stays where it is while a member is older, or silent.
+      // The cluster version does not advance while a member is older or unreachable.
       const isHeld = !isComplete || statuses.some((status) => minorOf(status.version) <= wanted);
       if (isBack && (isHeld || isGoingBack)) return true;
       // Refused until the cluster has gone to the new version.
       if (!isGoingBack) await machine.exec(ctx, etcdctl('downgrade', 'enable', majorMinor(version)), attempt);
-      return 'its members are going back to that version';
+      return 'the etcd downgrade is in progress';
     });
     return await answer.catch((error: unknown): ProbeResult => {
       if (hasCode(error, 'ETCD_UNAVAILABLE')) return true;

@@ -1,4 +1,4 @@
-// Why a machine did not recover from a change: what its programs said, and which lines of their settings differ.
+// Explains why a machine is unhealthy after a change: its components' fatal log lines, and the changed settings.
 import type { Context } from '../../core/context.ts';
 import { COMPONENTS, type LogComponent, logArguments, withoutPrefix } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -14,7 +14,7 @@ const SHOWN = 8;
 const FATAL =
   /"(?:command failed|Failed to start ContainerManager)" err=|^F\d{4} |"level":"(?:fatal|panic)"|^panic: |^Error: |^invalid argument /;
 
-/** Reads it before the machine is put back. Never throws. */
+/** Call it before the rollback. Never throws. */
 export async function explainFailure(
   ctx: Context,
   remote: Machine,

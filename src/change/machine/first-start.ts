@@ -1,4 +1,4 @@
-// The first start of an etcd member: the only time at which it may found or join a cluster (ADR 0021).
+// The first start of an etcd member: the only time at which it may bootstrap or join a cluster (ADR 0021).
 
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedMember } from '../../cluster/etcd/types.ts';
@@ -38,7 +38,7 @@ export function firstStartStep(input: GroupInput): Step {
     id: `${machine.name}/first-start`,
     lane: machine.name,
     machine: machine.name,
-    title: `let its etcd member ${members === undefined ? 'found' : 'join'} the cluster, once`,
+    title: `allow its etcd member to ${members === undefined ? 'bootstrap' : 'join'} the cluster, once`,
     why: 'a member without data does not start otherwise',
     run: async (ctx, { fleet }) => {
       const how =
@@ -50,7 +50,7 @@ export function firstStartStep(input: GroupInput): Step {
   };
 }
 
-/** The value of --initial-cluster for a member that is in the list already. One that has never started has no name. */
+/** The --initial-cluster value for a member that was already added. A member that never started has no name. */
 export function listOf(members: readonly ObservedMember[], machines: readonly MachineSpec[]): string {
   const nameOf = (member: ObservedMember) => machines.find(({ address }) => isMemberAt(member, address))?.name;
   return members
@@ -58,7 +58,7 @@ export function listOf(members: readonly ObservedMember[], machines: readonly Ma
     .join(',');
 }
 
-/** All founders need the same list. After an interrupted run, those that have begun keep theirs. */
+/** All initial members need the same list. After an interrupted run, reuse the list of a member that started. */
 async function founders(ctx: Context, fleet: Fleet, { spec, observed, machine }: GroupInput): Promise<string> {
   const view = clusterView(spec, observed);
   for (const { name } of etcdMachines(spec).filter(({ name }) => view.machine(name).facts?.hasEtcdData)) {

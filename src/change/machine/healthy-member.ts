@@ -26,7 +26,7 @@ export async function healthyEtcd(ctx: Context, tools: Toolbox, machine: Machine
   const own = memberOf(members, machine);
   const via = voterAmong(tools, members, own?.id, machine.name);
   if (via === undefined)
-    throw new QuorateError('ETCD_UNAVAILABLE', `no other member than ${machine.name}'s answers and votes`);
+    throw new QuorateError('ETCD_UNAVAILABLE', `no voting etcd member is reachable apart from ${machine.name}`);
   return { members, own, via };
 }
 
@@ -41,14 +41,13 @@ export async function voterMachine(
   const etcd = await awaitEtcd(ctx, tools);
   const via = voterAmong(tools, etcd.members, except);
   if (via === undefined)
-    throw new QuorateError('ETCD_UNAVAILABLE', 'no other member of a known machine answers and votes');
+    throw new QuorateError('ETCD_UNAVAILABLE', 'no other voting etcd member is reachable on a known machine');
   return { etcd, via };
 }
 
 /**
- * Removes a member. The others close their connections to a silent one first: etcd's leader blocks its heartbeats
- * while it writes to a machine without power, 5 s for each stream (rafthttp, Transport.RemovePeer). Throws
- * ETCD_QUORUM_AT_RISK when etcd refuses.
+ * Removes a member. Connections to an unreachable member are closed first: writing to a dead machine blocks the
+ * leader's heartbeats for 5 s per stream (rafthttp, Transport.RemovePeer). Throws ETCD_QUORUM_AT_RISK if etcd refuses.
  */
 export async function removeEtcdMember(
   ctx: Context,

@@ -36,7 +36,7 @@ const MANAGERS: readonly Manager[] = [
 
 export const STATE_FILES: readonly string[] = MANAGERS.map(({ file }) => file);
 
-/** Running pods would be refused, or keep cgroups, IDs and logs of the old value. With upstream's defaults. */
+/** Fields that running pods cannot follow (admission, cgroups, IDs, logs), with their upstream defaults. */
 const NEED_A_DRAIN: Readonly<Record<string, unknown>> = {
   topologyManagerPolicy: 'none',
   topologyManagerScope: 'container',

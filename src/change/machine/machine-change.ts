@@ -17,7 +17,7 @@ export interface MachineChange {
   readonly binaries: readonly BinaryArtifact[];
   /** What is done for each component, in this order. */
   readonly parts: readonly ChangedPart[];
-  /** The title of the only part, when there is one alone. */
+  /** The title of the part, if the change has exactly one. */
   readonly onlyPart?: string;
   /** A run was killed before the machine proved healthy: its units may still run what was there before. */
   readonly isResumed: boolean;
@@ -27,7 +27,7 @@ export interface MachineChange {
 
 interface ChangedPart {
   readonly component: Component;
-  /** Without a title its files are as they should be, and only its units restart. */
+  /** An empty title means that the files are up to date and only the units restart. */
   readonly work: GroupWork;
 }
 
@@ -58,8 +58,8 @@ export function machineChange(input: GroupInput): MachineChange | undefined {
 const ONLY_RESUMED = {
   binaries: [],
   isResumed: true,
-  onlyPart: 'check that it works after its last change',
-  details: ['a run was killed before that was known'],
+  onlyPart: 'check its health after the last change',
+  details: ['the last run was interrupted before the health check'],
 } as const;
 
 const NO_WORK: GroupWork = { changed: [], idle: [], restarts: [], reloads: [], title: '', why: '' };
@@ -79,7 +79,7 @@ function binaryLines(facts: MachineFacts, binaries: readonly BinaryArtifact[]): 
   return [...groups].map(([step, names]) => `install ${names.join(', ')}: ${step}`);
 }
 
-/** True when pods have to leave the machine meanwhile: containerd restarts, or the kubelet gets another version. */
+/** True if the node must be drained: containerd restarts, or the kubelet version changes. */
 export function changesNode({ parts, binaries, isResumed }: MachineChange): boolean {
   const changesKubelet = binaries.some(({ name }) => kubelet.programs?.includes(name));
   return isResumed || changesKubelet || parts.some(({ component }) => component === containerd);

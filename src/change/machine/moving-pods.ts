@@ -14,28 +14,28 @@ export async function explainDrain(
   return movingLines(await podsOnNode(await tools.kube(ctx), node));
 }
 
-/** `moves 2 pods elsewhere …`, and the pods that would block the drain. */
+/** The plan's lines for the pods that a drain evicts, and the pods that would block the drain. */
 function movingLines(pods: readonly V1Pod[]): readonly string[] {
   const named = (fate: ReturnType<typeof fateOf>) => pods.filter((pod) => fateOf(pod) === fate).map(podName);
   const [moving, unmanaged] = [named('evict'), named('unmanaged')];
   return [
     ...(moving.length === 0
       ? []
-      : [`moves ${count(moving.length, 'pod')} elsewhere, as their disruption budgets allow: ${listed(moving)}`]),
+      : [`evicts ${count(moving.length, 'pod')}, respecting PodDisruptionBudgets: ${listed(moving)}`]),
     ...(unmanaged.length === 0
       ? []
-      : [`stops before ${count(unmanaged.length, 'pod')} without a controller: ${listed(unmanaged)}`]),
+      : [`is blocked by ${count(unmanaged.length, 'pod')} without a controller: ${listed(unmanaged)}`]),
   ];
 }
 
-/** The same for pods that a taint evicts, DaemonSets included. */
+/** Like movingLines, for pods that a taint evicts, including DaemonSet pods. */
 export function endingLines(pods: readonly V1Pod[]): readonly string[] {
   const bound = pods.filter(isOfDaemonSet).map(podName);
   return [
     ...movingLines(pods),
     ...(bound.length === 0
       ? []
-      : [`ends ${count(bound.length, 'pod')} of DaemonSets that do not tolerate it: ${listed(bound)}`]),
+      : [`evicts ${count(bound.length, 'pod')} of DaemonSets that do not tolerate the taint: ${listed(bound)}`]),
   ];
 }
 

@@ -9,7 +9,7 @@ export async function processesOf(ctx: Context, host: Machine, program: string):
   });
   // Exit code 1 means that none matches.
   if (exitCode > 1)
-    throw new QuorateError('COMMAND_FAILED', `${host.name}: pgrep ended with ${exitCode}: ${stderr.trim()}`);
+    throw new QuorateError('COMMAND_FAILED', `${host.name}: pgrep exited with ${exitCode}: ${stderr.trim()}`);
   return stdout.trim().split('\n').join(' ');
 }
 

@@ -8,7 +8,7 @@ import type { Detail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { warnOf } from './warn-of.ts';
 
-/** Each control plane has the same answer. */
+/** Cached, because the result is the same for every control plane. */
 const asked = perObject((kube: KubeClient) => perObject((spec: ClusterSpec) => refusedPods(kube, spec)));
 
 export async function explainRefusals(

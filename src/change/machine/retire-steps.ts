@@ -20,12 +20,12 @@ import { wipeMachine } from './wipe-machine.ts';
 
 /** Controllers notice a removed node within a second or two. */
 const CLOSING_MS = 1_000;
-/** Load balancers have taken out an API server that fails this many checks, a second apart. */
+/** Load balancers drop an API server that fails this many checks, a second apart. */
 const SERVING_LOOKS = 4;
 
 /**
- * In order: its pods move, its member leaves etcd through the gate, its node and its disk are removed. A machine that
- * does not answer is removed as far as the others can. `why` is for the plan.
+ * Drains the node, removes its etcd member through the gate, deletes the node and wipes the machine. For an unreachable
+ * machine, only the steps that other machines can do run. `why` is shown in the plan.
  */
 export function retireSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, why: string): Step[] {
   const { name } = machine;
@@ -55,24 +55,24 @@ export function retireSteps(spec: ClusterSpec, observed: Observed, machine: Mach
   return [
     ...(node && isNode(machine) && !isDead(spec, observed, machine)
       ? [
-          step('drain', 'move its pods elsewhere', (c, t) => drain(c, t, name), {
+          step('drain', 'drain its node', (c, t) => drain(c, t, name), {
             replacesPods: true,
             explain: (c, t) => explainDrain(c, t, name),
           }),
         ]
       : []),
-    ...(isPlane ? [step('stop-api', 'stop its API server, unseen by clients', (c, t) => stopApi(c, t, name))] : []),
+    ...(isPlane ? [step('stop-api', 'stop its API server gracefully', (c, t) => stopApi(c, t, name))] : []),
     ...(member ? [leave] : []),
     ...(node
       ? [step('node', 'remove its node from Kubernetes', async (c, t) => deleteNode(await t.kube(c), name))]
       : []),
     ...(state !== 'absent'
-      ? [step('wipe', 'remove everything of the cluster from it', (c, t) => wipe(c, t, spec, machine))]
+      ? [step('wipe', 'wipe the cluster from the machine', (c, t) => wipe(c, t, spec, machine))]
       : []),
   ];
 }
 
-/** True when nothing can end its pods in order. A machine that does not answer us may still answer the API. */
+/** True if its pods cannot terminate gracefully. A machine that quorate cannot reach may still reach the API. */
 function isDead(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
   const { state, node, facts, member } = clusterView(spec, observed).machine(machine.name);
   if (state === 'absent' || state === 'stopped') return true;
@@ -98,7 +98,7 @@ export function refuseLastCopy(spec: ClusterSpec, observed: Observed, machine: M
     (path) => !others.some(({ name }) => observed.machines[name]?.facts?.files[path] !== undefined),
   );
   if (missing.length === 0) return;
-  throw new QuorateError('PKI_LAST_COPY', `no other machine that answers has ${missing.join(', ')}`, {
+  throw new QuorateError('PKI_LAST_COPY', `no other reachable machine has ${missing.join(', ')}`, {
     data: { machine: machine.name, paths: missing },
   });
 }
@@ -132,7 +132,7 @@ async function isServing(ctx: Context, tools: Toolbox, address: string): Promise
   return false;
 }
 
-/** The gate has been asked. Throws ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK. */
+/** Call it after the quorum gate. Throws ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK. */
 export async function leaveEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
   await handOverLeadership(ctx, tools.fleet.machine(machine.name));
   const { members, own, via } = await healthyEtcd(ctx, tools, machine);

@@ -49,9 +49,9 @@ export function rollStep(input: GroupInput, change: MachineChange, lane: string)
   };
 }
 
-/** On the only node, pods stay: nothing else could take them, and they survive a restart of kubelet and containerd. */
+/** A single node is not drained: its pods have nowhere to go, and survive a kubelet or containerd restart. */
 function movesPods({ spec, observed, machine }: GroupInput, change: MachineChange, reset: KubeletReset): boolean {
-  // A kubelet that is down ends no pods, and this change may be its repair.
+  // A kubelet that is down cannot terminate pods, and this change may repair it.
   const isReady = observed.kube?.nodes.some(({ name, ready }) => name === machine.name && ready) === true;
   const needsDrain = changesNode(change) || (reset.fields.length > 0 && isReady);
   return isNode(machine) && needsDrain && spec.machines.filter(isNode).length > 1;
@@ -75,7 +75,7 @@ async function explainPods(
   ];
 }
 
-/** What stops during the change: a member of etcd, an API server, or both. */
+/** What stops during the change: an etcd member, an API server, or both. */
 function disruptionOf(spec: ClusterSpec, machine: MachineSpec, change: MachineChange): Disruption | undefined {
   const serves = carriesEtcd(spec, machine) || machine.role === 'control-plane';
   return serves && stopsControlPlane(change) ? { machine: machine.name, kind: 'restart' } : undefined;
@@ -84,13 +84,14 @@ function disruptionOf(spec: ClusterSpec, machine: MachineSpec, change: MachineCh
 function titleOf({ spec, observed, machine }: GroupInput, change: MachineChange): string {
   const from = observed.kube?.nodes.find(({ name }) => name === machine.name)?.version;
   const isUpgrade = change.binaries.some(({ name }) => name === 'kubelet') && from !== undefined;
-  if (isUpgrade && from !== spec.kubernetesVersion) return `go from ${from} to ${spec.kubernetesVersion}`;
-  return change.onlyPart ?? `change ${change.details.length} parts of it`;
+  if (isUpgrade && from !== spec.kubernetesVersion)
+    return `change Kubernetes from ${from} to ${spec.kubernetesVersion}`;
+  return change.onlyPart ?? `apply ${change.details.length} ${change.details.length === 1 ? 'change' : 'changes'}`;
 }
 
 function whyOf({ binaries, isResumed }: MachineChange): string {
-  if (isResumed) return 'a run was ended before it was known to be good';
-  return binaries.length > 0 ? 'missing or of another version' : 'differs from cluster.yaml';
+  if (isResumed) return 'the last run was interrupted before the health check';
+  return binaries.length > 0 ? 'missing or wrong version' : 'differs from cluster.yaml';
 }
 
 async function rollMachine(ctx: Context, tools: Toolbox, input: GroupInput, change: MachineChange): Promise<void> {
@@ -161,7 +162,7 @@ async function applyOrRollBack(
     if (mustUncordon) await uncordonNode(await tools.kube(ctx), machine.name).catch(() => {});
     throw new QuorateError(
       'ROLLED_BACK',
-      [messageOf(error), ...details, `${machine.name} was put back as it was`].join('\n'),
+      [messageOf(error), ...details, `${machine.name} was rolled back`].join('\n'),
       {
         cause: error,
         data: { machine: machine.name },
@@ -181,8 +182,8 @@ async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox, spec: 
   });
   if (old.length === 0) return;
   const names = old.map(({ name, version }) => `${name} (${version})`).join(', ');
-  throw new QuorateError('VERSION_SKEW', `workers cannot go to ${spec.kubernetesVersion} before ${names}`, {
-    hint: 'bring that control plane back and run the same command again, or take it out of the cluster',
+  throw new QuorateError('VERSION_SKEW', `workers cannot be upgraded to ${spec.kubernetesVersion} before ${names}`, {
+    hint: 'bring that control plane back and run the same command again, or remove it from the cluster',
   });
 }
 
@@ -211,7 +212,7 @@ function formerState({ spec, observed, machine }: GroupInput): HealthyState {
   };
 }
 
-/** Only an upgrade to another minor version of etcd, or the way back, has something to do here. */
+/** Does nothing unless etcd's minor version changes, in an upgrade or a rollback. */
 async function allowEtcdVersion(
   ctx: Context,
   { fleet }: Toolbox,
@@ -237,7 +238,7 @@ async function rollBack(
   // The next run continues or rolls back what this one leaves.
   if (ctx.signal.aborted || hasCode(cause, 'MACHINE_UNREACHABLE')) throw cause;
   const reason = firstLine(messageOf(cause));
-  ctx.emit('warning', { text: `${name} is not good after its change and is put back as it was: ${reason}` });
+  ctx.emit('warning', { text: `${name} is unhealthy after the change; rolling back: ${reason}` });
   const remote = tools.fleet.machine(name);
   try {
     await allowEtcdVersion(ctx, tools, input, former);
@@ -249,7 +250,7 @@ async function rollBack(
     if (ctx.signal.aborted) throw error;
     const text = [
       messageOf(cause),
-      `${name} was put back as it was, which did not help:`,
+      `${name} was rolled back, but is still unhealthy:`,
       ...messageOf(error)
         .split('\n')
         .map((line) => `  ${line}`),
@@ -258,7 +259,7 @@ async function rollBack(
     throw new QuorateError('NODE_NOT_GOOD', text.join('\n'), {
       cause: error,
       data: { machine: name },
-      hint: `see what it says: quorate machine logs ${name} --component ${component}`,
+      hint: `check the logs: quorate machine logs ${name} --component ${component}`,
     });
   }
   await discardRollbackState(ctx, remote);

@@ -1,5 +1,4 @@
-// Keeps on a machine what it ran before a change, until the change has proved good. A later run finds it there if this
-// one is killed.
+// Saves a machine's previous state on the machine until the change proves healthy, so a later run can roll back.
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { pathsOf, ROLLED } from '../../node/catalogue.ts';
@@ -19,10 +18,7 @@ const KEEP_SCRIPT = renderScript(keep, {
 });
 const RESTORE_SCRIPT = renderScript(restore, { ROLLED_UNITS: ROLLED.flatMap(({ units = [] }) => units).join(' ') });
 
-/**
- * Keeps what the machine runs, unless an earlier run already did. `binaries` are paths that will be replaced. Returns
- * the state that belongs to the copy.
- */
+/** Saves the current state, unless an earlier run did, and returns the saved state. `binaries`: paths to replace. */
 export async function saveRollbackState(
   ctx: Context,
   machine: Machine,
@@ -35,7 +31,7 @@ export async function saveRollbackState(
   return JSON.parse(stdout) as HealthyState;
 }
 
-/** Puts back what was kept and restarts its units. Throws COMMAND_FAILED when nothing was kept. */
+/** Restores the saved files and restarts their units. Throws COMMAND_FAILED if nothing was saved. */
 export async function restoreRollbackState(ctx: Context, machine: Machine): Promise<void> {
   await machine.exec(ctx, ['sh', '-c', RESTORE_SCRIPT, 'restore'], { timeoutMs: 180_000 });
 }

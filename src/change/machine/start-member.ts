@@ -10,13 +10,13 @@ import { type GroupInput, groupOf } from '../files/node-groups.ts';
 import { writeManaged } from '../files/written.ts';
 import type { Toolbox } from '../toolbox.ts';
 
-/** Returns once it has been started, not when it serves. */
+/** Returns once the member has been started, not when it serves. */
 export async function startMemberAlone(ctx: Context, tools: Pick<Toolbox, 'fleet'>, input: GroupInput): Promise<void> {
   const remote = tools.fleet.machine(input.machine.name);
   if (input.machine.role === 'etcd') {
     const work = groupWork(input.facts, groupOf(etcdService, input));
     if (work) await carryOutWork(ctx, remote, { ...work, idle: [], restarts: [] });
-    // systemd would wait until the member has joined. The caller does that.
+    // Without --no-block, systemd would wait for the member to join. The caller waits instead.
     await remote.exec(ctx, [
       'sh',
       '-c',

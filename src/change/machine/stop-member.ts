@@ -9,7 +9,7 @@ import { awaitStopped } from './apply-change.ts';
 /** Works for static pods and units, whether they run or not. Arguments: the files that would start it. */
 const STOP_MEMBER_SCRIPT = 'systemctl disable --now etcd 2>/dev/null; rm -f "$@"; pkill -x etcd; true';
 
-/** Safe to run again. */
+/** Idempotent. */
 export async function endMember(ctx: Context, host: Machine, data: 'set-aside' | 'rm'): Promise<void> {
   await host.exec(ctx, ['sh', '-c', STOP_MEMBER_SCRIPT, 'end-member', FIRST_START_PATH, ETCD_MANIFEST]);
   await awaitStopped(ctx, host, 'etcd');

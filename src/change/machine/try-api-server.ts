@@ -1,4 +1,4 @@
-// Tests settings of the API server with the program itself, before the machine changes.
+// Validates new API server settings with a trial run of kube-apiserver, before the machine changes.
 import { parse } from 'yaml';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -32,7 +32,7 @@ interface Manifest {
   };
 }
 
-/** Throws CONFIG_REJECTED with the program's own words. Only for settings of cluster.yaml: quorate's own are tested. */
+/** Throws CONFIG_REJECTED with kube-apiserver's message. Skipped unless cluster.yaml customizes the API server. */
 export async function tryApiServer(
   ctx: Context,
   remote: Machine,
@@ -54,7 +54,7 @@ export async function tryApiServer(
   const argv = ['sh', '-c', SCRIPT, 'try', kubernetesVersion, TRIAL_DIR, ...flags];
   const { stdout } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: 60_000 });
   if (stdout.trim() === '' || stdout.includes(NO_ETCD)) return;
-  const message = `kube-apiserver refuses its new settings, so ${remote.name} was not changed:\n${reasonIn(stdout)}`;
+  const message = `kube-apiserver rejects the new settings, so ${remote.name} was not changed:\n${reasonIn(stdout)}`;
   throw new QuorateError('CONFIG_REJECTED', message, { data: { machine: remote.name } });
 }
 
@@ -62,7 +62,7 @@ function isConfig(path: string): boolean {
   return path.startsWith(`${APISERVER_CONFIG_DIR}/`);
 }
 
-/** With the paths that files have outside of the container. */
+/** The manifest's flags, with container paths mapped to host paths. */
 function trialFlags({ spec }: Manifest, tried: ReadonlySet<string>): readonly string[] {
   const [container] = spec.containers;
   const mounts = (container?.volumeMounts ?? []).map(({ name, mountPath }) => ({
@@ -80,7 +80,7 @@ function trialFlags({ spec }: Manifest, tried: ReadonlySet<string>): readonly st
   });
 }
 
-/** `E1220 19:59:26 run.go:72] "command failed" err="--event-ttl must …"`, or err=< with more lines. */
+/** Extracts the reason from `"command failed" err="--event-ttl must …"`, or from a multi-line `err=<`. */
 export function reasonIn(log: string): string {
   const text = log.replace(/^.*?"(?:command failed|Failed to start ContainerManager)" err=/s, '').trim();
   if (text.startsWith('<')) {

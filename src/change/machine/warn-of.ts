@@ -2,7 +2,7 @@ import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Detail } from '../step.ts';
 
-/** A plan's warning about what `list` finds. If listing fails, it warns of that: no answer is not an empty list. */
+/** A plan warning about what `list` finds. A failed listing is a warning too, not an empty list. */
 export async function warnOf<T>(
   what: string,
   list: () => Promise<readonly T[]>,

@@ -24,7 +24,7 @@ const UNSAFE = 47;
  */
 export const OPERATORS_OWN = ['keys', 'clusters', 'images', 'runs', 'work', 'host-sysctls', 'host-sysctls.json'];
 
-/** The marks that a machine belongs to a cluster are below it, and go last. */
+/** The files that mark a machine as part of a cluster are in this directory, and are deleted last. */
 const MARKS = `${dirname(CLUSTER_PATH)}/`;
 
 const WIPE_SCRIPT = renderScript(wipe, {
@@ -41,7 +41,7 @@ const WIPE_SCRIPT = renderScript(wipe, {
   KNOWN_ENTRIES: Object.entries(KNOWN_ENTRIES)
     .map((words) => words.join(' '))
     .join('\n'),
-  // Backups in the default directory stay also after cluster.yaml has named another.
+  // The default backup directory is kept even if cluster.yaml now names another one.
   KEPT_STATE: [...OPERATORS_OWN, 'backups'].join(' '),
 });
 
@@ -69,7 +69,7 @@ export async function wipeMachine(ctx: Context, fleet: Fleet, machine: MachineSp
     return true;
   } catch (error) {
     if (!hasCode(error, 'MACHINE_UNREACHABLE')) throw error;
-    const text = `${machine.name} does not answer: what is on its disk stays there; once it is back, run quorate reset ${machine.name} with a cluster file that names it`;
+    const text = `${machine.name} is unreachable, so its disk was not wiped; once it is back, run quorate reset ${machine.name} with a cluster file that names it`;
     ctx.emit('warning', { text });
     return false;
   }
@@ -77,7 +77,7 @@ export async function wipeMachine(ctx: Context, fleet: Fleet, machine: MachineSp
 
 function refused({ name }: MachineSpec, reasons: string): QuorateError {
   return new QuorateError('DELETE_REFUSED', `the data on ${name} was not deleted:\n${reasons.trim()}`, {
-    hint: `on ${name}, unmount it (umount PATH) or stop it, or reboot; then run the same command again`,
+    hint: `on ${name}, unmount the path (umount PATH), stop the process, or reboot; then run the same command again`,
     data: { machine: name },
   });
 }
@@ -91,5 +91,8 @@ function keptWarnings({ name }: MachineSpec, output: string): readonly string[] 
 
 function foreignMachine({ name }: ClusterSpec, machine: MachineSpec, found: string): QuorateError {
   const what = found.trim().replaceAll('\n', ', ');
-  return new QuorateError('FOREIGN_MACHINE', `not of cluster ${name}: ${machine.name} has data of ${what}`);
+  return new QuorateError(
+    'FOREIGN_MACHINE',
+    `this machine does not belong to cluster ${name}: ${machine.name} has data of ${what}`,
+  );
 }

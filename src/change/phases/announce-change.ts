@@ -5,7 +5,7 @@ import { isSameRecord, recordStep } from '../steps/record.ts';
 /** Records machines that are about to join, so an interrupted run leaves none untracked. */
 export const announceChange: Phase = {
   id: 'announce-change',
-  title: 'Announce the change',
+  title: 'Record the planned change',
   isForLiving: true,
   needs: ['kube'],
   plan: (spec, observed) => {

@@ -9,8 +9,8 @@ import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { removeFormerNetwork } from '../steps/former-network.ts';
 
 /**
- * Gives nodes the pod network of cluster.yaml, and removes the other one after the last of them. All pods reach each
- * other meanwhile (node/addons/cilium/beside-flannel.ts). Machines that leave the cluster are gone by now.
+ * Migrates nodes to the pod network of cluster.yaml, then removes the old network. All pods can reach each other
+ * throughout (node/addons/cilium/beside-flannel.ts). Machines that leave the cluster are gone by now.
  */
 export const changePodNetwork: Phase = {
   id: 'change-pod-network',
@@ -23,7 +23,7 @@ export const changePodNetwork: Phase = {
     const nodes = [...machinesOf(spec, 'worker'), ...controlPlanes(spec)];
     const changes =
       former === undefined ? [] : nodes.flatMap((machine) => changeSteps(observed, machine, { from: former, to: cni }));
-    // Those that do not answer still have the other one.
+    // Unreachable nodes still run the old network.
     const isLast = nodes.every(({ name }) => observed.machines[name]?.facts !== undefined);
     return [...changes, ...(isLast ? removeFormerNetwork(spec, observed) : [])];
   },
@@ -41,7 +41,7 @@ function changeSteps(
       id: `${name}/pod-network`,
       lane: SERIAL_LANE,
       machine: name,
-      title: `give its pods ${change.to} instead of ${change.from}`,
+      title: `migrate its pod network from ${change.from} to ${change.to}`,
       why: 'cluster.yaml has another pod network',
       replacesPods: true,
       explain: async (ctx, tools) => explainDrain(ctx, tools, name),
@@ -50,7 +50,7 @@ function changeSteps(
   ];
 }
 
-/** False for a node that a killed run has left in the middle. */
+/** False for a node that an interrupted run left half migrated. */
 function hasNetwork({ machines, kube }: Observed, name: string, network: OwnNetwork): boolean {
   const files = machines[name]?.facts?.files ?? {};
   const labels = findByName(kube?.nodes, name)?.labels ?? {};

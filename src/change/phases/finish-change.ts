@@ -63,8 +63,8 @@ function copySteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec):
       id: `${machine.name}/copies`,
       lane: machine.name,
       machine: machine.name,
-      title: `keep a copy of its configuration (${count(files.length, 'file')})`,
-      why: 'to notice changes by hand',
+      title: `save a copy of its configuration (${count(files.length, 'file')})`,
+      why: 'to detect manual changes',
       run: (ctx, { fleet }) => writeCopies(ctx, fleet.machine(machine.name), files),
     },
   ];

@@ -44,18 +44,18 @@ export const formCluster: Phase = {
   },
 };
 
-/** While the API is down, only a cluster that has never been complete is sure to have no record. */
+/** While the API is down, only a cluster that never formed is known to have no record. */
 function lacksRecord(spec: ClusterSpec, observed: Observed): boolean {
   return observed.kube === undefined ? !clusterView(spec, observed).hasFormed : observed.kube.record === undefined;
 }
 
-/** From then on, an empty disk on this machine is a loss. After the record, which needs an etcd that serves. */
+/** Once marked, an empty disk on this machine counts as data loss. Runs after the record, which proves etcd serves. */
 function formedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;
   if (facts === undefined) return [];
   return managedFilesStep(machine, facts, {
     id: 'formed',
-    what: 'the mark that the cluster has formed',
+    what: 'the marker that the cluster has formed',
     files: [textFile(FORMED_PATH, 'Written by quorate once the cluster was whole.\n')],
     units: [],
   }).map((step) => ({ ...step, lane: SERIAL_LANE }));

@@ -45,7 +45,7 @@ function memberSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
   const input = groupInput(spec, observed, machine);
   if (input === undefined) return [];
   const { member } = clusterView(spec, observed).machine(machine.name);
-  const why = member === undefined ? 'it is not a member yet' : 'it is still a learner';
+  const why = member === undefined ? 'not an etcd member yet' : 'still an etcd learner';
   return [
     {
       id: `${machine.name}/member`,
@@ -68,7 +68,7 @@ function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
       lane: SERIAL_LANE,
       machine: machine.name,
       title: 'start its API server, controller-manager and scheduler',
-      why: 'its member of etcd can serve them',
+      why: 'its etcd member is ready',
       run: (ctx, tools) => startPlane(ctx, tools, input),
     },
   ];
@@ -87,7 +87,7 @@ async function join(ctx: Context, tools: Toolbox, input: GroupInput): Promise<vo
     if (ctx.signal.aborted) throw error;
     await dismiss(ctx, tools, via, input);
     const reason = messageOf(error).split('\n')[0];
-    throw new QuorateError('ETCD_LEARNER_STUCK', `${machine.name} was removed from etcd again: ${reason}`, {
+    throw new QuorateError('ETCD_LEARNER_STUCK', `${machine.name} failed to join etcd and was removed: ${reason}`, {
       cause: error,
       data: { machine: machine.name },
     });
@@ -95,8 +95,8 @@ async function join(ctx: Context, tools: Toolbox, input: GroupInput): Promise<vo
 }
 
 /**
- * Adds it as a learner, unless an interrupted run has. One that has lost its data is removed first. Returns the members
- * for its first start; undefined if it has data from that start.
+ * Adds the machine as a learner, unless an interrupted run did. A learner that lost its data is removed first. Returns
+ * the --initial-cluster value, or undefined if the member already has data.
  */
 async function admit(ctx: Context, tools: Toolbox, via: Machine, input: GroupInput): Promise<string | undefined> {
   const { spec, machine, facts } = input;
@@ -105,23 +105,23 @@ async function admit(ctx: Context, tools: Toolbox, via: Machine, input: GroupInp
   const hasLostData = known?.isLearner === true && known.clientURLs.length > 0 && !facts.hasEtcdData;
   if (known !== undefined && !hasLostData) return facts.hasEtcdData ? undefined : listOf(members, spec.machines);
   if (known !== undefined) await removeMember(ctx, via, known.id);
-  // etcd does not start with the data of a removed member, and would trust a part of it.
+  // etcd does not start with a removed member's data, and would trust incomplete data.
   await endMember(ctx, tools.fleet.machine(machine.name), 'set-aside');
   return addLearner(ctx, via, machine.name, peerURL(machine));
 }
 
 async function catchUp(ctx: Context, via: Machine, machine: MachineSpec): Promise<void> {
-  const condition = `the member of ${machine.name} has caught up with the leader and votes`;
+  const condition = `the etcd member on ${machine.name} has caught up and is promoted`;
   // It receives a snapshot of the whole database first.
   const deadlineMs = START_DEADLINE_MS + (await memberDeadlineMs(ctx, via));
   await waitFor(ctx, { condition, deadlineMs, intervalMs: 500 }, async () => {
     const { members } = await readEtcd(ctx, [via]);
     const member = members.find((candidate) => isMemberAt(candidate, machine.address));
-    if (member === undefined) return 'it is not in the list of members';
+    if (member === undefined) return 'not in the member list';
     if (!member.isLearner) return true;
-    if (member.status === undefined) return 'its process does not answer yet';
+    if (member.status === undefined) return 'the learner does not answer yet';
     const isPromoted = await promoteLearner(ctx, via, member.id);
-    return isPromoted ? 'it has just been promoted' : 'it is behind the leader';
+    return isPromoted ? 'the learner was just promoted' : 'the learner is behind the leader';
   });
 }
 
@@ -130,12 +130,14 @@ async function dismiss(ctx: Context, tools: Toolbox, via: Machine, { machine }: 
   try {
     const { members } = await readEtcd(ctx, [via]);
     const member = members.find((candidate) => isMemberAt(candidate, machine.address));
-    // It has been promoted after all, and is part of the quorum.
+    // The learner was promoted after all, and counts toward quorum.
     if (member !== undefined && !member.isLearner) return;
     if (member !== undefined) await removeMember(ctx, via, member.id);
     await endMember(ctx, tools.fleet.machine(machine.name), 'rm');
   } catch (error) {
-    ctx.emit('warning', { text: `${machine.name} could not be removed from etcd again: ${messageOf(error)}` });
+    ctx.emit('warning', {
+      text: `${machine.name} failed to join and could not be removed from etcd: ${messageOf(error)}`,
+    });
   }
 }
 

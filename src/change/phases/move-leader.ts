@@ -15,13 +15,13 @@ const SETTLE_DEADLINE_MS = 30_000;
 export function moveLeaderTo(id: string, why: string): Phase {
   return {
     id: 'move-leader',
-    title: 'Hand over the leadership of etcd',
+    title: 'Transfer etcd leadership',
     needs: ['etcd', 'kube'],
     plan: (spec, observed) => {
       const { leader, members } = clusterView(spec, observed);
       const heir = members.find((member) => member.id === id);
       if (leader === undefined || heir === undefined || leader.id === id) return [];
-      const title = `hand the leadership over from ${leader.name} to ${heir.name}`;
+      const title = `transfer leadership from ${leader.name} to ${heir.name}`;
       return [{ id: 'move-leader', lane: SERIAL_LANE, title, why, run: (ctx, tools) => handOver(ctx, tools, id) }];
     },
   };
@@ -33,7 +33,7 @@ async function handOver(ctx: Context, tools: Toolbox, id: string): Promise<void>
   const { leader } = clusterView(fleet.spec, { etcd });
   if (leader?.id === id) return;
   if (leader?.machine === undefined) {
-    throw new QuorateError('ETCD_UNAVAILABLE', 'the member that leads is on no machine of cluster.yaml');
+    throw new QuorateError('ETCD_UNAVAILABLE', 'the etcd leader is not on a machine in cluster.yaml');
   }
   await moveLeader(ctx, fleet.machine(leader.machine.name), id);
   const condition = 'the members agree on the new leader';

@@ -7,8 +7,8 @@ import { retireSteps } from '../machine/retire-steps.ts';
 import type { Phase } from '../step.ts';
 
 /**
- * Removes machines that are gone from cluster.yaml, one at a time. Dead ones go first, because that only improves the
- * quorum; the leader of etcd goes last. The machines that replace them have joined already.
+ * Removes machines that are gone from cluster.yaml, one at a time, after their replacements have joined. Dead machines
+ * go first, because that only helps quorum; the etcd leader goes last.
  */
 export const removeMachines: Phase = {
   id: 'remove-machines',

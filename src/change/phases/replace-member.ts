@@ -11,11 +11,11 @@ import { endMember } from '../machine/stop-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
-/** Removes the member of a machine that works. PHASES let a new one join. An interrupted run continues here. */
+/** Removes a working machine's etcd member; PHASES then join a new one. An interrupted run resumes here. */
 export function replaceMember(name: string): Phase {
   return {
     id: 'replace-member',
-    title: `Remove the member of ${name} from etcd`,
+    title: `Remove the etcd member on ${name}`,
     needs: ['etcd', 'kube'],
     plan: (spec, observed) => {
       const machine = spec.machines.find((candidate) => candidate.name === name);
@@ -27,8 +27,8 @@ export function replaceMember(name: string): Phase {
 function steps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const { name } = machine;
   const { facts, member } = clusterView(spec, observed).machine(name);
-  const about = { lane: SERIAL_LANE, machine: name, why: 'it gets new data' } as const;
-  // While the manifest exists, the kubelet may start it at any moment.
+  const about = { lane: SERIAL_LANE, machine: name, why: 'the etcd member is being replaced' } as const;
+  // While the manifest exists, the kubelet may start the API server at any moment.
   const hasApi = facts?.files[API_SERVER_MANIFEST] !== undefined || facts?.running.includes('kube-apiserver') === true;
   const isLeft = facts?.hasEtcdData || facts?.running.includes('etcd') || facts?.files[ETCD_MANIFEST] !== undefined;
   const isStacked = machine.role === 'control-plane';
@@ -74,7 +74,7 @@ async function leave(ctx: Context, tools: Toolbox, machine: MachineSpec): Promis
 
 /**
  * A CORRUPT alarm outlives its member and blocks every request (etcd server/etcdserver/apply, applierV3Corrupt).
- * etcdctl clears all alarms at once, so those of other members keep it.
+ * etcdctl clears all alarms at once, so nothing is cleared while another member has an alarm.
  */
 async function forgetAlarms(ctx: Context, tools: Toolbox): Promise<void> {
   try {

@@ -37,10 +37,10 @@ export function withoutMachine(spec: ClusterSpec, observed: Observed, name: stri
   };
 }
 
-/** No machine can leave or join while etcd is silent. Throws ETCD_UNAVAILABLE. */
+/** No machine can leave or join while etcd is unreachable. Throws ETCD_UNAVAILABLE. */
 export function refuseWithoutEtcd(observed: Observed, name: string): void {
   if (observed.etcd !== undefined) return;
   throw new QuorateError('ETCD_UNAVAILABLE', `${name} cannot leave the cluster: etcd does not answer`, {
-    hint: 'start a majority of its members first; quorate status shows which are down',
+    hint: 'start a majority of the etcd members first; quorate status shows which are down',
   });
 }

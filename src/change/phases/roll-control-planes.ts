@@ -21,8 +21,8 @@ import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
 import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
 
 /**
- * Changes machines that run: load balancers, machines of etcd, then control planes. One at a time, the leader of etcd
- * last; each must be healthy before the next one follows.
+ * Changes running machines one at a time: load balancers, etcd machines, then control planes, the etcd leader last.
+ * Each must be healthy before the next one starts.
  */
 export const rollControlPlanes: Phase = {
   id: 'roll-control-planes',
@@ -38,7 +38,7 @@ export const rollControlPlanes: Phase = {
     ];
     return [
       ...(changes.length === 0 ? [] : upgradeBackupSteps(spec, observed)),
-      // Reloading drops no connection, but one at a time a wrong file breaks only one of them.
+      // A reload drops no connections. Going one at a time limits a bad file to one load balancer.
       ...balancersInOrder(spec, observed).flatMap((machine) => balancerSteps(spec, observed, machine, SERIAL_LANE)),
       ...leftoverSteps(spec, observed, changes),
       ...changes,
@@ -76,7 +76,7 @@ function changeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'running') return [];
   const change = machineChange(input);
   if (change === undefined) return [];
-  // At once, so that Prometheus misses metrics only for seconds.
+  // Right after the roll, so that Prometheus misses metrics only for seconds.
   return [rollStep(input, change, SERIAL_LANE), ...metricsSocketSteps(input, SERIAL_LANE)];
 }
 
@@ -104,7 +104,7 @@ function leftoverSteps(spec: ClusterSpec, observed: Observed, changes: readonly 
             {
               ...about,
               id: `${name}/rotation`,
-              title: 'let the load balancers use its API server again',
+              title: 'put its API server back into the load balancers',
               run: (ctx, tools) => returnToRotation(ctx, tools, name),
             } satisfies Step,
           ]
@@ -114,7 +114,7 @@ function leftoverSteps(spec: ClusterSpec, observed: Observed, changes: readonly 
             {
               ...about,
               id: `${name}/uncordon`,
-              title: 'let pods onto the node again',
+              title: 'uncordon the node',
               run: async (ctx, tools) => uncordonNode(await tools.kube(ctx), name),
             } satisfies Step,
           ]

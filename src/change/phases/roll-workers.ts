@@ -18,7 +18,7 @@ const SHARE = 10;
  */
 export const rollWorkers: Phase = {
   id: 'roll-workers',
-  title: 'Change the workers, some at a time',
+  title: 'Change the workers in batches',
   needs: ['kube'],
   isForLiving: true,
   plan: (spec, observed) => {
@@ -48,7 +48,7 @@ function stepsOf(spec: ClusterSpec, observed: Observed, machine: MachineSpec, la
       id: `${machine.name}/uncordon`,
       lane,
       machine: machine.name,
-      title: 'let pods onto the node again',
+      title: 'uncordon the node',
       why: 'left cordoned by an interrupted run',
       run: async (ctx, tools) => uncordonNode(await tools.kube(ctx), machine.name),
     },

@@ -9,7 +9,7 @@ import { firstStartStep } from '../machine/first-start.ts';
 import type { Phase, Step } from '../step.ts';
 import { balancerSteps, isBalancing } from '../steps/load-balancers.ts';
 
-/** Starts all control planes that are down or new at once. Members of etcd find each other by a static list. */
+/** Starts all control planes that are down or new at once. etcd members find each other through a static list. */
 export const startControlPlane: Phase = {
   id: 'start-control-plane',
   title: 'Start the control plane',
@@ -34,17 +34,21 @@ function refuseUnknown(spec: ClusterSpec, observed: Observed): void {
   const silent = unseen.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
   if (silent.length === 0) return;
   const names = silent.map(({ name }) => name).join(', ');
-  throw new QuorateError('MACHINE_UNREACHABLE', `${names}: no answer, so there may already be a cluster`, {
-    hint: 'bring it back, or take it out of cluster.yaml if there has never been a cluster',
-  });
+  throw new QuorateError(
+    'MACHINE_UNREACHABLE',
+    `${names}: no answer, so cannot check whether a cluster already exists`,
+    {
+      hint: 'bring the machine back, or remove it from cluster.yaml if there has never been a cluster',
+    },
+  );
 }
 
-/** Throws ETCD_MEMBER_LOST for a cluster that has lost all data of etcd: starting it would make an empty one. */
+/** Throws ETCD_MEMBER_LOST for a cluster that has lost all etcd data: starting it would make an empty one. */
 function refuseTotalLoss(spec: ClusterSpec, observed: Observed): void {
   const { life, unseen, hasFormed } = clusterView(spec, observed);
   if (life !== 'down' || unseen.length > 0 || !hasFormed) return;
   if (Object.values(observed.machines).some(({ facts }) => facts?.hasEtcdData)) return;
-  throw new QuorateError('ETCD_MEMBER_LOST', 'no machine has any data of etcd left', {
+  throw new QuorateError('ETCD_MEMBER_LOST', 'no machine has any etcd data left', {
     hint: 'restore a backup: quorate restore latest; or start over: quorate down, then quorate up',
   });
 }
@@ -65,7 +69,7 @@ function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {
   return loadBalancers(spec).filter(({ role }) => role !== 'control-plane');
 }
 
-/** In a living cluster rollControlPlanes does it, because the running load balancers must know a new one first. */
+/** In a running cluster, rollControlPlanes starts it: the existing load balancers must learn of it first. */
 function newBalancerSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   if (clusterView(spec, observed).life === 'living') return [];
   return isBalancing(spec, observed, machine) ? [] : balancerSteps(spec, observed, machine);

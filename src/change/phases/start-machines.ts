@@ -17,7 +17,8 @@ function startStep(spec: ClusterSpec, observed: Observed, machine: MachineSpec):
       id: `${machine.name}/start`,
       lane: machine.name,
       machine: machine.name,
-      title: state === 'absent' ? `create and boot it (${machine.role}, ${machine.address})` : 'boot it',
+      title:
+        state === 'absent' ? `create and boot the machine (${machine.role}, ${machine.address})` : 'boot the machine',
       why: state === 'absent' ? 'does not exist yet' : 'is powered off',
       run: async (ctx, { fleet }) => {
         await fleet.provider?.create(ctx, spec, machine);

@@ -26,7 +26,7 @@ export interface RecoverOptions extends ChangeOptions {
 
 /**
  * Throws USAGE for wrong machines, ETCD_UNAVAILABLE when the survivor does not answer, ETCD_QUORUM_AT_RISK when the
- * quorum is not lost, and as changeCluster.
+ * quorum is not lost, and changeCluster's errors.
  */
 export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverOptions): Promise<ChangeReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'recover quorum' }, async ({ apply }) => {
@@ -49,7 +49,7 @@ export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverO
 /** Machines of cluster.yaml that run etcd. */
 interface Members {
   readonly survivor: MachineSpec;
-  /** With `survivor`. */
+  /** Includes `survivor`. */
   readonly survivors: readonly MachineSpec[];
   readonly lost: readonly MachineSpec[];
 }
@@ -68,7 +68,7 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
 
   const survivor = find(options.survivor);
   const lost = options.lost.map(find);
-  if (lost.includes(survivor)) throw new QuorateError('USAGE', `${survivor.name} cannot be the survivor and lost`);
+  if (lost.includes(survivor)) throw new QuorateError('USAGE', `${survivor.name} cannot be both the survivor and lost`);
   const { members, hasLeader } = await readSurvivor(ctx, fleet.machine(survivor.name));
   if (members.length === 0) {
     throw new QuorateError('ETCD_UNAVAILABLE', `the etcd member of ${survivor.name} does not answer`, {
@@ -86,7 +86,7 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
   const startable = names(lost.filter(hasData));
   if (machines.filter(hasData).length >= quorum.needed && startable.length > 0) {
     throw new QuorateError('ETCD_QUORUM_AT_RISK', `${startable.join(', ')}: named as lost, but has its data`, {
-      hint: `start it instead: quorate up; if its data is damaged, stop it first: quorate machine stop ${startable.join(' ')}`,
+      hint: `start the member instead: quorate up; if its data is damaged, stop it first: quorate machine stop ${startable.join(' ')}`,
     });
   }
   const isUnfinished = standInHolder(observed) !== undefined;
@@ -104,7 +104,7 @@ async function refuseAnswering(ctx: Context, fleet: Fleet, lost: readonly string
   const alive = seen.filter(({ members }) => members.length > 0).map(({ machine }) => machine);
   if (alive.length === 0) return;
   throw new QuorateError('ETCD_QUORUM_AT_RISK', `${alive.join(', ')}: named as lost, but its etcd member answers`, {
-    hint: 'remove it from --lost; to give it up anyway, stop the machine first',
+    hint: 'remove it from --lost; to discard its data anyway, stop the machine first',
   });
 }
 
@@ -120,14 +120,14 @@ function recoveryPhase({ survivor, survivors, lost }: Members): Phase {
   const names = lost.map(({ name }) => name).join(', ') || 'none';
   return {
     id: 'recover-quorum',
-    title: 'Recover the quorum of etcd',
+    title: 'Recover etcd quorum',
     plan: (spec, observed) => [
       ...lost
         .filter(({ name }) => clusterView(spec, observed).machine(name).state !== 'absent')
         .map((machine) =>
           step(
             `${machine.name}/fence`,
-            `remove everything of the cluster from ${machine.name}, including its disk`,
+            `wipe the cluster from ${machine.name}, including its disk`,
             'lost members that return with their data would form a second cluster',
             async (ctx, { fleet }) => {
               await wipeMachine(ctx, fleet, machine);
@@ -137,15 +137,15 @@ function recoveryPhase({ survivor, survivors, lost }: Members): Phase {
         ),
       step(
         `${survivor.name}/stand-in`,
-        `give its member a majority with stand-ins for the lost ones (${names}), and remove those from etcd`,
-        'it keeps every write on its disk',
+        `regain quorum with temporary stand-ins for the lost members (${names}), then remove the lost members`,
+        'this keeps every write that the survivor has',
         (ctx, tools) => recoverWithStandIns(ctx, tools, survivor, survivors),
         survivor,
       ),
       step(
         'lost-nodes',
         `remove the nodes of ${names} from Kubernetes`,
-        'they return as new ones',
+        'the machines rejoin as new nodes',
         async (ctx, tools) => {
           const kube = await tools.kube(ctx);
           for (const { name } of lost.filter(isNode)) {

@@ -17,7 +17,7 @@ export interface SplitOptions extends ChangeOptions {
   readonly discard: readonly string[];
 }
 
-/** Throws USAGE unless `discard` is one side of a split, and as changeCluster. */
+/** Throws USAGE unless `discard` is one side of a split, and changeCluster's errors. */
 export function recoverSplit(ctx: Context, spec: ClusterSpec, options: SplitOptions): Promise<ChangeReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'recover split' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);

@@ -17,7 +17,7 @@ import { ETCD_PEER_PORT } from '../../spec/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 
-/** Each stand-in has two ports above it, for peers and clients. They follow from its id, so a later run finds them. */
+/** Each stand-in gets a peer and a client port above this, derived from its id so that a later run finds them. */
 const FIRST_PORT = 12_380;
 const PORT_PAIRS = 8_000;
 /** For an election and a copy of the data; a gigabyte takes half a minute. */
@@ -56,7 +56,7 @@ export async function recoverWithStandIns(
   await endStandIns(ctx, remote);
 }
 
-/** As many as the quorum lacks: stand-ins must never be a majority by themselves. */
+/** Only as many as quorum needs: stand-ins must never be a majority by themselves. */
 export function standInsFor(members: readonly SurvivingMember[], lost: readonly SurvivingMember[]): readonly StandIn[] {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const lostVoters = lost.filter(({ isLearner }) => !isLearner);
@@ -98,12 +98,12 @@ async function takeLeadership(
   survivor: MachineSpec,
   survivors: readonly MachineSpec[],
 ): Promise<void> {
-  const condition = `the member of ${survivor.name} leads`;
+  const condition = `the etcd member on ${survivor.name} is the leader`;
   await waitFor(ctx, { condition, deadlineMs: LEADER_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const { id, leader } = await readSurvivor(ctx, tools.fleet.machine(survivor.name));
     if (leader?.id === id) return true;
     const other = survivors.find(({ address }) => leader !== undefined && peerAddress(leader) === address);
-    if (other === undefined) return leader === undefined ? 'there is no leader' : `${leader.name} leads`;
+    if (other === undefined) return leader === undefined ? 'there is no leader' : `${leader.name} is the leader`;
     await moveLeader(ctx, tools.fleet.machine(other.name), id);
     return `${other.name} is transferring leadership`;
   });
@@ -125,7 +125,7 @@ async function startStandIns(
   await remote.exec(ctx, ['sh', '-c', TURN_SCRIPT, 'turn', survivor.address, String(ETCD_PEER_PORT), ...turned]);
   for (const standIn of standIns) {
     const unit = unitOf(standIn);
-    // It may run since an interrupted run.
+    // An interrupted run may have started it.
     const { exitCode } = await remote.exec(ctx, ['systemctl', 'is-active', '--quiet', unit], { allowFailure: true });
     if (exitCode === 0) continue;
     await remote.exec(ctx, ['rm', '-rf', `${STAND_IN_DATA_DIR}/${standIn.member.name}`]);

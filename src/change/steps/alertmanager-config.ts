@@ -16,10 +16,7 @@ export const MONITORING_LANE = 'monitoring';
 
 const SECRET_KEY = addonKey(alertmanagerSecret(''));
 
-/**
- * Digest of the wanted configuration. Without the operator's file, the cluster keeps what it has. Undefined: it has
- * none either.
- */
+/** Digest of the wanted configuration. Without the operator's file, the digest in the cluster, if any. */
 export function expectedConfig(spec: ClusterSpec, observed: Observed): string | undefined {
   const own = observed.alertmanagerConfig?.sha256;
   const isLost = spec.monitoring.alertmanagerConfig !== undefined && own === undefined;
@@ -40,8 +37,8 @@ export function alertmanagerConfigSteps(spec: ClusterSpec, observed: Observed): 
     {
       id: 'alertmanager-config',
       lane: MONITORING_LANE,
-      title: path === undefined ? 'configure Alertmanager without receivers' : `configure Alertmanager as ${path} says`,
-      why: seen === undefined ? 'not there yet' : 'the cluster has another configuration',
+      title: path === undefined ? 'configure Alertmanager without receivers' : `configure Alertmanager from ${path}`,
+      why: seen === undefined ? 'not present yet' : 'the cluster has another configuration',
       run: (ctx, tools) => applyConfig(ctx, tools, spec),
     },
   ];
@@ -82,7 +79,7 @@ function secretsIn(yaml: string): readonly string[] {
 }
 
 function unreadable(path: string, why?: string): QuorateError {
-  const hint = 'put the file there, readable for you, or change monitoring.alertmanagerConfig';
+  const hint = 'create the file and make it readable, or change monitoring.alertmanagerConfig';
   return new QuorateError('CREDENTIALS_UNREADABLE', `cannot read ${path}${why === undefined ? '' : `: ${why}`}`, {
     hint: why === undefined ? hint : 'correct the file, or change monitoring.alertmanagerConfig',
     data: { file: path },

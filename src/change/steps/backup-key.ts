@@ -1,5 +1,4 @@
-// Who can open backups: the recipients in cluster.yaml, else those that control planes already have, else the key of
-// the operator's host.
+// Who can decrypt backups: the recipients in cluster.yaml, else those on the control planes, else this host's key.
 import { makeIdentity } from '../../backup-archive/keys.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -32,8 +31,8 @@ export function backupKeySteps(spec: ClusterSpec, observed: Observed): Step[] {
     {
       id: 'sealing-key',
       lane: 'sealing-key',
-      title: `tell ${targets.join(', ')} who can open backups`,
-      why: isNew ? 'no control plane knows a key yet' : 'not the same on every control plane',
+      title: `write the backup encryption recipients to ${targets.join(', ')}`,
+      why: isNew ? 'no control plane has a backup key yet' : 'the control planes differ',
       run: (ctx, tools) => shareKey(ctx, tools, spec, sources, targets),
     },
   ];

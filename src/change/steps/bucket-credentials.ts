@@ -1,4 +1,4 @@
-// Copies the bucket's credentials, and the certificate of a private authority, to control planes.
+// Copies the bucket's credentials, and a private CA certificate, to control planes.
 import { readCa, readCredentials } from '../../cluster/observe/bucket-credentials.ts';
 import type { Observed, OperatorFile } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -46,7 +46,7 @@ function copiedFiles(s3: S3Spec, { backupCredentials, backupAuthority }: Observe
     },
     {
       id: 'bucket-authority',
-      title: "write the certificate of the bucket's authority",
+      title: "write the bucket's CA certificate",
       source: s3.caFile,
       path: S3_CA_PATH,
       mode: 0o644,
@@ -71,7 +71,7 @@ function copySteps(name: string, files: MachineFacts['files'], file: Copied): St
       lane: name,
       machine: name,
       title: file.title,
-      why: seen === undefined ? 'not there yet' : `differs from ${file.source}`,
+      why: seen === undefined ? 'not present yet' : `differs from ${file.source}`,
       run: async (ctx, { fleet }: Toolbox) => fleet.machine(name).writeFiles(ctx, [await file.render(ctx)]),
     },
   ];

@@ -67,8 +67,8 @@ function rotationSteps(spec: ClusterSpec, observed: Observed, machine: MachineSp
       id: `${machine.name}/rotation-files`,
       lane: machine.name,
       machine: machine.name,
-      title: `copy what a rotation under way keeps (${count(missing.length, 'file')})`,
-      why: `${rotation.holder} has it`,
+      title: `copy the state of the rotation in progress (${count(missing.length, 'file')})`,
+      why: `${rotation.holder} has these files`,
       run: async (ctx, { fleet }) => {
         const from = fleet.machine(rotation.holder);
         for (const path of missing) {
@@ -101,10 +101,10 @@ function sharedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
       id: `${machine.name}/authorities`,
       lane: machine.name,
       machine: machine.name,
-      title: `write the cluster's authorities and keys (${count(missing.length, 'file')})`,
+      title: `write the cluster's CAs and keys (${count(missing.length, 'file')})`,
       why: missing.some((path) => facts.files[path] !== undefined)
-        ? 'an attempt to write them was ended'
-        : 'not there yet',
+        ? 'an earlier write was interrupted'
+        : 'not present yet',
       run: async (ctx, tools) => {
         const files = sharedFiles(await tools.shared(ctx)).filter(({ path }) => missing.includes(path));
         await tools.fleet.machine(machine.name).writeFiles(ctx, files);
@@ -113,7 +113,7 @@ function sharedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
   ];
 }
 
-/** Running control planes get theirs one after the other, so that a bad certificate affects only one. */
+/** Running control planes get certificates one after the other, so that a bad certificate affects only one. */
 function leafSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
   const wanted = certificatesToIssue(spec, machine, facts.certificates, observed.takenAtMs, facts.authorities);
   const lacksConf = machine.role === 'control-plane' && lacksKubeletConf(facts);
@@ -130,7 +130,7 @@ function leafSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, 
         names.length === 0
           ? `write ${KUBELET_CONF_PATH}`
           : `issue ${count(names.length, 'certificate')} (${names.join(', ')})`,
-      why: [...reasons].slice(0, 3).join('; ') || `${KUBELET_CONF_PATH} is not as it should be`,
+      why: [...reasons].slice(0, 3).join('; ') || `${KUBELET_CONF_PATH} is missing or outdated`,
       run: async (ctx, tools) => {
         const leaves = wanted.map(({ expected }) => expected);
         await issueLeaves(ctx, tools, spec, machine, leaves);
@@ -140,7 +140,7 @@ function leafSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, 
   ];
 }
 
-/** True when the kubelet's kubeconfig is missing or trusts outdated authorities. */
+/** True when the kubelet's kubeconfig is missing or trusts outdated CAs. */
 function lacksKubeletConf({ files, authorities, certificates }: MachineFacts): boolean {
   const [embedded, authority] = [authorities[KUBELET_CONF_PATH], certificates[certificatePath('ca')]];
   if (files[KUBELET_CONF_PATH] === undefined) return true;
@@ -165,7 +165,7 @@ export async function issueLeaves(
   }
   for (const [program, path] of Object.entries(READ_AT_START)) {
     if (!files.some((file) => file.path === path)) continue;
-    // On a new control plane they do not run yet.
+    // On a new control plane these components do not run yet.
     await remote.exec(ctx, ['pkill', '-TERM', '-f', `^${program} `], { allowFailure: true });
   }
 }

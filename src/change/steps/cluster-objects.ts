@@ -26,7 +26,7 @@ import { alertmanagerConfigSteps, expectedConfig, MONITORING_LANE } from './aler
 const CONCURRENCY = 6;
 /** A new API server refuses requests for some seconds (RBAC bootstrap, aggregation). */
 const API_DEADLINE_MS = 60_000;
-/** The API takes Cilium's kinds only after its operator has started. */
+/** The API accepts Cilium's custom resources only after the Cilium operator has started. */
 const OPERATOR_DEADLINE_MS = 300_000;
 
 /**
@@ -91,7 +91,7 @@ function applySteps(
   ];
 }
 
-/** cluster-info contains the authority, which a new cluster does not have yet. */
+/** cluster-info contains the CA certificate, which a new cluster does not have yet. */
 function groupsOf(spec: ClusterSpec, observed: Observed): ReturnType<typeof addonGroups> {
   const path = certificatePath('ca');
   const pems = controlPlanes(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[path]);
@@ -125,7 +125,7 @@ export function retireObjectSteps(spec: ClusterSpec, observed: Observed): Step[]
       id: 'retired-objects',
       lane: 'cluster',
       title: `delete ${count(gone.length, 'object')} (${gone.map(shortKey).join(', ')})`,
-      why: 'cluster.yaml does not ask for them any more',
+      why: 'no longer needed by cluster.yaml',
       run: async (ctx, tools) => deleteAddons(ctx, await tools.kube(ctx), gone),
     },
   ];
@@ -156,13 +156,13 @@ function kindsOf(objects: readonly KubeObject[]): string {
   return names.length === 0 ? [...new Set(objects.map(({ kind }) => kind))].join(', ') : `with ${names.join(', ')}`;
 }
 
-/** true: on all nodes. false: some node lacks it, or will. undefined: not known, so everything stays as it is. */
+/** Whether all nodes have Envoy. false: some node lacks it, or will. undefined: unknown, so nothing changes. */
 export function hasEnvoy({ machines: planned, networking }: ClusterSpec, observed: Observed): boolean | undefined {
   if (networking.cilium === undefined) return undefined;
   const nodes = planned.filter(isNode).map(({ name }) => {
     const { state, facts } = observed.machines[name] ?? {};
     if (facts?.hasEnvoy !== undefined) return facts.hasEnvoy;
-    // Without an agent yet, it gets the image of this host.
+    // A node without an agent will get this host's cached image.
     const answers = facts !== undefined || state === 'absent';
     return answers && observed.cachedEnvoy === false ? false : undefined;
   });

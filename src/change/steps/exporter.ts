@@ -7,7 +7,7 @@ import { installBinaries, missingExporter, removeBinary } from './software.ts';
 /** Installs or removes the node exporter. */
 export function exporterSteps(input: GroupInput): Step[] {
   const files = componentSteps(input, [exporter]);
-  // The program comes before its unit, and goes after it.
+  // The binary is installed before its unit, and removed after it.
   return input.spec.monitoring.enabled ? [...installSteps(input), ...files] : [...files, ...removeSteps(input)];
 }
 
@@ -21,7 +21,7 @@ function installSteps({ spec, observed, machine, facts }: GroupInput): Step[] {
       lane: machine.name,
       machine: machine.name,
       title: `install the node exporter ${program.version}`,
-      why: 'missing or of another version',
+      why: 'missing or wrong version',
       run: (ctx, tools) => installBinaries(ctx, tools, machine.name, facts, [program]),
     },
   ];
@@ -36,7 +36,7 @@ function removeSteps({ spec, machine, facts }: GroupInput): Step[] {
       lane: machine.name,
       machine: machine.name,
       title: 'remove the node exporter',
-      why: 'cluster.yaml does not ask for it any more',
+      why: 'no longer in cluster.yaml',
       run: (ctx, { fleet }) => removeBinary(ctx, fleet.machine(machine.name), facts, program),
     },
   ];

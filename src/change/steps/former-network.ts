@@ -23,7 +23,7 @@ import { networkSteps } from './software.ts';
 
 const MACHINES_AT_ONCE = 16;
 
-/** Also what a killed run has left on machines. */
+/** Also cleans up what an interrupted run left on machines. */
 export function removeFormerNetwork(spec: ClusterSpec, observed: Observed): Step[] {
   const { former } = spec.networking;
   const settled = withoutFormerNetwork(spec);
@@ -34,7 +34,7 @@ export function removeFormerNetwork(spec: ClusterSpec, observed: Observed): Step
     ...machineSteps(settled, observed),
     // Policies apply only now, when no packet comes from flannel.
     ...networkObjectSteps(settled, observed, SERIAL_LANE),
-    recordStep(finishedRecord(settled, observed.kube?.record), 'every node has changed'),
+    recordStep(finishedRecord(settled, observed.kube?.record), 'every node has migrated'),
   ];
 }
 
@@ -47,13 +47,13 @@ function objectSteps(spec: ClusterSpec, { kube }: Observed, former: OwnNetwork):
       id: 'former-objects',
       lane: SERIAL_LANE,
       title: `delete ${count(keys.length, 'object')} of ${former}`,
-      why: 'no node has it any more',
+      why: 'no node uses this network any more',
       run: async (ctx, tools) => deleteAddons(ctx, await tools.kube(ctx), keys),
     },
   ];
 }
 
-/** flannel's files, device and rules. Cilium's go when a node changes. */
+/** Removes flannel's files, device and rules. Cilium's are removed when a node migrates. */
 function machineSteps(spec: ClusterSpec, { machines }: Observed): Step[] {
   if (spec.networking.cni === 'flannel') return [];
   const paths = [...pathsOf(podNetwork), CONFLIST_PATH];

@@ -13,14 +13,14 @@ import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 const IMAGES = ['ctr', '-n', 'k8s.io', 'images'];
-/** Reads no compressed archives. Every Debian and Ubuntu has gzip. */
+/** `ctr import` reads no compressed archives, so they are piped through gzip, which every Debian and Ubuntu has. */
 const IMPORT = [...IMAGES, 'import', '--local', '-'];
 
 function wantedImages(spec: ClusterSpec, machine: MachineSpec): ImageArtifact[] {
   return isNode(machine) ? requiredArtifacts(spec).filter(isImage) : [];
 }
 
-/** All images while containerd does not run. */
+/** While containerd is not running, all images count as missing. */
 export function missingImages(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): ImageArtifact[] {
   return wantedImages(spec, machine).filter(({ reference }) => !facts.images.includes(reference));
 }
@@ -33,7 +33,7 @@ export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: Machi
   const list = (images: readonly ImageArtifact[]) =>
     `${count(images.length, 'image')} (${images.map(({ name }) => name).join(', ')})`;
   const words = !isKnown
-    ? { title: 'load images', why: 'those that its image store lacks, once containerd runs' }
+    ? { title: 'load images', why: 'any that are missing once containerd runs' }
     : missing.length > 0
       ? { title: `load ${list(missing)}`, why: 'not in its image store' }
       : { title: `pin ${list(unpinned)}`, why: 'the kubelet may delete images that are not pinned' };
@@ -45,7 +45,7 @@ export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: Machi
   return [{ id: `${machine.name}/images`, lane, machine: machine.name, ...words, run }];
 }
 
-/** Leaves quorate's images that the cluster has stopped using, such as those of its former version, to the kubelet. */
+/** Unpins quorate's unused images, such as those of the previous version, so that the kubelet may delete them. */
 export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImages }: MachineFacts): Step[] {
   if (pinnedImages.length === 0 || !isNode(machine)) return [];
   const wanted = wantedImages(spec, machine).map(({ reference }) => reference);

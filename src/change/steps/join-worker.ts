@@ -49,10 +49,10 @@ function identitySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFa
       lane: machine.name,
       machine: machine.name,
       title: "issue the kubelet's client certificate",
-      why: isNew ? 'it has not joined yet' : `it ${expiredWords(days)}`,
+      why: isNew ? 'the node has not joined yet' : `the certificate ${expiredWords(days)}`,
       run: async (ctx, tools) => {
         await writeIdentity(ctx, tools, spec, machine);
-        // It reads the file only when it starts, and cannot renew an expired certificate.
+        // The kubelet reads the file only when it starts, and cannot renew an expired certificate.
         if (!isNew)
           await tools.fleet.machine(machine.name).exec(ctx, ['systemctl', 'restart', 'kubelet'], { timeoutMs: 60_000 });
       },

@@ -15,13 +15,10 @@ import type { Toolbox } from '../toolbox.ts';
 
 /** In starting order. */
 const BALANCERS = [haproxy, nginx, keepalived, ownServer] as const;
-/** HAProxy trusts it when it asks /readyz. */
+/** The CA that HAProxy trusts when it checks /readyz. */
 const AUTHORITY_PATH = certificatePath('ca');
 
-/**
- * Makes a machine balance, or ends that where it no longer should. The certificate of the cluster's authority must
- * exist or be made by Toolbox.shared.
- */
+/** Sets up or removes a machine's load balancer. The cluster CA must exist, or be created by Toolbox.shared. */
 export function balancerSteps(
   spec: ClusterSpec,
   observed: Observed,
@@ -41,17 +38,14 @@ export function balancerSteps(
   ].map((step) => ({ ...step, lane }));
 }
 
-/** True when the machine does not balance, or everything for it runs. */
+/** True if the machine is not a load balancer, or all of its load balancer units are active. */
 export function isBalancing(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
   const units = observed.machines[machine.name]?.facts?.units ?? {};
   const wanted = BALANCERS.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap((component) => component.units);
   return wanted.every((unit = '') => units[unit]?.active);
 }
 
-/**
- * HAProxy on a machine of its own needs the authority's certificate, which control planes have anyway. NGINX does not
- * look inside.
- */
+/** HAProxy on a dedicated machine needs the CA certificate. Control planes have it, and NGINX does not inspect TLS. */
 function authoritySteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
   if (!haproxy.runsOn.has(spec, machine) || machine.role === 'control-plane') return [];
   const seen = facts.files[AUTHORITY_PATH]?.sha256;
@@ -64,8 +58,8 @@ function authoritySteps(spec: ClusterSpec, observed: Observed, machine: MachineS
       id: `${machine.name}/authority`,
       lane: machine.name,
       machine: machine.name,
-      title: "write the certificate of the cluster's authority",
-      why: seen === undefined ? 'not there yet' : 'the control planes have another one',
+      title: "write the cluster's CA certificate",
+      why: seen === undefined ? 'not present yet' : 'the control planes have a different CA certificate',
       run: (ctx, tools) => writeAuthority(ctx, tools, machine.name, seen),
     },
   ];

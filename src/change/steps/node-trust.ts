@@ -1,5 +1,5 @@
-// Updates the kubelets of joined nodes when the cluster's authorities change. Kubelets renew their own certificates,
-// but not with an authority that is about to lose its trust.
+// Updates the kubelets of joined nodes when the cluster's CAs change. Kubelets renew their own certificates, but not
+// because their CA is about to be distrusted.
 
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -34,10 +34,10 @@ export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: M
       lane: machine.name,
       machine: machine.name,
       title: [
-        ...(isBehind ? ["give its kubelet the cluster's authorities"] : []),
-        ...(names.length > 0 ? [`issue certificates of its kubelet (${names.join(', ')})`] : []),
+        ...(isBehind ? ["update its kubelet's CA bundle"] : []),
+        ...(names.length > 0 ? [`issue its kubelet certificates (${names.join(', ')})`] : []),
       ].join(', '),
-      why: isBehind ? 'the control planes trust others' : `not issued by ${CA_PATH}`,
+      why: isBehind ? 'the control planes have a different CA bundle' : `not issued by ${CA_PATH}`,
       run: (ctx, tools) => writeTrust(ctx, tools, spec, machine, leaves),
     },
   ];
@@ -71,8 +71,7 @@ async function writeTrust(
   for (const { path, target } of [KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK]) {
     if (pems.some((file) => file.path === target)) await remote.exec(ctx, ['ln', '-sfn', target, path]);
   }
-  // Control planes get theirs with their other certificates. The authorities come last, because they show that the
-  // step is complete.
+  // Control planes get these files with their other certificates. The CA bundle is last: it marks the step complete.
   if (machine.role !== 'worker') return;
   await remote.writeFiles(ctx, [kubeletConf(about), { path: CA_PATH, content: authority, mode: 0o644 }]);
 }

@@ -10,7 +10,7 @@ import { SERIAL_LANE, type Step } from '../step.ts';
 export function recordSteps(spec: ClusterSpec, observed: Observed, before: ClusterRecord | undefined): Step[] {
   if (observed.kube === undefined && before !== undefined) return [];
   const wanted = finishedRecord(spec, before, retiring(observed));
-  const why = before === undefined ? 'there is none yet' : 'it says what was before';
+  const why = before === undefined ? 'not present yet' : 'the record is outdated';
   return before !== undefined && isSameRecord(wanted, before) ? [] : [recordStep(wanted, why)];
 }
 
@@ -18,7 +18,7 @@ export function recordStep(content: ClusterRecord, why: string): Step {
   return {
     id: 'record',
     lane: SERIAL_LANE,
-    title: 'write the record of the cluster (ConfigMap kube-system/quorate-cluster)',
+    title: 'write the cluster record (ConfigMap kube-system/quorate-cluster)',
     why,
     run: async (ctx, tools) => applyObject(await tools.kube(ctx), recordObject(content)),
   };

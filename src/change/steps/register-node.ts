@@ -26,8 +26,8 @@ export function registerSteps({ kube, machines }: Observed, { name }: MachineSpe
       id: `${name}/register`,
       lane: name,
       machine: name,
-      title: 'register it again: restart its kubelet and pod network',
-      why: 'its kubelet runs, and its node was deleted',
+      title: 'register the node again: restart its kubelet and pod network',
+      why: 'its kubelet is running, but its Node object was deleted',
       explain: async (ctx, tools) => {
         const names = (await strandedPods(await tools.kube(ctx), name)).map(podName);
         return names.length === 0 ? [] : [`replaces pods that lost their addresses with the node: ${names.join(', ')}`];

@@ -1,4 +1,4 @@
-// Writes what cluster.yaml says about registries, at once on all machines: nothing restarts.
+// Writes the registry settings of cluster.yaml, on all machines in parallel: nothing restarts.
 import { QuorateError } from '../../core/errors.ts';
 import { registries } from '../../node/components/registries.ts';
 import { isNode } from '../../spec/types.ts';

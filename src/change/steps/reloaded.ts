@@ -18,8 +18,8 @@ import type { Toolbox } from '../toolbox.ts';
 const RELOAD_DEADLINE_MS = 150_000;
 
 /**
- * `silent`: whether ports that do not answer count. With 'let be' they do not, as in a cluster whose certificates
- * have all expired. Throws WAIT_TIMED_OUT.
+ * `silent`: whether to wait for ports that do not respond. 'let be' skips them, as when all certificates have expired.
+ * Throws WAIT_TIMED_OUT.
  */
 export async function awaitReloaded(
   ctx: Context,
@@ -35,17 +35,17 @@ export async function awaitReloaded(
   if (ports.length + programs.length === 0) return;
   const remote = tools.fleet.machine(machine.name);
   const onDisk = await readCertificates(ctx, remote, ports);
-  const condition = `what runs on ${machine.name} uses its new certificates`;
+  const condition = `the components on ${machine.name} use their new certificates`;
   await waitFor(ctx, { condition, deadlineMs: RELOAD_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const seen = await readServing(ctx, remote, ports);
     const behind = ports.flatMap((port) => {
       const { state } = servedPort(port, seen.presented[port.target], onDisk);
       if (state === 'silent') return silent === 'wait' ? [`${port.name} does not answer`] : [];
-      return state === 'same' ? [] : [`${port.name} still presents the old one`];
+      return state === 'same' ? [] : [`${port.name} still presents the old certificate`];
     });
     const old = programs.flatMap(([name]) => {
-      if (seen.programs[name] === 'stale') return [`${name} still runs with the old one`];
-      return seen.programs[name] === undefined && silent === 'wait' ? [`${name} does not run`] : [];
+      if (seen.programs[name] === 'stale') return [`${name} still uses the old certificate`];
+      return seen.programs[name] === undefined && silent === 'wait' ? [`${name} is not running`] : [];
     });
     return [...behind, ...old].join(', ') || true;
   });

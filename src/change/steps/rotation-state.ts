@@ -26,12 +26,12 @@ interface FoundRotation {
   readonly state: RotationState;
   /** A machine that has all of its files. */
   readonly holder: string;
-  /** The state comes last. */
+  /** The state file comes last. */
   readonly paths: readonly string[];
   readonly files: MachineFacts['files'];
 }
 
-/** Throws ROTATION_UNFINISHED for two at once. */
+/** Throws ROTATION_UNFINISHED if two rotations are in progress. */
 export function rotationOf(spec: ClusterSpec, observed: Observed): FoundRotation | undefined {
   const found = sharingMachines(spec).flatMap((machine) => {
     const files = observed.machines[machine.name]?.facts?.files ?? {};
@@ -65,8 +65,8 @@ export function isKeptFor(held: readonly string[], path: string): boolean {
 }
 
 export function unfinished({ kind, stage }: RotationState, detail: string): QuorateError {
-  return new QuorateError('ROTATION_UNFINISHED', `a rotation was ended in its stage "${stage}": ${detail}`, {
-    hint: `go on with: ${ROTATION_COMMANDS[kind]}`,
+  return new QuorateError('ROTATION_UNFINISHED', `a rotation was interrupted in stage "${stage}": ${detail}`, {
+    hint: `resume it: ${ROTATION_COMMANDS[kind]}`,
     data: { kind, stage },
   });
 }

@@ -30,7 +30,7 @@ export function servingSteps(spec: ClusterSpec, observed: Observed): Step[] {
       id: 'serving-certificates',
       lane: SERVING_LANE,
       title: `approve the kubelets' serving certificates (${waiting.map(({ name }) => name).join(', ')})`,
-      why: 'Kubernetes approves none by itself',
+      why: 'Kubernetes does not approve these requests automatically',
       run: (ctx, tools) => approveAll(ctx, tools, judge, waiting),
     },
   ];
@@ -71,8 +71,8 @@ function isOpen({ status }: V1CertificateSigningRequest): boolean {
 }
 
 /**
- * The script of the control planes has the rules. It only judges here, because kubectl takes seconds on machines that
- * are just starting. Returns why it left a request.
+ * The control planes' script decides, and quorate approves: kubectl takes seconds on a machine that is starting.
+ * Returns why a request was not approved.
  */
 async function approveOpen(
   ctx: Context,

@@ -34,7 +34,7 @@ function nodeSteps(machine: MachineSpec, observed: Observed): Step[] {
       ...about,
       id: `${machine.name}/labels`,
       title: 'label and taint the node for its role',
-      why: wrong === undefined ? 'it registers during this run' : markText(wrong),
+      why: wrong === undefined ? 'the node registers during this run' : markText(wrong),
       ...(node === undefined
         ? {}
         : { explain: async (ctx, tools) => endingLines(await guests(await tools.kube(ctx), machine, node.taints)) }),
@@ -101,7 +101,7 @@ function tokenSteps(machine: MachineSpec, observed: Observed): Step[] {
   ];
 }
 
-/** True when a pod does not bear one of these taints, or only for a while. Taints of other effects end no pod. */
+/** True if a pod does not tolerate one of these NoExecute taints, or tolerates it only for a while. */
 export function isEndedBy({ spec }: V1Pod, taints: readonly Taint[]): boolean {
   return taints.some(
     (taint) => taint.effect === 'NoExecute' && !spec?.tolerations?.some((toleration) => tolerates(toleration, taint)),

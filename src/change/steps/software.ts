@@ -16,8 +16,8 @@ import { imageSteps, missingImages } from './images.ts';
 import { registrySteps } from './registries.ts';
 
 /**
- * Installs binaries, images, the container runtime and the network rules. On running machines only what stops
- * nothing: the rest is rolled out.
+ * Installs binaries, images, the container runtime and network rules. On running machines, disruptive changes are left
+ * to the roll phases.
  */
 export function softwareSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const input = groupInput(spec, observed, machine);
@@ -64,7 +64,7 @@ export function missingBinaries(spec: ClusterSpec, machine: MachineSpec, facts: 
     .filter(({ installPath, version }) => facts.binaries[installPath]?.version !== version);
 }
 
-/** Separate, because it can change at any time. */
+/** Separate from missingBinaries, because the exporter can change without disruption. */
 export function missingExporter(
   { kubernetesVersion, monitoring, fips }: ClusterSpec,
   facts: MachineFacts,
@@ -92,7 +92,7 @@ export function binarySteps(spec: ClusterSpec, machine: MachineSpec, facts: Mach
       lane: machine.name,
       machine: machine.name,
       title: `install ${missing.length} ${missing.length === 1 ? 'binary' : 'binaries'} (${missing.map(({ name }) => name).join(', ')})`,
-      why: 'missing or of another version',
+      why: 'missing or wrong version',
       run: (ctx, tools) => installBinaries(ctx, tools, machine.name, facts, missing),
     },
   ];

@@ -1,4 +1,4 @@
-// The backup before an upgrade: the way back when a rollback is not possible any more.
+// The backup before an upgrade: the way back once a rollback is no longer possible.
 import { withoutSuffix } from '../../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../../backup-archive/run-unit.ts';
 import { listArchives } from '../../backup-archive/store.ts';
@@ -28,16 +28,16 @@ export function upgradeBackupSteps(spec: ClusterSpec, observed: Observed): Step[
       const name = earlier ?? (await backUp(ctx, fleet, makers));
       ctx.emit('note', { text: `the backup from before ${to} is ${name}` });
     } catch (error) {
-      // A rollback may be the repair of what makes backups fail.
+      // The rollback may repair whatever makes backups fail.
       if (to !== previousOf(record) || !hasCode(error, 'BACKUP_FAILED')) throw error;
       ctx.emit('warning', { text: `rolling back without a new backup: ${messageOf(error)}` });
     }
   };
-  const why = `before going from ${from} to ${to}`;
+  const why = `before changing from ${from} to ${to}`;
   return [{ id: 'snapshot', lane: SERIAL_LANE, machine: makers[0], title: 'save an encrypted backup', why, run }];
 }
 
-/** An interrupted run has saved it. A new one would be from the middle of the upgrade. */
+/** The backup that an interrupted run saved. A new backup would be from the middle of the upgrade. */
 async function firstSince(ctx: Context, fleet: Fleet, since: string | undefined): Promise<string | undefined> {
   const { archives } = await listArchives(ctx, fleet);
   return archives.findLast(({ label }) => Date.parse(label.takenAt) >= Date.parse(since ?? ''))?.name;
@@ -47,7 +47,7 @@ async function firstSince(ctx: Context, fleet: Fleet, since: string | undefined)
 async function backUp(ctx: Context, fleet: Fleet, makers: readonly string[]): Promise<string> {
   const before = await listArchives(ctx, fleet);
   const known = new Set(before.archives.map(({ name }) => name));
-  // There an old backup could not be told from a new one.
+  // In places that could not be listed, an old backup looks like a new one.
   const unlisted = before.problems.map(({ place }) => place);
   const failures: string[] = [];
   for (const maker of makers) {

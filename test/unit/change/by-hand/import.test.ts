@@ -49,7 +49,7 @@ const setTtl = (value: string) => [/--event-ttl=1h/, `--event-ttl=${value}`] as 
 const merge = (...changes: readonly HandChange[]) => mergeChanges(spec, names, changes, TEXT);
 
 describe('changes by hand', () => {
-  it('of flags become extraArgs, and comments stay', () => {
+  it('turn flags into extraArgs, and keep comments', () => {
     const { text, left } = merge(edited('cp1', API_SERVER, addFlag('max-requests-inflight=800'), setTtl('2h')));
     expect(left).toEqual([]);
     expect(text).toBe(
@@ -57,7 +57,7 @@ describe('changes by hand', () => {
     );
   });
 
-  it('of a flag that is there twice count as the API server reads them', () => {
+  it('treat a repeated flag as the API server does', () => {
     const { settings } = merge(
       edited('cp1', API_SERVER, addFlag('event-ttl=2h')),
       edited('cp2', API_SERVER, addFlag('tls-sni-cert-key=/a,/b'), addFlag('tls-sni-cert-key=/c,/d')),
@@ -66,7 +66,7 @@ describe('changes by hand', () => {
     expect(settings).toMatchObject([{ path: expect.arrayContaining(['tls-sni-cert-key']), value: ['/c,/d', '/a,/b'] }]);
   });
 
-  it('of volumes become extraVolumes', () => {
+  it('turn volumes into extraVolumes', () => {
     const { settings, left } = merge(
       edited(
         'cp2',
@@ -85,7 +85,7 @@ describe('changes by hand', () => {
     expect(left).toEqual([]);
   });
 
-  it('of kubelets are kept where they were made, or for all machines', () => {
+  it('keep kubelet settings per machine, or for all machines', () => {
     const pods = (name: string, count: number) => edited(name, KUBELET, [/$/, `maxPods: ${count}\n`]);
     expect(merge(pods('w1', 200)).text).toContain(
       '- { name: w1, role: worker, address: 10.87.0.21, local: {}, kubelet: { maxPods: 200 } }',
@@ -95,7 +95,7 @@ describe('changes by hand', () => {
     expect(merge(...names.map((name, index) => pods(name, 200 + index))).settings).toHaveLength(names.length);
   });
 
-  it("of admission plugins leave quorate's own out", () => {
+  it('omit the admission plugins that quorate configures', () => {
     const path = '/etc/kubernetes/kube-apiserver/admission.yaml';
     const plugin = { name: 'DenyServiceExternalIPs', configuration: {} };
     const added = merge(edited('cp1', path, [/$/, `  - ${JSON.stringify(plugin)}\n`]));
@@ -105,16 +105,16 @@ describe('changes by hand', () => {
     expect(limited.text).toContain('99');
   });
 
-  it('that contradict each other are left to people', () => {
+  it('are left to the user if they conflict', () => {
     const { settings, left } = merge(edited('cp1', API_SERVER, setTtl('2h')), edited('cp2', API_SERVER, setTtl('3h')));
     expect(settings).toEqual([]);
     expect(left.map(({ machine, reason }) => `${machine}: ${reason}`)).toEqual([
-      'cp1: it differs between cp1 and cp2: name the machine whose value counts',
-      'cp2: it differs between cp1 and cp2: name the machine whose value counts',
+      'cp1: the value differs between cp1 and cp2: name the machine to import it from',
+      'cp2: the value differs between cp1 and cp2: name the machine to import it from',
     ]);
   });
 
-  it('that no field can hold are listed with the reason', () => {
+  it('are listed with a reason if no field can hold them', () => {
     const { settings, left } = merge(
       edited('cp1', API_SERVER, [/^ +- --profiling=false\n/m, ''], [/cpu: 250m/, 'cpu: 500m']),
       edited('cp1', API_SERVER, addFlag('anonymous-auth=true')),
@@ -136,7 +136,7 @@ describe('changes by hand', () => {
     ]);
   });
 
-  it('that cluster.yaml already has are not written again', () => {
+  it('are not written again if cluster.yaml has them', () => {
     const { written: current, current: written, ...about } = edited('cp1', API_SERVER, setTtl('3h'));
     const { settings, left, text } = merge({ ...about, written, current });
     expect({ settings, left, text }).toEqual({ settings: [], left: [], text: TEXT });
@@ -147,7 +147,7 @@ describe('flags of services', () => {
   const change = (path: string, written: string, current: string) =>
     translate({ machine: 'm', path, written, current });
 
-  it('of etcd on machines of its own become extraArgs', () => {
+  it('become extraArgs for etcd on dedicated machines', () => {
     const unit = (...flags: readonly string[]) =>
       `[Service]\nExecStart=/usr/local/bin/etcd \\\n  ${flags.join(' \\\n  ')}\nRestart=always\n`;
     const written = unit('--name=etcd1', '--snapshot-count=1000');
@@ -165,7 +165,7 @@ describe('flags of services', () => {
     ]);
   });
 
-  it('of the kubelet become fields of its configuration', () => {
+  it('become configuration fields for the kubelet', () => {
     const flags = (text: string) => `KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.1${text}"\n`;
     expect(change('/var/lib/kubelet/kubeadm-flags.env', flags(''), flags(' --max-pods=50'))).toEqual({
       settings: [{ path: ['kubelet', 'maxPods'], value: 50, isOfMachine: true, isFlag: true }],

@@ -39,17 +39,17 @@ describe('what a living cluster cannot change', () => {
     [
       'its endpoint',
       { endpoint: { ...spec.endpoint, authority: '10.88.0.9:6443' } },
-      'spec.controlPlaneEndpoint: 10.88.0.10:6443 to 10.88.0.9:6443: every kubelet has it. A DNS name can be added: keep the address as loadBalancer.virtualIP',
+      'spec.controlPlaneEndpoint: 10.88.0.10:6443 to 10.88.0.9:6443: every kubelet connects to this endpoint. A DNS name can be added: keep the address as loadBalancer.virtualIP',
     ],
     [
       'the pod subnet',
       { networking: { ...networking, podSubnet: '10.99.0.0/16' } },
-      'spec.networking.podSubnet: 10.42.0.0/16 to 10.99.0.0/16: nodes and pods have addresses of it',
+      'spec.networking.podSubnet: 10.42.0.0/16 to 10.99.0.0/16: nodes and pods have addresses in this subnet',
     ],
     [
       'the service subnet',
       { networking: { ...networking, serviceSubnet: '10.98.0.0/16' } },
-      'spec.networking.serviceSubnet: 10.43.0.0/16 to 10.98.0.0/16: Services and the certificate of the API server have addresses of it',
+      'spec.networking.serviceSubnet: 10.43.0.0/16 to 10.98.0.0/16: Services and the API server certificate have addresses in this subnet',
     ],
     [
       'the DNS domain',
@@ -74,7 +74,7 @@ describe('what a living cluster cannot change', () => {
     [
       "whether programs have Go's validated module",
       { fips: true },
-      'spec.fips: false to true: its programs and Secrets were made otherwise; build a new cluster',
+      'spec.fips: false to true: the binaries and Secrets were created for the other mode; build a new cluster',
     ],
     [
       'how a machine is reached',
@@ -95,7 +95,7 @@ describe('what a living cluster cannot change', () => {
       address: `10.88.0.${100 + index}`,
     }));
     expect(refusal({ machines: moved }).message).toContain(
-      'all members of etcd: 10.88.0.11 10.88.0.12 10.88.0.13 to 10.88.0.100 10.88.0.101 10.88.0.102: none of them would be left',
+      'all members of etcd: 10.88.0.11 10.88.0.12 10.88.0.13 to 10.88.0.100 10.88.0.101 10.88.0.102: no current member would remain',
     );
   });
 
@@ -164,14 +164,14 @@ describe('versions', () => {
     return { ...healthy, kube: { ...kube, nodes } };
   };
 
-  it('that are too far back are refused with their reason', () => {
+  it('are refused with a reason if they are too far back', () => {
     expect(refusal({ kubernetesVersion: 'v1.34.4' })).toMatchObject({
       code: 'VERSION_SKEW',
       message: 'v1.36.3 back to v1.34.4 is more than one minor version',
     });
   });
 
-  it('of a kubelet that is too old for the API server are refused, those of a newer one are rolled back with the rest', () => {
+  it('are refused if a kubelet is too old for the API server; a newer kubelet is rolled back', () => {
     expect(refusal({}, withKubelet('v1.32.9'))).toMatchObject({
       code: 'VERSION_SKEW',
       message: expect.stringContaining('w1: kubelet v1.32.9 with API server v1.36.3: 4 minor versions older'),
@@ -205,7 +205,7 @@ describe('a machine of another cluster', () => {
     const observed = { ...healthy, machines } as Observed;
     expect(refusal({}, observed)).toMatchObject({
       code: 'FOREIGN_MACHINE',
-      message: 'not of cluster demo: w1 is part of prod',
+      message: 'these machines do not belong to cluster demo: w1 is part of prod',
     });
   });
 
@@ -219,7 +219,7 @@ describe('a machine of another cluster', () => {
     };
     expect(refusal({}, observed)).toMatchObject({
       code: 'FOREIGN_MACHINE',
-      message: 'not of cluster demo: w1 has data of k3s (/var/lib/rancher/k3s)',
+      message: 'these machines do not belong to cluster demo: w1 has data of k3s (/var/lib/rancher/k3s)',
       hint: expect.stringContaining('quorate up --wipe-foreign w1'),
     });
     expect(refusal({}, { ...observed, wipeForeign: ['w2'] })).toMatchObject({ code: 'FOREIGN_MACHINE' });

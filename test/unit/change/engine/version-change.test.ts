@@ -94,7 +94,7 @@ describe('the way back', () => {
     expect(previousOf(finishedRecord(base, undefined))).toBeUndefined();
   });
 
-  it('from an upgrade that has ended goes to the version before it, however often it is interrupted', () => {
+  it('leads to the previous version after a finished upgrade, however often it is interrupted', () => {
     expect(previousOf(upgraded)).toBe('v1.36.1');
     const killed = announcedRecord(at('v1.36.1'), upgraded, [], 0);
     expect(previousOf(killed)).toBe('v1.36.1');
@@ -102,7 +102,7 @@ describe('the way back', () => {
     expect(previousOf(finishedRecord(at('v1.36.1'), killed))).toBeUndefined();
   });
 
-  it('from an upgrade that has not ended goes to where it began, and no further', () => {
+  it('leads to the starting version of an unfinished upgrade, and no further', () => {
     const halfWay = announcedRecord(at('v1.37.0'), upgraded, [], 0);
     expect(previousOf(halfWay)).toBe('v1.36.3');
     const killed = announcedRecord(at('v1.36.3'), halfWay, [], 0);

@@ -69,7 +69,7 @@ describe('a worker whose kubelet was restarted', () => {
   it('is given up when its kubelet crashes again and again', async () => {
     await expect(wait([unit('activating', 10)], [STARTED_S - 5])).rejects.toMatchObject({
       code: 'NODE_NOT_GOOD',
-      message: 'the kubelet of w1 crashes again and again (10 restarts)',
+      message: 'the kubelet of w1 keeps crashing (10 restarts)',
     });
   });
 });
@@ -81,5 +81,5 @@ it('restarts from before a change are no crashes, and three more are', () => {
       staticPods: { 'kube-scheduler-cp1': { ready: false, digest: 'same', restarts, waiting: 'CrashLoopBackOff' } },
     });
   for (const restarts of [8, 9, 10]) expect(seeing(restarts)).not.toThrow();
-  expect(seeing(11)).toThrow('kube-scheduler on cp1 crashes again and again');
+  expect(seeing(11)).toThrow('kube-scheduler on cp1 keeps crashing');
 });

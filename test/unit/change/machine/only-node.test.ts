@@ -18,7 +18,7 @@ const POD = {
 
 it.each([
   ['stay on the only node', 0, []],
-  ['leave a node that has others', 1, ['moves 1 pod elsewhere, as their disruption budgets allow: default/web-1']],
+  ['leave a node that has others', 1, ['evicts 1 pod, respecting PodDisruptionBudgets: default/web-1']],
 ])('pods %s', async (_what, workers, lines) => {
   const spec = makeSpec({ controlPlanes: 1, workers });
   const ctx = recordingContext();

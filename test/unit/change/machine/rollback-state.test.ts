@@ -154,7 +154,7 @@ describe('programs', () => {
     expect([get(KUBELET), get(ETCDCTL)]).toEqual(['old kubelet', 'old etcdctl']);
   });
 
-  it('that came with the change are removed', async () => {
+  it('are removed if the change installed them', async () => {
     await saveRollbackState(ctx, machine, STATE, [KUBELET, '/usr/local/bin/crun']);
     put('/usr/local/bin/crun', 'new');
     await restoreRollbackState(ctx, machine);

@@ -52,22 +52,18 @@ async function roll(isHelped: boolean): Promise<QuorateError> {
 }
 
 describe('a worker whose kubelet crashes after a change', () => {
-  const REASON = 'the kubelet of w1 crashes again and again (10 restarts)';
+  const REASON = 'the kubelet of w1 keeps crashing (10 restarts)';
 
   it('is put back, and the error begins with the reason', async () => {
     const error = await roll(true);
     expect(error.code).toBe('ROLLED_BACK');
-    expect(error.message.split('\n')).toEqual([REASON, 'w1 was put back as it was']);
+    expect(error.message.split('\n')).toEqual([REASON, 'w1 was rolled back']);
   });
 
   it('says so too when that did not help, and where to look', async () => {
     const error = await roll(false);
     expect(error.code).toBe('NODE_NOT_GOOD');
-    expect(error.message.split('\n')).toEqual([
-      REASON,
-      'w1 was put back as it was, which did not help:',
-      `  ${REASON}`,
-    ]);
+    expect(error.message.split('\n')).toEqual([REASON, 'w1 was rolled back, but is still unhealthy:', `  ${REASON}`]);
     expect(error.hint).toContain('quorate machine logs w1 --component kubelet');
   });
 });

@@ -46,19 +46,26 @@ const titles = (observed: Observed, wanted: ClusterSpec = spec) =>
 describe('recipients', () => {
   it('are one step for a new cluster, none where all have the same', () => {
     expect(backupKeySteps(spec, absentCluster(spec))).toMatchObject([
-      { title: 'tell cp1, cp2, cp3 who can open backups', why: 'no control plane knows a key yet' },
+      {
+        title: 'write the backup encryption recipients to cp1, cp2, cp3',
+        why: 'no control plane has a backup key yet',
+      },
     ]);
     expect(titles(healthy)).toEqual([]);
   });
 
   it('are brought to those that lack them or have others, from the one that was told last', () => {
-    expect(titles(withFiles({ cp2: without(RECIPIENTS_PATH) }))).toEqual(['tell cp2 who can open backups']);
+    expect(titles(withFiles({ cp2: without(RECIPIENTS_PATH) }))).toEqual([
+      'write the backup encryption recipients to cp2',
+    ]);
     const newer = withFiles({ cp3: put(RECIPIENTS_PATH, 'ab', healthy.takenAtMs + 1) });
-    expect(titles(newer)).toEqual(['tell cp1, cp2 who can open backups']);
-    expect(titles(withFiles({ cp1: put(LOCKED_IDENTITY_PATH, 'cd') }))).toEqual(['tell cp2, cp3 who can open backups']);
+    expect(titles(newer)).toEqual(['write the backup encryption recipients to cp1, cp2']);
+    expect(titles(withFiles({ cp1: put(LOCKED_IDENTITY_PATH, 'cd') }))).toEqual([
+      'write the backup encryption recipients to cp2, cp3',
+    ]);
   });
 
-  it('of cluster.yaml are a file like others, whose change disturbs nothing', () => {
+  it('come from cluster.yaml as a managed file, whose change disrupts nothing', () => {
     const snapshots = { ...spec.etcd.snapshots, recipients: [`age1${'q'.repeat(58)}`] };
     const listed = { ...spec, etcd: { ...spec.etcd, snapshots } };
     expect(titles(healthy, listed)).toEqual([]);
@@ -97,7 +104,7 @@ describe("the bucket's credentials", () => {
     expect(steps.map(({ id }) => id)).toEqual(['cp1', 'cp2', 'cp3'].map((name) => `${name}/bucket-authority`));
   });
 
-  it('that cannot be read are an error only while a machine lacks them', () => {
+  it('may be unreadable unless a machine lacks them', () => {
     const all = withFiles(
       Object.fromEntries(['cp1', 'cp2', 'cp3'].map((name) => [name, put(S3_CREDENTIALS_PATH, 'aa')])),
     );

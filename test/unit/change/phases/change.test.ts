@@ -64,7 +64,7 @@ describe('a change while a control plane is cordoned', () => {
 });
 
 describe('an upgrade', () => {
-  it('as people read it', async () => {
+  it('prints a readable plan', async () => {
     await expect(screen(spec, ledBy(old, 'cp2'))).toMatchFileSnapshot('../../../golden/plan/upgrade.txt');
   });
 
@@ -93,11 +93,11 @@ describe('an upgrade', () => {
       ['w1', undefined],
       ['w2', undefined],
     ]);
-    expect(steps.every(({ title }) => title === 'go from v1.36.1 to v1.36.3')).toBe(true);
+    expect(steps.every(({ title }) => title === 'change Kubernetes from v1.36.1 to v1.36.3')).toBe(true);
     expect(steps[0]?.details).toContain('install kubelet, kubectl, kubeadm: v1.36.1 to v1.36.3');
   });
 
-  it('that was ended goes on with those that are left, and keeps its announcement', () => {
+  it('resumes with the remaining machines after an interruption, and keeps its record', () => {
     const kube = old.kube ?? expect.fail('answers');
     const record = announcedRecord(spec, kube.record ?? expect.fail('is there'), [], 0);
     // cp2 is through: programs, images, static pods and what its backups say are those of the new version.
@@ -124,7 +124,7 @@ describe('an upgrade', () => {
     expect(of('roll-control-planes', lines)).toEqual(['snapshot', 'cp2/roll', 'cp3/roll', 'cp1/roll']);
   });
 
-  it('of many workers takes a tenth of them at a time', () => {
+  it('changes a tenth of the workers at a time', () => {
     const many = makeSpec({ workers: 21 });
     const facts = healthy.machines.w1?.facts ?? expect.fail('answers');
     const kube = healthy.kube ?? expect.fail('answers');
@@ -156,8 +156,8 @@ describe('a run that was killed while it waited for a machine to be good', () =>
     expect(step).toMatchObject({
       id: 'cp2/roll',
       disruptive: true,
-      title: 'check that it works after its last change',
-      why: 'a run was ended before it was known to be good',
+      title: 'check its health after the last change',
+      why: 'the last run was interrupted before the health check',
     });
     expect(outline(spec, unknown('w1'))).toEqual(['roll-workers: w1/roll']);
   });
@@ -226,12 +226,12 @@ describe('labels and taints', () => {
   const taint = { key: 'gpu', value: 'yes', effect: 'NoSchedule' as const };
   const marked = changing('w1', { labels: { disk: 'ssd' }, taints: [taint] });
 
-  it('that are new are put on the node', () => {
+  it('are added to the node when they are new', () => {
     const step = planned(marked, healthy).find(({ id }) => id === 'w1/labels');
     expect(step?.why).toBe('missing: disk, gpu:NoSchedule');
   });
 
-  it('that were dropped from cluster.yaml are taken off, as the record knows them', () => {
+  it('are removed when they are in the record but no longer in cluster.yaml', () => {
     const node = healthy.kube?.nodes.find(({ name }) => name === 'w1') ?? expect.fail('is there');
     const observed = withRecord(
       withNode(healthy, 'w1', { labels: { ...node.labels, disk: 'ssd' }, taints: [...node.taints, taint] }),
@@ -239,27 +239,27 @@ describe('labels and taints', () => {
     );
     expect(planned(spec, observed).filter(({ phase }) => phase === 'finish-change')).toMatchObject([
       { id: 'w1/unmark', title: 'remove from the node: disk, gpu:NoSchedule', why: 'no longer in cluster.yaml' },
-      { id: 'record', why: 'it says what was before' },
+      { id: 'record', why: 'the record is outdated' },
     ]);
   });
 
-  it('that somebody else has set stay', () => {
+  it('stay when someone else set them', () => {
     const node = healthy.kube?.nodes.find(({ name }) => name === 'w1') ?? expect.fail('is there');
     expect(outline(spec, withNode(healthy, 'w1', { labels: { ...node.labels, theirs: 'x' } }))).toEqual([]);
   });
 });
 
 describe('what a killed run has left', () => {
-  it('on a control plane: out of the load balancers and cordoned by quorate', () => {
+  it('is undone on a control plane that is cordoned and out of the load balancers', () => {
     const drained = withFacts(healthy, 'cp1', () => ({ backends: { cp1: 'UP', cp2: 'DRAIN', cp3: 'UP' } }));
     const observed = withNode(drained, 'cp2', { schedulable: false, cordonedFor: CORDON_MARK });
     expect(planned(spec, observed)).toMatchObject([
-      { id: 'cp2/rotation', title: 'let the load balancers use its API server again' },
-      { id: 'cp2/uncordon', title: 'let pods onto the node again' },
+      { id: 'cp2/rotation', title: 'put its API server back into the load balancers' },
+      { id: 'cp2/uncordon', title: 'uncordon the node' },
     ]);
   });
 
-  it.each(['DRAIN', 'MAINT', 'no check', 'DRAIN (agent)'])('in a balancer that says %s', (state) => {
+  it.each(['DRAIN', 'MAINT', 'no check', 'DRAIN (agent)'])('is undone in a load balancer that reports %s', (state) => {
     const observed = withFacts(healthy, 'cp3', () => ({ backends: { cp1: state, cp2: 'UP', cp3: 'UP' } }));
     expect(outline(spec, observed)).toEqual(['roll-control-planes: cp1/rotation']);
   });
@@ -269,7 +269,7 @@ describe('what a killed run has left', () => {
     expect(outline(spec, observed)).toEqual([]);
   });
 
-  it('on a worker that quorate has cordoned', () => {
+  it('is undone on a worker that quorate cordoned', () => {
     const observed = withNode(healthy, 'w1', { schedulable: false, cordonedFor: CORDON_MARK });
     expect(outline(spec, observed)).toEqual(['roll-workers: w1/uncordon']);
   });

@@ -74,7 +74,7 @@ describe('a file that was changed by hand', () => {
 
   it('loses nothing if cluster.yaml says the same, also on another line', async () => {
     expect(await explain(machine, wanted('/etc/a', 'one\nthree\n2\n'))).toEqual([
-      '/etc/a\n  changed by hand, and keeps its settings',
+      '/etc/a\n  changed by hand; the settings are kept',
     ]);
     expect(await explain(machine, wanted('/etc/a', 'three\n2\n'))).toEqual(['/etc/a\n  - one']);
   });

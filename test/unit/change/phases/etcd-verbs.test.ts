@@ -112,7 +112,7 @@ describe('sparing a member for a moment', () => {
   });
 
   it('never counts silence as being down already', () => {
-    expect(decide(silent('cp2', healthy))).toEqual({ allowed: false, reason: 'it does not answer' });
+    expect(decide(silent('cp2', healthy))).toEqual({ allowed: false, reason: 'the member does not answer' });
     const mute = withMembers(healthy, ({ status: _status, ...member }) => member);
     expect(decide(mute)).toMatchObject({ allowed: false });
   });
@@ -143,7 +143,7 @@ describe('alarms clear', () => {
     expect(ids(phase, healthy)).toEqual([]);
   });
 
-  it('for NOSPACE compacts, defragments every member, and only then takes it back', () => {
+  it('compacts and defragments every member before it clears NOSPACE', () => {
     expect(ids(phase, alarmed(grown(), { memberId: 'a1', alarm: 'NOSPACE' }))).toEqual([
       'compact',
       'cp2/defragment',
@@ -205,7 +205,7 @@ describe('move-leader', () => {
   it('has nothing left to do once the member leads', () => {
     const phase = moveLeaderTo('a1', 'asked for');
     const titles = (leader: string) => phase.plan(spec, ledBy(healthy, leader)).map(({ title }) => title);
-    expect(titles('cp1')).toEqual(['hand the leadership over from cp1 to cp2']);
+    expect(titles('cp1')).toEqual(['transfer leadership from cp1 to cp2']);
     expect(titles('cp2')).toEqual([]);
   });
 });
@@ -278,7 +278,7 @@ describe('member replace', () => {
     expect(outline(spec, emptied)).toContain('join-control-planes: cp2/member');
   });
 
-  it('on a machine of etcd alone touches no API server', () => {
+  it('touches no API server on a dedicated etcd machine', () => {
     expect(ids(replaceMember('etcd2'), healthyExternal, external)).toEqual(['etcd2/leave-etcd', 'etcd2/set-aside']);
     expect(outline(external, withoutMember(external, healthyExternal, 'etcd2'))).toEqual([
       'join-control-planes: etcd2/member',

@@ -62,7 +62,7 @@ describe('the steps of a machine that balances', () => {
   it('renew an authority that is not the control planes’', () => {
     const files = { ...healthy.machines.lb1?.facts?.files, [CA]: { sha256: 'old', mode: 0o644, mtimeMs: 0 } };
     expect(balancerSteps(spec, withFacts('lb1', { files }), machine('lb1'))).toMatchObject([
-      { id: 'lb1/authority', why: 'the control planes have another one' },
+      { id: 'lb1/authority', why: 'the control planes have a different CA certificate' },
     ]);
   });
 

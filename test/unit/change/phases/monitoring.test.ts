@@ -21,12 +21,12 @@ const steps = (spec: ClusterSpec, observed: Observed) =>
 const ids = (spec: ClusterSpec, observed: Observed) => steps(spec, observed).map(({ id }) => id);
 
 describe('monitoring', () => {
-  it('that is as specified needs nothing, switched on or off', () => {
+  it('needs no step when it matches cluster.yaml, enabled or disabled', () => {
     expect(ids(monitored, with_)).toEqual([]);
     expect(ids(plain, without)).toEqual([]);
   });
 
-  it('that is switched on comes to every machine and to the API, and restarts nothing that serves', () => {
+  it('is installed on every machine and in the API without restarting anything that serves', () => {
     const found = steps(monitored, without);
     expect(found.filter(({ disruption }) => disruption !== undefined)).toEqual([]);
     expect(found.map(({ id }) => id)).toEqual(
@@ -44,11 +44,11 @@ describe('monitoring', () => {
     expect(rolls).toEqual(Array(3).fill('write configuration of backups (1 file)'));
   });
 
-  it('that is switched off leaves nothing behind', () => {
+  it('leaves nothing behind when it is disabled', () => {
     const found = steps(plain, with_);
     expect(found.find(({ id }) => id === 'w1/exporter')).toMatchObject({
       title: 'remove quorate-node-exporter, quorate-machine-metrics.timer',
-      why: 'cluster.yaml does not ask for it any more',
+      why: 'no longer in cluster.yaml',
     });
     expect(found.map(({ id }) => id)).toContain('w1/exporter-program');
     expect(found.find(({ id }) => id === 'retired-objects')?.title).toMatch(

@@ -41,17 +41,17 @@ function withoutStatus(name: string) {
 const steps = (observed: Observed) => makePlan(spec, observed).flatMap((phase) => phase.steps);
 
 describe('the plan', () => {
-  it('of a cluster that does not exist yet, as people read it', async () => {
+  it('is readable for a new cluster', async () => {
     const observed = absentCluster(spec);
     const text = renderPlan(planReport(spec, observed, makePlan(spec, observed)), PLAIN_THEME);
     await expect(`${text}\n`).toMatchFileSnapshot('../../../golden/plan/new-cluster.txt');
   });
 
-  it('of a cluster that does not exist yet is shown without asking a machine anything more', () => {
+  it('needs no further query to a machine for a new cluster', () => {
     expect(steps(absentCluster(spec)).filter(({ explain }) => explain !== undefined)).toEqual([]);
   });
 
-  it('of a cluster that is as specified is empty', () => {
+  it('is empty for a cluster that matches cluster.yaml', () => {
     expect(steps(healthy).map(({ id, why }) => `${id}: ${why}`)).toEqual([]);
   });
 
@@ -189,9 +189,7 @@ describe('the plan', () => {
     };
     const { etcd: _etcd, kube: _kube, ...rest } = healthy;
     const found = steps({ ...rest, machines }).filter(({ id }) => id.endsWith('/authorities'));
-    expect(found.map(({ title }) => title)).toEqual(
-      Array(3).fill("write the cluster's authorities and keys (9 files)"),
-    );
+    expect(found.map(({ title }) => title)).toEqual(Array(3).fill("write the cluster's CAs and keys (9 files)"));
   });
 
   it('gives a machine with remains of an older attempt what the complete one holds', () => {
@@ -203,7 +201,7 @@ describe('the plan', () => {
     }));
     // Its static pods are rendered from what lies there now; once the keys are back they are as they should be.
     expect(steps(observed).filter(({ id }) => id !== 'cp2/roll')).toMatchObject([
-      { id: 'cp2/authorities', title: "write the cluster's authorities and keys (2 files)" },
+      { id: 'cp2/authorities', title: "write the cluster's CAs and keys (2 files)" },
     ]);
   });
 

@@ -34,7 +34,7 @@ const learner: ObservedMember = {
 };
 
 describe('three control planes become five', () => {
-  it('as people read it', async () => {
+  it('the plan is readable', async () => {
     await expect(screen(five, facing(five, healthyThree))).toMatchFileSnapshot('../../../golden/plan/scale-up.txt');
   });
 
@@ -51,7 +51,7 @@ describe('three control planes become five', () => {
     ]);
   });
 
-  it('and balance once those that do have been told: a VRRP router that hears nobody would take the virtual IP as well', () => {
+  it('new load balancers start after the existing ones know them, or they would also take the virtual IP', () => {
     const lines = of('roll-control-planes', outline(five, facing(five, healthyThree)));
     expect(lines.filter((line) => line.endsWith('/load-balancer'))).toEqual(
       ['cp1', 'cp2', 'cp3', 'cp4', 'cp5'].map((name) => `${name}/load-balancer`),
@@ -61,13 +61,13 @@ describe('three control planes become five', () => {
     expect(first).toBe('cp3/load-balancer');
   });
 
-  it('and are named in the record before they exist', () => {
+  it('the record names the new machines before they exist', () => {
     const lines = outline(five, facing(five, healthyThree));
     expect(lines.indexOf('announce-change: record')).toBeLessThan(lines.indexOf('join-control-planes: cp4/member'));
     expect(lines.at(-1)).toBe('finish-change: record');
   });
 
-  it('without a restart of the members that there are', () => {
+  it('the existing members do not restart', () => {
     const disruptive = planned(five, facing(five, healthyThree)).filter((step) => step.disruptive);
     expect(disruptive.map(({ id }) => id)).toEqual(['cp4/member', 'cp5/member']);
   });
@@ -76,8 +76,8 @@ describe('three control planes become five', () => {
     const observed = withMembers(facing(five, healthyThree), (member) => member, [learner]);
     const steps = planned(five, observed).filter(({ id }) => id.endsWith('/member'));
     expect(steps.map(({ id, why }) => `${id}: ${why}`)).toEqual([
-      'cp4/member: it is still a learner',
-      'cp5/member: it is not a member yet',
+      'cp4/member: still an etcd learner',
+      'cp5/member: not an etcd member yet',
     ]);
     expect(steps[0]?.quorum).toBe('3 voters, 4 with cp4; 4 voters, tolerance left 1');
   });
@@ -91,7 +91,7 @@ describe('three control planes become five', () => {
 });
 
 describe('one control plane becomes three', () => {
-  it('and says what the second voter costs until the third is there', () => {
+  it('the plan shows the risk of two voters until the third joins', () => {
     const spec = makeSpec({ workers: 0 });
     expect(budget(spec, facing(spec, healthyOne))).toEqual([
       'cp2/member: 1 voter, 2 with cp2; 2 voters, tolerance left 0',
@@ -102,7 +102,7 @@ describe('one control plane becomes three', () => {
 });
 
 describe('five control planes become three', () => {
-  it('as people read it', async () => {
+  it('the plan is readable', async () => {
     const observed = facing(three, ledBy(healthyFive, 'cp4'));
     await expect(screen(three, observed)).toMatchFileSnapshot('../../../golden/plan/scale-down.txt');
   });

@@ -71,8 +71,8 @@ describe('a control plane whose taints were removed', () => {
   it('says which pods have to go', async () => {
     const { ctx, box } = await tools();
     expect(await stepOf(steps(), 'cp2/labels').explain?.(ctx, box)).toEqual([
-      'moves 1 pod elsewhere, as their disruption budgets allow: default/web-1',
-      'ends 1 pod of DaemonSets that do not tolerate it: default/agent-1',
+      'evicts 1 pod, respecting PodDisruptionBudgets: default/web-1',
+      'evicts 1 pod of DaemonSets that do not tolerate the taint: default/agent-1',
     ]);
   });
 
