@@ -1,4 +1,4 @@
-// The seal of ordinary clusters: age's library for keys, and its program for archives.
+// The default cipher: age's library handles keys, and the age binary decrypts archives.
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';

@@ -33,7 +33,7 @@ export interface Listed {
   readonly sizeBytes: number;
 }
 
-/** Variables of other stores or accounts: only cluster.yaml describes this one. */
+/** Environment variables that may configure another store or account. Only cluster.yaml configures this one. */
 const FOREIGN = /^(AWS|RCLONE_S3|RCLONE_CONFIG)_/;
 
 /**
@@ -79,10 +79,14 @@ async function rclone(
     return await runCommand(ctx, ['rclone', ...limits(), ...args], { timeoutMs: LIST_TIMEOUT_MS, ...options, env });
   } catch (error) {
     if (hasCode(error, 'COMMAND_NOT_FOUND')) {
-      throw new QuorateError('HOST_TOOL_MISSING', 'rclone is not installed on this host; it reads the bucket', {
-        hint: 'install it with: apt-get install rclone',
-        cause: error,
-      });
+      throw new QuorateError(
+        'HOST_TOOL_MISSING',
+        'rclone is not installed on this host; it is needed to read the bucket',
+        {
+          hint: 'install it with: apt-get install rclone',
+          cause: error,
+        },
+      );
     }
     if (!hasCode(error, 'COMMAND_FAILED', 'COMMAND_TIMED_OUT')) throw error;
     const { reason, hint } = explain(messageOf(error));
@@ -95,7 +99,7 @@ async function rclone(
   }
 }
 
-/** The same bucket with copies of the user's files that rclone can read, whatever program wrote them. */
+/** The bucket settings with normalized copies of the user's files, which rclone can read in any encoding. */
 async function plainFiles(ctx: Context, s3: S3Spec, directory: string): Promise<S3Spec> {
   const credentials = await readCredentials(s3, ctx);
   const authority = await readCa(s3);
@@ -111,10 +115,10 @@ async function plainFiles(ctx: Context, s3: S3Spec, directory: string): Promise<
 const ADVICE: readonly (readonly [pattern: RegExp, hint: string])[] = [
   [
     /x509: certificate signed by unknown authority/,
-    'name a file with the certificate of its authority in etcd.snapshots.s3.caFile',
+    'set etcd.snapshots.s3.caFile to the CA certificate of the S3 endpoint',
   ],
   [/x509: /, 'check etcd.snapshots.s3.endpoint: the certificate of the store must contain its name'],
-  [/server gave HTTP response to HTTPS client/, 'write http:// in etcd.snapshots.s3.endpoint'],
+  [/server gave HTTP response to HTTPS client/, 'use http:// in etcd.snapshots.s3.endpoint'],
   [
     /InvalidAccessKeyId|SignatureDoesNotMatch|AccessDenied|Forbidden/,
     'check the keys in etcd.snapshots.s3.credentialsFile and their permissions',

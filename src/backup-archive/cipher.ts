@@ -1,4 +1,4 @@
-// What a way to seal backups does on this host. An identity is a private key, and a recipient its public half.
+// The interface of a backup cipher. An identity is a private key, and a recipient is its public key.
 import { type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, QuorateError } from '../core/errors.ts';
@@ -29,7 +29,7 @@ export interface Cipher extends CipherKeys {
 export interface Decryption {
   readonly from: string;
   readonly to: string;
-  /** Any of them may fit. */
+  /** Each identity is tried. */
   readonly identities: readonly string[];
   /** A private directory that holds the identities for a moment. */
   readonly directory: string;
@@ -42,7 +42,7 @@ export interface Decryption {
 const BYTES_PER_MS = 10_000;
 const BASE_TIMEOUT_MS = 60_000;
 
-/** Runs a program that decrypts, and returns its other failures. Throws HOST_TOOL_MISSING, DISK_FULL. */
+/** Runs a decryption program. Throws HOST_TOOL_MISSING and DISK_FULL; other failures are in the result. */
 export async function runDecryptor(
   ctx: Context,
   unsealing: Decryption,
@@ -52,13 +52,17 @@ export async function runDecryptor(
   const timeoutMs = BASE_TIMEOUT_MS + unsealing.sizeBytes / BYTES_PER_MS;
   const result = await runCommand(ctx, argv, { ...streams, timeoutMs, allowFailure: true }).catch((cause: unknown) => {
     if (hasCode(cause, 'COMMAND_NOT_FOUND')) {
-      throw new QuorateError('HOST_TOOL_MISSING', `${argv[0]} is not installed on this host; it opens archives`, {
-        hint: `install it with: apt-get install ${argv[0]}`,
-        cause,
-      });
+      throw new QuorateError(
+        'HOST_TOOL_MISSING',
+        `${argv[0]} is not installed on this host; it is needed to decrypt archives`,
+        {
+          hint: `install it with: apt-get install ${argv[0]}`,
+          cause,
+        },
+      );
     }
     if (!hasCode(cause, 'COMMAND_TIMED_OUT')) throw cause;
-    const text = `the archive was not opened within ${formatDuration(scaled(timeoutMs))}`;
+    const text = `the archive was not decrypted within ${formatDuration(scaled(timeoutMs))}`;
     throw new QuorateError('COMMAND_TIMED_OUT', text, { cause });
   });
   if (/no space left on device/i.test(result.stderr)) throw diskFull(unsealing);
@@ -66,20 +70,20 @@ export async function runDecryptor(
 }
 
 export function diskFull({ from, directory }: Decryption): QuorateError {
-  return new QuorateError('DISK_FULL', `there is no space left below ${directory} to open ${from}`);
+  return new QuorateError('DISK_FULL', `there is no space left in ${directory} to decrypt ${from}`);
 }
 
 export function damagedArchive({ from }: Decryption, why: string): QuorateError {
-  return new QuorateError('ARCHIVE_DAMAGED', `${from} is damaged or cut off: ${why}`);
+  return new QuorateError('ARCHIVE_DAMAGED', `${from} is damaged or truncated: ${why}`);
 }
 
-export function lockedArchive({ from, recipients }: Decryption, why = 'no identity fits'): QuorateError {
-  const forWhom = recipients.length === 0 ? '' : `. It is sealed to ${recipients.join(', ')}`;
-  return new QuorateError('ARCHIVE_LOCKED', `${from} cannot be opened: ${why}${forWhom}`, {
+export function lockedArchive({ from, recipients }: Decryption, why = 'no identity matches'): QuorateError {
+  const forWhom = recipients.length === 0 ? '' : `. It is encrypted to ${recipients.join(', ')}`;
+  return new QuorateError('ARCHIVE_LOCKED', `${from} cannot be decrypted: ${why}${forWhom}`, {
     hint:
       recipients.length === 0
-        ? 'pass the identity with --identity FILE; if it is the right one, the head of the file is damaged'
-        : 'pass an identity of one of them with --identity FILE',
+        ? 'pass the identity with --identity FILE; if it is the right one, the file header is damaged'
+        : 'pass the identity of one of these recipients with --identity FILE',
     data: { recipients },
   });
 }

@@ -1,4 +1,4 @@
-// Chooses the seal. cluster.yaml decides only for new keys: an archive shows its own.
+// Selects the cipher. cluster.yaml decides only for new keys: an archive's first bytes identify its cipher.
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import type { Context } from '../core/context.ts';
@@ -19,7 +19,7 @@ export async function cipherOfArchive(path: string): Promise<Cipher> {
   const seal = ALL_CIPHERS.find(({ intro }) => head.startsWith(intro));
   if (seal !== undefined) return seal;
   const why = 'it does not begin like an age file or a tar of CMS messages';
-  throw new QuorateError('ARCHIVE_DAMAGED', `${path} is not a sealed archive: ${why}`);
+  throw new QuorateError('ARCHIVE_DAMAGED', `${path} is not an encrypted archive: ${why}`);
 }
 
 /** Throws SEALING_KEY_UNUSABLE. */
@@ -29,10 +29,10 @@ export function cipherOfIdentity(identity: string): Cipher {
   throw new QuorateError('SEALING_KEY_UNUSABLE', 'the key is neither an age identity nor a private key in PEM');
 }
 
-/** Leaves out the identities of other seals. Throws as Seal.unseal. */
+/** Ignores identities of other ciphers. Throws the errors of Cipher.unseal. */
 export async function decryptArchive(ctx: Context, seal: Cipher, unsealing: Decryption): Promise<void> {
   const identities = unsealing.identities.flatMap(seal.identitiesIn);
-  if (identities.length === 0) throw lockedArchive(unsealing, 'there is no identity for it on this host');
+  if (identities.length === 0) throw lockedArchive(unsealing, 'this host has no identity for the archive');
   for (const identity of identities) ctx.redactor.add(identity);
   await seal.unseal(ctx, { ...unsealing, identities });
 }

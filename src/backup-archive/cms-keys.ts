@@ -12,7 +12,7 @@ const LOCKED = 'ENCRYPTED PRIVATE KEY';
 const ITERATIONS = 600_000;
 /** The least that NIST SP 800-132 allows. */
 const SALT_BYTES = 16;
-/** openssl reads no more of a passphrase. */
+/** openssl truncates longer passphrases. */
 const MAX_PASSPHRASE_BYTES = 1023;
 const PBES2 = objectId('2a864886f70d01050d');
 const PBKDF2 = objectId('2a864886f70d01050c');
@@ -50,7 +50,7 @@ async function lock(identity: string, passphrase: string): Promise<string> {
       'USAGE',
       `the passphrase is longer than the ${MAX_PASSPHRASE_BYTES} bytes that openssl reads`,
       {
-        hint: 'use a shorter one: quorate etcd snapshot key create --passphrase-file FILE',
+        hint: 'use a shorter passphrase: quorate etcd snapshot key create --passphrase-file FILE',
       },
     );
   }

@@ -1,4 +1,4 @@
-// The seal of clusters with `fips`: a tar of CMS messages (RFC 5083), each with the next part of the content.
+// The cipher of clusters with `fips`: a tar of CMS messages (RFC 5083), each with the next part of the content.
 import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -27,10 +27,10 @@ async function unseal(ctx: Context, unsealing: Decryption): Promise<void> {
   let blocks = 2;
   await readTar(unsealing.from, async ({ name, size, content }) => {
     if (name !== partName(index)) throw damagedArchive(unsealing, `it lacks ${partName(index)}`);
-    if (size > MAX_PART_BYTES) throw damagedArchive(unsealing, `${name} has ${size} bytes: too many for a part`);
+    if (size > MAX_PART_BYTES) throw damagedArchive(unsealing, `${name} has ${size} bytes: too large for a part`);
     const plain = await openPart(ctx, unsealing, name, await buffer(content));
     if (plain === undefined) {
-      throw index === 0 ? lockedArchive(unsealing) : damagedArchive(unsealing, `${name} is sealed to another key`);
+      throw index === 0 ? lockedArchive(unsealing) : damagedArchive(unsealing, `${name} is encrypted to another key`);
     }
     await appendFile(unsealing.to, plain, { mode: 0o600 });
     index += 1;
@@ -39,7 +39,7 @@ async function unseal(ctx: Context, unsealing: Decryption): Promise<void> {
     throw error.code === 'ENOSPC' ? diskFull(unsealing) : error;
   });
   if (index === 0 || unsealing.sizeBytes !== blocks * TAR_BLOCK_BYTES) {
-    throw damagedArchive(unsealing, 'its size is not that of its parts');
+    throw damagedArchive(unsealing, 'its size does not match its parts');
   }
 }
 

@@ -29,7 +29,7 @@ export async function readContent(ctx: Context, machine: Machine, revision?: num
   return requireContent(stdout, stderr, machine.name);
 }
 
-/** The same with a client on this host. */
+/** Like readContent, with etcdctl on this host. */
 export async function readContentHere(ctx: Context, client: readonly string[], revision: number): Promise<Content> {
   const { stdout, stderr } = await runCommand(ctx, contentCommand(client, revision), LARGE_REQUEST);
   return requireContent(stdout, stderr, 'this host');
@@ -39,7 +39,7 @@ function requireContent(stdout: string, stderr: string, where: string): Content 
   const content = parseContent(stdout);
   if (content !== undefined) return content;
   const why = lastLine(stderr) || 'the list of keys is not complete';
-  throw new QuorateError('ETCD_UNAVAILABLE', `the keys of etcd could not be read on ${where}: ${why}`);
+  throw new QuorateError('ETCD_UNAVAILABLE', `cannot read the etcd keys on ${where}: ${why}`);
 }
 
 /** Parses the output of CONTENT_AWK; undefined when the list was incomplete. */
@@ -59,18 +59,23 @@ function byName([a]: [string, number], [b]: [string, number]): number {
   return a < b ? -1 : 1;
 }
 
+/** The name that kubectl uses: etcd stores nodes as `minions`. */
+export function resourceName(stored: string): string {
+  return stored === 'minions' ? 'nodes' : stored;
+}
+
 /** `pods: 12 instead of 13` for each resource that differs. */
 export function differences(wanted: Content['objects'], found: Content['objects']): readonly string[] {
   return [...new Set([...Object.keys(wanted), ...Object.keys(found)])]
     .filter((name) => wanted[name] !== found[name])
     .sort()
-    .map((name) => `${name}: ${found[name] ?? 0} instead of ${wanted[name] ?? 0}`);
+    .map((name) => `${resourceName(name)}: ${found[name] ?? 0} instead of ${wanted[name] ?? 0}`);
 }
 
 export function contentDifferences(wanted: Content, found: Content): readonly string[] {
   return [
     ...differences(wanted.objects, found.objects),
     ...(wanted.keys === found.keys ? [] : [`${found.keys} keys instead of ${wanted.keys}`]),
-    ...(wanted.contentHash === found.contentHash ? [] : ['another content hash']),
+    ...(wanted.contentHash === found.contentHash ? [] : ['a different content hash']),
   ];
 }

@@ -20,7 +20,7 @@ export const sequence = (...values: readonly Buffer[]): Buffer => value(0x30, Bu
 export const octets = (content: Buffer): Buffer => value(0x04, content);
 export const objectId = (hex: string): Buffer => value(0x06, Buffer.from(hex, 'hex'));
 
-/** Of a positive number. */
+/** Encodes a positive integer. */
 export function integer(number: number): Buffer {
   const digits = digitsOf(number);
   // The highest bit is the sign.

@@ -1,4 +1,4 @@
-// What a backup is (ADR 0012): a sealed tar, and a label beside it. Control planes write them (node/backup.ts); the
+// What a backup is (ADR 0012): an encrypted tar, and a label beside it. Control planes write them (node/backup.ts); the
 // functions here read the label and meta.json and compare them.
 import { z } from 'zod';
 import { QuorateError } from '../core/errors.ts';
@@ -50,7 +50,7 @@ const facts = {
 /** meta.json: the facts, and the SHA-256 of every other entry by its name. */
 const archiveMeta = z.object({ ...facts, files: z.record(z.string(), sha256) });
 
-/** The label: the facts, and what shows without a key whether the sealed file is complete. */
+/** The label: the facts, plus a size and checksum that verify the encrypted file without a key. */
 const archiveLabel = z.object({
   ...facts,
   /** File name of the archive. */
@@ -59,7 +59,7 @@ const archiveLabel = z.object({
     .refine((file) => withoutSuffix(file) !== undefined, `must end with ${ARCHIVE_SUFFIXES.join(' or ')}`),
   sizeBytes: z.int().positive(),
   sha256,
-  /** The public keys that it is sealed to. */
+  /** The public keys that the archive is encrypted to. */
   recipients: z.array(z.string()),
   /** An identity, locked with a passphrase, as text. */
   lockedIdentity: z.string().optional(),
@@ -73,7 +73,7 @@ export function parseLabel(text: string, where: string): ArchiveLabel {
   return parse(archiveLabel, text, `the label ${where}`);
 }
 
-/** Throws as parseLabel. */
+/** Throws the same errors as parseLabel. */
 export function parseMeta(text: string): ArchiveMeta {
   return parse(archiveMeta, text, 'meta.json in the archive');
 }
@@ -111,7 +111,7 @@ const SHARED = [
   'keys',
 ] as const;
 
-/** A label is not sealed: anyone could have changed it. Throws ARCHIVE_DAMAGED. */
+/** A label is not encrypted, so anyone could have changed it. Throws ARCHIVE_DAMAGED. */
 export function requireSameFacts(label: ArchiveLabel, meta: ArchiveMeta): void {
   const field = SHARED.find((name) => label[name] !== meta[name]);
   if (field === undefined) return;
@@ -132,7 +132,7 @@ export interface Expected {
 /** Throws WRONG_CLUSTER and ARCHIVE_VERSION. */
 export function requireFit(meta: ArchiveMeta, { cluster, etcdVersion }: Expected): void {
   if (cluster !== undefined && meta.cluster !== cluster) {
-    throw new QuorateError('WRONG_CLUSTER', `the archive is of cluster ${meta.cluster}, not of ${cluster}`, {
+    throw new QuorateError('WRONG_CLUSTER', `the archive is from cluster ${meta.cluster}, not ${cluster}`, {
       data: { archive: meta.cluster, wanted: cluster },
     });
   }

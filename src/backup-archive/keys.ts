@@ -1,4 +1,4 @@
-// The keys of backups on this host (ADR 0012): identities, which open what is sealed to their recipients.
+// Backup keys on this host (ADR 0012): identities, which decrypt what is encrypted to their recipients.
 import { randomBytes } from 'node:crypto';
 import { chmod, link, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -11,12 +11,12 @@ import { ALL_CIPHERS, CIPHERS, cipherOfIdentity } from './ciphers.ts';
 
 type Secrets = Pick<Context, 'redactor'>;
 
-/** A cluster's identities on this host. Each seal has a file of its own, so that age and openssl can read theirs. */
+/** The path of a cluster's identities. Each cipher has its own file, so that age and openssl can read it. */
 export function identityPath(cluster: string, seal: CipherName): string {
   return join(stateDir(), 'keys', cluster + CIPHERS[seal].keyFileSuffix);
 }
 
-/** None without a file. */
+/** Empty if the file does not exist. */
 export async function findIdentities(cluster: string, seal: CipherName, ctx?: Secrets): Promise<readonly string[]> {
   const bytes = await readFile(identityPath(cluster, seal)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return Buffer.alloc(0);
@@ -27,7 +27,7 @@ export async function findIdentities(cluster: string, seal: CipherName, ctx?: Se
   return identities;
 }
 
-/** Older backups of a cluster may have another seal than its new ones. */
+/** Older backups of a cluster may have another cipher than its new ones. */
 export async function findAllIdentities(cluster: string, ctx?: Secrets): Promise<readonly string[]> {
   const seals = Object.keys(CIPHERS) as CipherName[];
   return (await Promise.all(seals.map((seal) => findIdentities(cluster, seal, ctx)))).flat();
@@ -45,8 +45,8 @@ export interface BackupIdentity {
 }
 
 /**
- * The cluster's identity on this host; a new one if there is none. It is on disk before it is used: backups sealed to a
- * lost key are lost. Two processes that make one at once get the same.
+ * The cluster's identity on this host, created if missing. It is written to disk before use: a lost key loses its
+ * backups. Concurrent processes get the same identity.
  */
 export async function makeIdentity(cluster: string, seal: CipherName, ctx?: Secrets): Promise<BackupIdentity> {
   const [known] = await findIdentities(cluster, seal, ctx);
@@ -82,7 +82,7 @@ async function writeOnce(path: string, text: string): Promise<boolean> {
   }
 }
 
-/** Text that `age -d` or `openssl pkey` opens too. */
+/** Returns text that `age -d` or `openssl pkey` can decrypt too. */
 export async function lockIdentity(identity: string, passphrase: string): Promise<string> {
   return cipherOfIdentity(identity).lock(identity, passphrase);
 }
@@ -110,7 +110,7 @@ export async function unlockIdentity(
   const why =
     cause === undefined
       ? 'the locked file is not an age identity or a private key in PEM'
-      : 'the passphrase does not open the key';
+      : 'the passphrase does not unlock the key';
   throw new QuorateError('SEALING_KEY_UNUSABLE', why, { cause });
 }
 
@@ -133,7 +133,7 @@ export interface UncopiedKey {
   readonly confirm: string;
 }
 
-/** Beside the key. It names the copied keys by their recipients, so that a newer key counts as not copied. */
+/** The marker file beside the key. It lists the copied keys' recipients, so a newer key counts as not copied. */
 function copiedMark(cluster: string, seal: CipherName): string {
   return `${identityPath(cluster, seal)}.copied`;
 }
@@ -164,7 +164,7 @@ export async function exportKey(cluster: string, seal: CipherName, file: string,
     await writeFile(target, content, { mode: 0o600, flag: 'wx' });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') {
-      throw new QuorateError('FILE_EXISTS', `${target} exists already`, { hint: 'name another file' });
+      throw new QuorateError('FILE_EXISTS', `${target} already exists`, { hint: 'name another file' });
     }
     throw new QuorateError('SEALING_KEY_UNUSABLE', `the key was not copied: ${messageOf(error)}`, {
       hint: 'name a file that this user may write',

@@ -1,4 +1,4 @@
-// Opens a sealed archive and checks all of it. An archive that fails a check leaves nothing on disk.
+// Decrypts an archive and verifies all of it. An archive that fails a check leaves nothing on disk.
 import { createHash } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
 import { readFile, rm, stat, statfs } from 'node:fs/promises';
@@ -47,12 +47,12 @@ export interface OpenArchive {
 }
 
 export interface OpenArchiveOptions {
-  /** Any of them may fit. */
+  /** Each identity is tried. */
   readonly identities: readonly string[];
-  /** One of them may open the identity in the label. */
+  /** Each passphrase is tried on the identity in the label. */
   readonly passphrases?: readonly string[];
   readonly expected?: Expected;
-  /** The program on this host. */
+  /** The path of etcdutl on this host. */
   readonly etcdutl: string;
   /** Needs room for twice the archive's size. */
   readonly workDir: string;
@@ -119,7 +119,7 @@ export async function requireAsLabelled(
   label: Pick<ArchiveLabel, 'sizeBytes' | 'sha256'>,
 ): Promise<void> {
   if (sizeBytes !== label.sizeBytes) {
-    const how = sizeBytes < label.sizeBytes ? 'cut off' : 'not the file of its label';
+    const how = sizeBytes < label.sizeBytes ? 'truncated' : 'too large';
     throw damaged(`${path} is ${how}: it has ${sizeBytes} bytes, its label says ${label.sizeBytes}`);
   }
   const sha256 = await sha256File(path, ctx.signal).catch((error) => {
@@ -140,8 +140,8 @@ async function identitiesFor(
     try {
       return [...identities, await unlockIdentity(ctx, locked, passphrases)];
     } catch (cause) {
-      throw new QuorateError('ARCHIVE_LOCKED', 'the passphrase does not open the identity in the label', {
-        hint: 'check the passphrase; a line feed at its end does not count',
+      throw new QuorateError('ARCHIVE_LOCKED', 'the passphrase does not unlock the identity in the label', {
+        hint: 'check the passphrase; a trailing newline is ignored',
         cause,
       });
     }
@@ -150,8 +150,8 @@ async function identitiesFor(
   throw new QuorateError(
     'ARCHIVE_LOCKED',
     label === undefined
-      ? 'a passphrase opens the identity in the label, and the archive has no label beside it'
-      : 'the label carries no identity that a passphrase could open',
+      ? 'a passphrase unlocks the identity in the label, but the archive has no label file beside it'
+      : 'the label has no passphrase-protected identity',
   );
 }
 
@@ -160,7 +160,7 @@ async function requireSpace(directory: string, bytes: number): Promise<void> {
   if (bavail * bsize >= bytes) return;
   throw new QuorateError(
     'DISK_FULL',
-    `opening the archive needs ${bytes} bytes below ${directory}, which has ${bavail * bsize} left`,
+    `decrypting the archive needs ${bytes} bytes in ${directory}, which has ${bavail * bsize} left`,
   );
 }
 
@@ -201,7 +201,7 @@ async function unpack(
     registerSecrets(ctx, name, content);
     files.set(name, content);
   });
-  if (meta === undefined) throw damaged('the archive begins with nothing');
+  if (meta === undefined) throw damaged('the archive is empty');
   const needed = new Set([SNAPSHOT_ENTRY, CLUSTER_ENTRY, ...Object.keys(meta.files)]);
   const missing = [...needed].filter((name) => !checked.has(name));
   if (missing.length > 0) throw damaged(`the archive lacks ${missing.join(', ')}`);
@@ -209,12 +209,12 @@ async function unpack(
 }
 
 async function readSmall({ name, size, content }: TarMember): Promise<Buffer> {
-  if (size > MAX_FILE_BYTES) throw damaged(`${name} in the archive has ${size} bytes: too many for what it is`);
+  if (size > MAX_FILE_BYTES) throw damaged(`${name} in the archive has ${size} bytes: too large for this file`);
   return buffer(content);
 }
 
 function requireSum(name: string, sha256: string, meta: ArchiveMeta): void {
-  if (sha256 !== meta.files[name]) throw damaged(`${name} in the archive is not what its meta.json says`);
+  if (sha256 !== meta.files[name]) throw damaged(`${name} in the archive does not match its checksum in meta.json`);
 }
 
 /** The redactor knows PEM keys by their form, but neither a key in base64 nor those of the encryption configuration. */
@@ -267,9 +267,9 @@ async function requireRevision(ctx: Context, etcdutl: string, path: string, meta
     throw damaged(`etcdutl cannot read the snapshot: ${lastLine(messageOf(cause))}`);
   });
   const revision = /"revision":(\d+)/.exec(stdout)?.[1];
-  if (revision === undefined) throw damaged(`etcdutl says nothing of use about the snapshot: ${stdout.slice(0, 200)}`);
+  if (revision === undefined) throw damaged(`unexpected output from etcdutl snapshot status: ${stdout.slice(0, 200)}`);
   if (Number(revision) === meta.revision) return;
-  throw damaged(`the snapshot is of revision ${revision}, meta.json says ${meta.revision}`);
+  throw damaged(`the snapshot is at revision ${revision}, meta.json says ${meta.revision}`);
 }
 
 function damaged(message: string): QuorateError {

@@ -1,5 +1,5 @@
-// Reads the tar inside an archive. Anyone who knows the public key can seal one, so the rules are strict: regular files
-// with plain relative names, each once.
+// Reads the tar inside an archive. Anyone with the public key can create an archive, so only regular files with plain
+// relative names are accepted, each once.
 import { createReadStream } from 'node:fs';
 import { extract } from 'tar-stream';
 import { messageOf, QuorateError } from '../core/errors.ts';

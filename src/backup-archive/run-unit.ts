@@ -16,7 +16,7 @@ const POLL_MS = 500;
 /** systemd knows that the unit has started a moment before the script writes its state. */
 const SETTLE_MS = 1_000;
 
-/** Control planes that answer. With stacked etcd their own member must vote and answer: it is the one that is read. */
+/** Reachable control planes that can make a backup. With stacked etcd, the local member must be a healthy voter. */
 export function healthyMachines(spec: ClusterSpec, observed: Observed): readonly string[] {
   const view = clusterView(spec, observed);
   const canSave = (name: string) => {
@@ -29,7 +29,7 @@ export function healthyMachines(spec: ClusterSpec, observed: Observed): readonly
     .filter(canSave);
 }
 
-/** A backup that is in progress counts. Throws BACKUP_FAILED, WAIT_TIMED_OUT. */
+/** Joins a backup that is already in progress. Throws BACKUP_FAILED, WAIT_TIMED_OUT. */
 export async function runBackupUnit(
   ctx: Context,
   machine: Machine,
@@ -42,14 +42,14 @@ export async function runBackupUnit(
   const condition = `the backup on ${machine.name} is complete`;
   await waitFor(ctx, { condition, deadlineMs, intervalMs: POLL_MS }, async () => {
     const now = await look(ctx, machine);
-    if (isRunning(now)) return 'it is being made';
+    if (isRunning(now)) return 'in progress';
     state = now.state;
     return state?.outcome === 'running' ? 'its result is not recorded yet' : true;
   });
   // The state of an earlier backup means that the unit failed before it could write its own.
   const isNew = isRunning(before) || state?.lastAttempt !== before.state?.lastAttempt;
   if (state?.outcome === 'ok' && state.archive !== undefined && isNew) return state;
-  const why = state?.error ?? 'it gave no reason; is the unit installed?';
+  const why = state?.error ?? 'no reason was recorded; is the unit installed?';
   throw new QuorateError('BACKUP_FAILED', `the backup on ${machine.name} failed: ${why}`, {
     hint: `run: quorate machine exec ${machine.name} -- journalctl -u ${BACKUP_SERVICE}`,
     data: { machine: machine.name },

@@ -123,7 +123,7 @@ export function merge(answers: readonly PlaceAnswer[], cluster: string): Archive
 function matchingLabel(name: string, text: string, sizeBytes: number, cluster: string): ArchiveLabel {
   const label = parseLabel(text, name + LABEL_SUFFIX);
   if (withoutSuffix(label.archive) !== name || label.cluster !== cluster) {
-    throw damaged(`${name}: its label is that of ${label.archive} of ${label.cluster}`);
+    throw damaged(`${name}: its label belongs to ${label.archive} of cluster ${label.cluster}`);
   }
   if (label.sizeBytes !== sizeBytes) {
     throw damaged(`${name} has ${sizeBytes} bytes, its label says ${label.sizeBytes}`);
@@ -180,7 +180,7 @@ export async function fetchArchive(
   throw failures[0] ?? new QuorateError('ARCHIVE_NOT_FOUND', `no place has ${archive.name}`);
 }
 
-/** The first of the archives that a machine has with its label's checksum, or that only the bucket has. */
+/** The first archive that matches its label's checksum on a machine, or that exists only in the bucket. */
 export async function firstIntact(
   ctx: Context,
   fleet: Fleet,

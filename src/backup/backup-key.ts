@@ -1,4 +1,4 @@
-// The key of backups (ADR 0012): who can open them, and the identity that travels with them behind a passphrase.
+// The backup key (ADR 0012): who can decrypt backups, and the passphrase-protected identity stored with them.
 
 import {
   findIdentities,
@@ -23,8 +23,8 @@ import { CIPHER_FORMATS, cipherNameOf } from '../spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /**
- * The backup key while this host has the only copy. Not asked for where cluster.yaml lists recipients, whose keys are
- * their owners' business, and where backups carry the key behind a passphrase.
+ * The backup key, while this host has its only copy. Undefined if cluster.yaml lists recipients, who keep their own
+ * keys, or if backups carry a passphrase-protected copy.
  */
 export async function uncopiedKey(spec: ClusterSpec, { machines }: Observed): Promise<UncopiedKey | undefined> {
   const isLocked = Object.values(machines).some(({ facts }) => facts?.files[lockedIdentityPath(spec)] !== undefined);
@@ -43,7 +43,7 @@ export interface KeyReport {
   /** The cluster's identities on this host, or where they would be. */
   readonly identityPath: string;
   readonly identities: number;
-  /** Labels carry an identity that a passphrase opens. Absent when no control plane answered. */
+  /** Backup labels carry a passphrase-protected identity. Absent when no control plane answered. */
   readonly isLocked?: boolean;
   readonly unreachable: readonly string[];
 }
@@ -94,9 +94,9 @@ export interface BackupKeyOptions extends DriverOptions {
 
 /** Contains no secret. */
 export interface BackupKeyReport {
-  /** Of this host's identity. */
+  /** The public key of this host's identity. */
   readonly recipient: string;
-  /** Everyone who can open new backups. */
+  /** Everyone who can decrypt new backups. */
   readonly recipients: readonly string[];
   readonly identityPath: string;
   /** Control planes have the locked identity, and add it to every label from now on. */
@@ -107,7 +107,7 @@ export interface BackupKeyReport {
 }
 
 /**
- * Makes sure that this host's identity can open new backups; existing ones stay sealed as they are. Throws LOCKED,
+ * Makes sure that this host's identity can decrypt new backups; existing backups do not change. Throws LOCKED,
  * MACHINE_UNREACHABLE when no control plane answers, and SEALING_KEY_UNUSABLE when cluster.yaml lists recipients and
  * this host has the identity of none.
  */
@@ -125,7 +125,7 @@ export async function setBackupKey(
     if (machines.length === 0) throw new QuorateError('MACHINE_UNREACHABLE', `${names.join(', ')}: no answer`);
     const { recipient, recipients } = await alone({ fleet, observed }, async (locked) => {
       const key = await chooseKey(locked, fleet, machines);
-      // The locked identity goes first: a backup made in between is still sealed to the old recipients.
+      // The locked identity goes first: a backup made in between is still encrypted to the old recipients.
       const identity = passphrase === undefined ? undefined : await lockIdentity(key.identity, passphrase);
       const files = [
         ...(identity === undefined ? [] : [rootFile(lockedIdentityPath(spec), `${identity.trim()}\n`)]),
@@ -166,7 +166,7 @@ async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[]
     );
   }
   const { identity, recipient, isNew } = await makeIdentity(name, seal, ctx);
-  if (isNew) ctx.emit('warning', { text: `${path} on this host opens the backups of ${name}: keep it safe` });
+  if (isNew) ctx.emit('warning', { text: `${path} on this host decrypts the backups of ${name}: keep it safe` });
   return { identity, recipient, recipients: [...before, recipient] };
 }
 
@@ -175,7 +175,7 @@ async function recipientsOn(ctx: Context, fleet: Fleet, machines: readonly strin
   return [...new Set(files.flatMap((content) => recipientsIn(fleet.spec, content)))];
 }
 
-/** Keys of another seal do not count: no new backup is sealed to them. */
+/** Ignores keys of another cipher: no new backup is encrypted to them. */
 function recipientsIn(spec: ClusterSpec, content: Uint8Array | undefined): readonly string[] {
   const text = Buffer.from(content ?? '').toString();
   return text.match(new RegExp(`^${CIPHER_FORMATS[cipherNameOf(spec)].recipientPrefix}\\S+`, 'gm')) ?? [];

@@ -1,4 +1,4 @@
-// Looks at backups: lists them, copies them to this host, checks them, removes old ones.
+// Lists, downloads, verifies and prunes backups.
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ArchiveLabel, ArchiveMeta } from '../backup-archive/format.ts';
@@ -37,7 +37,7 @@ export interface BackupStatus {
   readonly facts: ArchiveLabel | ArchiveMeta;
 }
 
-/** Only a file without a label is opened. Throws ARCHIVE_NOT_FOUND, and as withOpenBackup. */
+/** Only a file without a label is decrypted. Throws ARCHIVE_NOT_FOUND and withOpenBackup's errors. */
 export async function backupStatus(
   ctx: Context,
   spec: ClusterSpec,
@@ -57,7 +57,7 @@ export interface FetchedBackup {
   readonly sizeBytes: number;
 }
 
-/** Copies a backup and its label to this host. Throws ARCHIVE_NOT_FOUND, and as fetchArchive. */
+/** Copies a backup and its label to this host. Throws ARCHIVE_NOT_FOUND, and fetchArchive's errors. */
 export async function fetchBackup(
   ctx: Context,
   spec: ClusterSpec,
@@ -76,21 +76,21 @@ export interface Verification {
   readonly name: string;
   readonly ok: boolean;
   readonly meta?: ArchiveMeta;
-  /** Why it is not whole. */
+  /** Why verification failed. */
   readonly error?: ErrorData;
   readonly durationMs: number;
 }
 
 export interface VerifyReport {
   readonly cluster: string;
-  /** All backups that were checked are whole. */
+  /** All backups that were checked are intact. */
   readonly ok: boolean;
   readonly archives: readonly Verification[];
   readonly problems: readonly StoreProblem[];
 }
 
 /**
- * Opens backups completely, one after the other; without `wanted` all of them. A damaged backup is a result. Throws
+ * Decrypts backups completely, one after the other; without `wanted` all of them. A damaged backup is a result. Throws
  * ARCHIVE_NOT_FOUND, USAGE, HOST_TOOL_MISSING, ABORTED.
  */
 export async function verifyBackups(
@@ -123,15 +123,15 @@ function allOf(list: ArchiveList): readonly StoredArchive[] {
   return list.archives.length > 0 ? list.archives : [chooseArchive(list, 'latest')];
 }
 
-/** An archive goes when either rule says so. */
+/** An archive is removed if either rule matches. */
 export interface PruneRules {
-  /** Age in milliseconds beyond which archives go. */
+  /** Archives older than this are removed. */
   readonly olderThanMs?: number;
-  /** How many of the newest stay. */
+  /** How many of the newest archives to keep. */
   readonly keep?: number;
 }
 
-/** The archives to remove from a list with the newest first, which always stays. */
+/** The archives to remove. `archives` is sorted newest first, and the newest is always kept. */
 export function expired(
   archives: readonly StoredArchive[],
   { olderThanMs = Infinity, keep = Infinity }: PruneRules,
@@ -142,7 +142,7 @@ export function expired(
   );
 }
 
-/** The newest backup may be damaged, or missing from the bucket. Then an older one is the last of its kind. */
+/** Spares the newest intact backup and the newest backup in the bucket, even if they have expired. */
 export async function withoutLastCopies(
   ctx: Context,
   fleet: Fleet,
@@ -153,13 +153,13 @@ export async function withoutLastCopies(
   const intact = await firstIntact(ctx, fleet, archives);
   const inBucket = archives.find(({ places }) => places.includes(BUCKET));
   const whyKept = (archive: StoredArchive): string | undefined => {
-    if (intact === undefined) return 'no backup has the checksum of its label';
+    if (intact === undefined) return 'no backup matches the checksum in its label';
     if (archive === intact) return 'all newer backups are damaged';
     return archive === inBucket ? 'it is the newest backup in the bucket' : undefined;
   };
   return old.filter((archive) => {
     const why = whyKept(archive);
-    if (why !== undefined) ctx.emit('warning', { text: `${archive.name} stays: ${why}` });
+    if (why !== undefined) ctx.emit('warning', { text: `${archive.name} is kept: ${why}` });
     return why === undefined;
   });
 }

@@ -1,4 +1,4 @@
-// Files of the user that open backups: identities and passphrases.
+// Reads the user's files that decrypt backups: identities and passphrases.
 import { readFile } from 'node:fs/promises';
 import { findAllIdentities, identitiesIn, isLockedFile, unlockIdentity } from '../backup-archive/keys.ts';
 import type { Context } from '../core/context.ts';
@@ -8,13 +8,13 @@ import { decodeText, readUserText } from '../core/user-text.ts';
 export interface KeyFiles {
   /** age identities, or private keys in PEM. Default: those of the cluster on this host. */
   readonly identityFile?: string;
-  /** Opens a locked identity: that of `identityFile`, else the one in labels. */
+  /** Unlocks the identity in `identityFile`, or else the identity in backup labels. */
   readonly passphraseFile?: string;
 }
 
 export interface Keys {
   readonly identities: readonly string[];
-  /** What the passphrase file may mean, the likeliest first. */
+  /** Possible decodings of the passphrase file, the likeliest first. */
   readonly passphrases: readonly string[];
 }
 
@@ -47,7 +47,7 @@ export async function readPassphrase(ctx: Context, path: string): Promise<string
   return passphrase;
 }
 
-/** The text of the file, and its bytes as UTF-8: keys were locked with those, even of files in UTF-16. */
+/** The decoded text, and the raw bytes as UTF-8: older keys were locked with the latter, even for UTF-16 files. */
 async function possiblePassphrases(ctx: Context, path: string): Promise<readonly string[]> {
   const bytes = await orUsage(path, readFile(path));
   const texts = [decodeText(bytes).text, bytes.toString('utf8')].map((text) => text.replace(/\r?\n$/, ''));
@@ -60,7 +60,7 @@ async function orUsage<T>(path: string, reading: Promise<T>): Promise<T> {
   try {
     return await reading;
   } catch (error) {
-    const hint = 'name a file with the key';
+    const hint = 'pass a readable file that contains the key';
     throw new QuorateError('USAGE', `${path} cannot be read: ${messageOf(error)}`, { hint });
   }
 }

@@ -1,4 +1,4 @@
-// Finds the backup that the user means, and opens it on this host.
+// Finds the backup that the user means, and decrypts it on this host.
 import { stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
@@ -42,9 +42,9 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
 
 export type OpenBackup = Omit<OpenArchive, 'close'>;
 
-/** What the user gives to open a backup. */
+/** What the user gives to decrypt a backup. */
 export interface OpenBackupOptions extends KeyFiles {
-  /** Asked for the programs before the network. */
+  /** Tried before downloading the binaries. */
   readonly bundle?: BundleOpener;
 }
 

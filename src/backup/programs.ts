@@ -34,7 +34,7 @@ export async function etcdutlFor(
   return { path: (await pullQuietly(ctx, wanted, bundle)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
 }
 
-/** Those of the Kubernetes version that made the backup. Throws ARTIFACT_UNAVAILABLE. */
+/** The binaries of the Kubernetes version that made the backup. Throws ARTIFACT_UNAVAILABLE. */
 export async function programsToRehearse(
   ctx: Context,
   spec: ClusterSpec,
@@ -51,7 +51,7 @@ async function pullQuietly(
   programs: readonly BinaryArtifact[],
   bundle: BundleOpener | undefined,
 ): Promise<Readonly<Record<string, string>>> {
-  // Programs that are in the cache already are no news.
+  // Cached binaries are not reported.
   const emit: Context['emit'] = (code, data) => {
     const isCached = code === 'artifact.ready' && (data as { source?: string }).source === 'cache';
     if (!isCached) ctx.emit(code, data);

@@ -1,7 +1,7 @@
 // `quorate etcd snapshot rehearse`: restores a backup beside the cluster, into an etcd and an API server on this host,
 // and checks what they contain.
 
-import { type Content, differences, readContentHere } from '../backup-archive/content.ts';
+import { type Content, differences, readContentHere, resourceName } from '../backup-archive/content.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-kv.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
@@ -50,7 +50,7 @@ export interface RehearsalReport {
 
 /**
  * Failed checks are a result; an archive that cannot be opened is thrown. Both are recorded on the control planes that
- * answer. Throws as findBackup and withOpenBackup.
+ * answer. Throws the errors of findBackup and withOpenBackup.
  */
 export async function rehearseBackup(
   ctx: Context,
@@ -135,14 +135,14 @@ async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupProgr
       await restoreSnapshot(ctx, cluster, backup.snapshotPath);
       return `${meta.snapshotBytes} bytes in ${formatDuration(Date.now() - startMs)}`;
     });
-    await checks.require('etcd', 'etcd runs on it', async () => {
+    await checks.require('etcd', 'etcd starts on the restored data', async () => {
       running.push(await startEtcd(ctx, cluster, meta.snapshotBytes));
       return `etcd ${meta.etcdVersion} answers at revision ${meta.revision}`;
     });
     // Before an API server writes to it.
     const objects = await checkContent(ctx, checks, cluster, backup);
     let restoreMs: number | undefined;
-    await checks.require('api-server', 'an API server runs on it', async () => {
+    await checks.require('api-server', 'an API server starts on the restored data', async () => {
       const from = Date.now();
       running.push(await startApiServer(ctx, cluster, backup));
       restoreMs = Date.now() - startMs;
@@ -163,16 +163,16 @@ async function checkContent(
   { meta }: OpenBackup,
 ): Promise<Content['objects']> {
   let content: Content | undefined;
-  await checks.run('hash-kv', "etcd's own hash, which covers values, is that of the running cluster", async () => {
-    if (meta.hashKV === undefined) throw new Skip('the archive has none: large databases are backed up without it');
+  await checks.run('hash-kv', "etcd's hash of keys and values matches the running cluster's", async () => {
+    if (meta.hashKV === undefined) throw new Skip('the backup has no hash: large databases are backed up without it');
     return compareHashKV(meta.hashKV, parseHashKV(await etcdctlIn(ctx, cluster, hashKVArguments(meta.revision))));
   });
-  await checks.run('content-hash', 'every key is there, at its revision and version', async () => {
+  await checks.run('content-hash', 'every key is present, at its revision and version', async () => {
     content = await readContentHere(ctx, etcdctlOf(cluster), meta.revision);
     if (content.contentHash === meta.contentHash) return `${content.keys} keys`;
-    throw new Error(`${content.keys} keys with another hash; the archive says ${meta.keys}`);
+    throw new Error(`${content.keys} keys with a different hash; the backup records ${meta.keys}`);
   });
-  await checks.run('object-counts', 'there are as many objects of every resource', async () => {
+  await checks.run('object-counts', 'the object count of every resource matches', async () => {
     if (content === undefined) throw new Skip('not tried: the keys could not be read');
     return compareCounts(meta.objects, content.objects);
   });
@@ -183,19 +183,22 @@ async function checkContent(
 export function compareCounts(wanted: Content['objects'], found: Content['objects']): string {
   const different = differences(wanted, found);
   if (different.length > 0) throw new Error(different.join('; '));
-  if (!found.namespaces) throw new Error('there is no namespace: this is the etcd of no Kubernetes cluster');
+  if (!found.namespaces) throw new Error('no namespace found: the snapshot is not from a Kubernetes cluster');
   return `${Object.keys(wanted).length} resources`;
+}
+
+/** etcd reports -1 for a store that was never compacted. */
+function compaction({ compactRevision }: HashKV): string {
+  return Number(compactRevision) < 0 ? 'never compacted' : `compacted to revision ${compactRevision}`;
 }
 
 /** Returns the evidence when both are the same. Throws when they differ, and Skip when they cannot be compared. */
 export function compareHashKV(wanted: HashKV, found: HashKV): string {
   if (wanted.compactRevision !== found.compactRevision) {
-    throw new Skip(
-      `etcd was compacted in between: to revision ${wanted.compactRevision} there, ${found.compactRevision} here`,
-    );
+    throw new Skip(`etcd was compacted in between (cluster: ${compaction(wanted)}; snapshot: ${compaction(found)})`);
   }
-  if (wanted.hash === found.hash) return `${found.hash}, compacted to revision ${found.compactRevision}`;
-  throw new Error(`it is ${found.hash}; the running cluster had ${wanted.hash}`);
+  if (wanted.hash === found.hash) return `${found.hash}, ${compaction(found)}`;
+  throw new Error(`the hash is ${found.hash}; the running cluster had ${wanted.hash}`);
 }
 
 /** Resources that a starting API server does not add to, by their name in etcd. */
@@ -214,14 +217,14 @@ async function checkApi(
   { api }: ScratchCluster,
   objects: Content['objects'],
 ): Promise<void> {
-  await checks.run('api-counts', 'the API has as many objects as etcd', async () => {
+  await checks.run('api-counts', 'the object counts of the API match etcd', async () => {
     const found: Record<string, number> = {};
     for (const [resource, path] of COUNTED) found[resource] = (await countObjects(ctx, api, path, false)).count;
     const wanted = Object.fromEntries(COUNTED.map(([resource]) => [resource, objects[resource] ?? 0]));
     const different = differences(wanted, found);
     if (different.length > 0) throw new Error(different.join('; '));
     return Object.entries(found)
-      .map(([resource, count]) => `${count} ${resource}`)
+      .map(([resource, count]) => `${count} ${resourceName(resource)}`)
       .join(', ');
   });
   await checks.run('secrets', 'every Secret can be decrypted', async () => {
@@ -231,13 +234,13 @@ async function checkApi(
     const [namespace, name] = first.split('/');
     const { status } = await apiGet(ctx, api, `/api/v1/namespaces/${namespace}/secrets/${name}`);
     if (status !== 200) throw new Error(`${first}: HTTP ${status}`);
-    return `${count} read, ${first} by itself`;
+    return `${count} listed, and ${first} read individually`;
   });
 }
 
 const HOST_FAULT = /no space left on device|cannot allocate memory|too many open files|address already in use/i;
 
-/** A check that cannot be made, which is no failure. */
+/** A check that cannot be made, which is not a failure. */
 class Skip extends Error {}
 
 /** Runs checks one after the other. What a check returns is the evidence, what it throws the failure. */
@@ -250,7 +253,7 @@ export class Checks {
     this.#ctx = ctx;
   }
 
-  /** Once it has failed, all later checks are skipped. */
+  /** If a required check fails, all later checks are skipped. */
   async require(id: string, title: string, work: () => Promise<string>): Promise<void> {
     if ((await this.run(id, title, work)) === 'failed') this.#blocked ??= `${title}: failed`;
   }

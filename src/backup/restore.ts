@@ -39,7 +39,7 @@ export interface RestoreReport extends ChangeReport {
   readonly apiReadyMs: number;
   /** Of the backup. */
   readonly revision: number;
-  /** Where the cluster continues: `revision` and `bump`. */
+  /** The revision at which the cluster continues: `revision` plus `bump`. */
   readonly restoredRevision: number;
   readonly bump: number;
   readonly keys: number;
@@ -48,7 +48,7 @@ export interface RestoreReport extends ChangeReport {
 
 /**
  * An interrupted run begins again with the same call. Throws what withOpenBackup throws, ARCHIVE_VERSION and
- * MACHINE_UNREACHABLE before it changes anything; then RESTORE_UNPROVED, and as changeCluster.
+ * MACHINE_UNREACHABLE before it changes anything; then RESTORE_UNPROVED, and changeCluster's errors.
  */
 export async function restoreBackup(
   ctx: Context,
@@ -111,7 +111,7 @@ function requireNearVersion(spec: ClusterSpec, meta: ArchiveMeta): void {
   if (was === undefined || is === undefined) return;
   const steps = is.minor - was.minor;
   if (was.major === is.major && (steps === 0 || steps === 1)) return;
-  const text = `the backup is of Kubernetes ${meta.kubernetesVersion}, cluster.yaml asks for ${spec.kubernetesVersion}`;
+  const text = `the backup is from Kubernetes ${meta.kubernetesVersion}, but cluster.yaml asks for ${spec.kubernetesVersion}`;
   throw new QuorateError('ARCHIVE_VERSION', text, {
     hint: `restore with kubernetesVersion ${meta.kubernetesVersion}, then upgrade`,
   });
@@ -125,7 +125,7 @@ export function requireApprovedSecrets(
   if (!fips || encryptionMark(encryptionConfig).startsWith('k8s:enc:aescbc:')) return;
   throw new QuorateError(
     'WRONG_CLUSTER',
-    'the backup is of a cluster without fips: FIPS 140-3 does not approve the encryption of its Secrets',
+    'the backup is from a cluster without fips: FIPS 140-3 does not approve the encryption of its Secrets',
     {
       hint: 'remove spec.fips from cluster.yaml, or use another backup: quorate etcd snapshot list',
     },
@@ -133,15 +133,15 @@ export function requireApprovedSecrets(
 }
 
 /**
- * The authorities and keys in the backup. With external etcd it lacks the key of etcd's authority, so there is a new
- * one. Throws PKI_LOST, PKI_INVALID.
+ * The CAs and keys in the backup. A backup of external etcd lacks the etcd CA key, so a new etcd CA is created. Throws
+ * PKI_LOST, PKI_INVALID.
  */
 async function archivedKeys(ctx: Context, { files }: OpenBackup): Promise<SharedMaterial> {
   const found: Record<string, string | undefined> = {};
   for (const path of SHARED_PATHS) {
     const content = files.get(path.slice(1));
     const text = content && Buffer.from(content).toString();
-    // During a rotation a file has two authorities, the one that signs first. The cluster continues with that one.
+    // During a rotation a file has two CAs, the signing CA first. The cluster continues with the signing CA.
     found[path] = text && path.endsWith('.crt') ? certificatesIn(text)[0] : text;
   }
   if (found[keyPath('etcd/ca')] === undefined) {
@@ -158,7 +158,7 @@ export interface WrittenSpec {
   readonly takenAt: string;
 }
 
-/** Writes the cluster.yaml of a backup to a new file. Throws FILE_EXISTS, and as withOpenBackup. */
+/** Writes the cluster.yaml of a backup to a new file. Throws FILE_EXISTS, and withOpenBackup's errors. */
 export async function writeArchivedSpec(
   ctx: Context,
   spec: ClusterSpec,
@@ -176,7 +176,9 @@ export async function writeArchivedSpec(
       return { path, takenAt: meta.takenAt };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-      throw new QuorateError('FILE_EXISTS', `${path} exists already`, { hint: 'name a file that does not' });
+      throw new QuorateError('FILE_EXISTS', `${path} already exists`, {
+        hint: 'choose a path that does not exist yet',
+      });
     }
   };
   return withOpenBackup(ctx, fleet, found, keys, write, cluster);

@@ -36,7 +36,7 @@ export interface SaveReport {
 }
 
 /**
- * A backup that the machine is making already counts. Throws BACKUP_FAILED with the script's reason, MACHINE_NOT_FOUND,
+ * Joins a backup that is already in progress. Throws BACKUP_FAILED with the script's reason, MACHINE_NOT_FOUND,
  * MACHINE_UNREACHABLE, ETCD_UNAVAILABLE when no control plane can make one, WAIT_TIMED_OUT.
  */
 export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveOptions = {}): Promise<SaveReport> {
@@ -71,7 +71,7 @@ async function chooseMachine(ctx: Context, fleet: Fleet, wanted: string | undefi
   const machine = fleet.machine(wanted);
   const names = controlPlanes(fleet.spec).map(({ name }) => name);
   if (names.includes(wanted)) return machine;
-  throw new QuorateError('USAGE', `${wanted} is not a control plane; only those make backups`, {
+  throw new QuorateError('USAGE', `${wanted} is not a control plane; only control planes make backups`, {
     hint: `name one of ${names.join(', ')}`,
   });
 }

@@ -139,7 +139,7 @@ export async function startEtcd(ctx: Context, scratch: ScratchCluster, snapshotB
   const etcd = await startBackground(ctx, join(scratch.directory, 'run'), 'etcd', argv, MEMORY);
   // It reads its whole database first.
   const deadlineMs = READY_DEADLINE_MS + databaseDeadlineMs(snapshotBytes);
-  return untilReady(ctx, etcd, { condition: 'the etcd of the rehearsal answers', deadlineMs }, async () => {
+  return untilReady(ctx, etcd, { condition: "the rehearsal's etcd answers", deadlineMs }, async () => {
     // With a short deadline, an etcd that has failed is noticed between two attempts.
     await etcdctlIn(ctx, scratch, ['endpoint', 'health', '--command-timeout=10s']);
     return true;
@@ -163,7 +163,7 @@ export async function etcdctlIn(ctx: Context, scratch: ScratchCluster, args: rea
   return (await runCommand(ctx, scaledFlags([...etcdctlOf(scratch), ...args]), LARGE_REQUEST)).stdout;
 }
 
-/** What makes an API server call others: webhooks and registered API servers. */
+/** The etcd keys that make an API server call out: webhooks and APIServices. */
 const OUTWARD = ['/registry/admissionregistration.k8s.io/', '/registry/apiregistration.k8s.io/apiservices/'];
 
 /**
@@ -174,7 +174,7 @@ export async function startApiServer(ctx: Context, scratch: ScratchCluster, back
   for (const prefix of OUTWARD) await etcdctlIn(ctx, scratch, ['del', '--prefix', prefix]);
   const argv = [scratch.programs['kube-apiserver'], ...(await apiServerFlags(scratch, backup))];
   const server = await startBackground(ctx, join(scratch.directory, 'run'), 'kube-apiserver', argv, MEMORY);
-  const wait = { condition: 'the API server of the rehearsal is ready', deadlineMs: READY_DEADLINE_MS };
+  const wait = { condition: "the rehearsal's API server is ready", deadlineMs: READY_DEADLINE_MS };
   let unreadableSinceMs: number | undefined;
   return untilReady(ctx, server, wait, async () => {
     const { status, body } = await apiGet(ctx, scratch.api, '/readyz');
@@ -183,7 +183,7 @@ export async function startApiServer(ctx: Context, scratch: ScratchCluster, back
     const secrets = await listPage(ctx, scratch.api, '/api/v1/secrets');
     unreadableSinceMs = secrets.status === 500 ? (unreadableSinceMs ?? Date.now()) : undefined;
     if (unreadableSinceMs !== undefined && Date.now() - unreadableSinceMs > scaled(UNREADABLE_MS)) {
-      const message = 'it cannot read the Secrets in etcd: the encryption keys in the archive do not fit';
+      const message = 'cannot decrypt the Secrets in etcd: the encryption keys in the archive do not match';
       throw new QuorateError('KUBE_FAILED', message, { hint: 'use another backup' });
     }
     return `HTTP ${status}: ${body.split('\n').find((line) => line.startsWith('[-]')) ?? ''}`;

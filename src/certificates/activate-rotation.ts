@@ -1,5 +1,5 @@
-// Makes new keys take effect where a restart of the control plane is not enough: pods get the new authorities, API
-// servers load the encryption keys, and Secrets are encrypted again.
+// Activates new keys where a control plane restart is not enough: pods get the new CA bundle, API servers load the
+// encryption keys, and Secrets are re-encrypted.
 import { createHash } from 'node:crypto';
 import type { Phase, Step } from '../change/step.ts';
 import type { Toolbox } from '../change/toolbox.ts';
@@ -28,27 +28,27 @@ const PUBLISH_DEADLINE_MS = 180_000;
 /** A DaemonSet replaces its pods node by node. */
 const ROLLOUT_DEADLINE_MS = 900_000;
 
-/** Restarts quorate's own add-ons once every namespace has the authorities; with `restartsOthers` all workloads. */
+/** Restarts quorate's own add-ons once every namespace has the CA bundle; with `restartsOthers` all workloads. */
 export function publishCaBundle(restartsOthers: boolean): Phase {
   const step = (id: string, title: string, run: Step['run']): Step => ({
     id,
     lane: 'publish',
     title,
-    why: 'the authorities have changed',
+    why: 'the CA bundle has changed',
     run,
   });
   return {
     id: 'publish-authorities',
-    title: 'Give pods the authorities',
+    title: 'Distribute the CA bundle to pods',
     plan: () => [
-      step('namespaces', 'wait until every namespace has the authorities', awaitPublished),
+      step('namespaces', 'wait until every namespace has the CA bundle', awaitPublished),
       step('addons', "restart quorate's own add-ons, one after the other", async (ctx, tools) => {
         const kube = await tools.kube(ctx);
         await restartAll(ctx, tools, await addonsBehind(kube, await authorityNow(ctx, tools)));
       }),
       ...(restartsOthers
         ? [
-            step('workloads', 'restart other workloads that loaded the old authorities', async (ctx, tools) => {
+            step('workloads', 'restart other workloads that loaded the old CA bundle', async (ctx, tools) => {
               await restartAll(ctx, tools, (await workloadsBehind(await tools.kube(ctx))).workloads);
             }),
           ]
@@ -63,7 +63,7 @@ async function authorityNow(ctx: Context, tools: Toolbox): Promise<string> {
 
 async function awaitPublished(ctx: Context, tools: Toolbox): Promise<void> {
   const authority = await authorityNow(ctx, tools);
-  const condition = 'every namespace has the authorities (ConfigMap kube-root-ca.crt)';
+  const condition = 'every namespace has the CA bundle (ConfigMap kube-root-ca.crt)';
   await waitFor(ctx, { condition, deadlineMs: PUBLISH_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const behind = await namespacesBehind(await tools.kube(ctx), authority);
     return behind.length === 0 ? true : `not yet: ${behind.slice(0, 5).join(', ')}`;
@@ -75,7 +75,7 @@ async function restartAll(ctx: Context, tools: Toolbox, workloads: readonly Work
   const authority = await authorityNow(ctx, tools);
   for (const workload of workloads) {
     await restartFor(await tools.kube(ctx), workload, authority);
-    const condition = `${keyOf(workload)} runs with the authorities`;
+    const condition = `${keyOf(workload)} runs with the new CA bundle`;
     await waitFor(ctx, { condition, deadlineMs: ROLLOUT_DEADLINE_MS, intervalMs: 1_000 }, async () => {
       return (await rolloutProblem(await tools.kube(ctx), workload)) ?? true;
     });
@@ -89,14 +89,14 @@ const RELOAD_DEADLINE_MS = 180_000;
 export function awaitEncryptionConfig(content: string): Phase {
   return {
     id: 'await-encryption-config',
-    title: 'Wait until every API server has loaded it',
+    title: 'Wait until every API server has loaded the encryption configuration',
     plan: (spec) =>
       controlPlanes(spec).map((machine) => ({
         id: `${machine.name}/encryption-config`,
         lane: machine.name,
         machine: machine.name,
         title: `wait until its API server has loaded ${ENCRYPTION_CONFIG_PATH}`,
-        why: 'API servers check it once a minute',
+        why: 'API servers check the file once a minute',
         run: (ctx, tools) => awaitLoaded(ctx, tools, machine, content),
       })),
   };
@@ -112,7 +112,7 @@ async function awaitLoaded(ctx: Context, tools: Toolbox, { name, address }: Mach
     const options = { allowFailure: true, timeoutMs: 20_000 };
     const { stdout, stderr, exitCode } = await tools.fleet.machine(name).exec(ctx, argv, options);
     if (exitCode !== 0) return `its metrics cannot be read: ${stderr.trim().slice(0, 200)}`;
-    return stdout.includes(`hash="${wanted}"`) ? true : 'it still uses the previous one';
+    return stdout.includes(`hash="${wanted}"`) ? true : 'the API server still uses the previous configuration';
   });
 }
 
@@ -122,16 +122,16 @@ const SECRETS = '/registry/secrets/';
 export function encryptSecrets(mark: string): readonly Phase[] {
   const rewrite: Phase = {
     id: 'rewrite-secrets',
-    title: 'Encrypt every Secret again',
+    title: 'Re-encrypt every Secret',
     plan: () => [
       {
         id: 'secrets',
         lane: 'secrets',
-        title: 'write every Secret again, unchanged',
-        why: 'the stored ones are encrypted with the old key',
+        title: 'rewrite every Secret, unchanged',
+        why: 'stored Secrets are encrypted with the old key',
         run: async (ctx, tools) => {
           const written = await rewriteSecrets(ctx, () => tools.kube(ctx));
-          ctx.emit('note', { text: `${written} Secrets were written again` });
+          ctx.emit('note', { text: `rewrote ${written} ${written === 1 ? 'Secret' : 'Secrets'}` });
         },
       },
     ],
@@ -160,7 +160,7 @@ async function requireEncrypted(ctx: Context, tools: Toolbox, mark: string): Pro
     return;
   }
   throw new QuorateError('ROTATION_REFUSED', `some Secrets in etcd do not begin with ${mark}: ${found}`, {
-    hint: 'run the same command again: it encrypts them again',
+    hint: 'run the same command again to re-encrypt them',
     data: { counts: Object.fromEntries(counts) },
   });
 }

@@ -24,7 +24,7 @@ import { RENEW_BELOW_DAYS } from '../pki/problems.ts';
 import { type ClusterSpec, isNode, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { type CertificateChoice, refuseUnknownChoice } from './survey.ts';
 
-/** Throws USAGE, MACHINE_NOT_FOUND, PKI_INVALID for an expired authority, and as changeCluster. */
+/** Throws USAGE, MACHINE_NOT_FOUND, PKI_INVALID for an expired CA, and changeCluster's errors. */
 export function renewCertificates(
   ctx: Context,
   spec: ClusterSpec,
@@ -41,15 +41,15 @@ export function renewCertificates(
   });
 }
 
-/** What an authority has signed expires with it. */
+/** A certificate expires no later than its CA. */
 function refuseExpiredAuthorities({ machines, takenAtMs }: Observed): void {
   for (const { name, facts } of Object.values(machines)) {
     for (const path of CA_NAMES.map(certificatePath)) {
       const notAfter = tryParseCertificate(facts?.certificates[path])?.notAfter;
       if (notAfter === undefined || notAfter.getTime() > takenAtMs) continue;
-      const text = `the authority ${path} of ${name} expired on ${notAfter.toISOString().slice(0, 10)}`;
+      const text = `the CA ${path} on ${name} expired on ${notAfter.toISOString().slice(0, 10)}`;
       throw new QuorateError('PKI_INVALID', text, {
-        hint: 'certificates expire with their authority: replace it first',
+        hint: 'certificates expire with their CA: replace the CA first',
       });
     }
   }
@@ -104,7 +104,7 @@ function renewalSteps(
       lane: SERIAL_LANE,
       machine: name,
       title: `renew ${count(leaves.length, 'certificate')} (${leaves.map((leaf) => leaf.name).join(', ')})`,
-      why: least < 0 ? 'one of them has expired or is unreadable' : `the first of them expires in ${least} days`,
+      why: least < 0 ? 'a certificate has expired or is unreadable' : `the earliest expires in ${count(least, 'day')}`,
       run: async (ctx, tools) => {
         await issueLeaves(ctx, tools, spec, machine, leaves);
         // A running kubelet keeps its certificate in memory (client-go, util/certificate). Pods keep running.
@@ -161,13 +161,13 @@ async function awaitMachine(ctx: Context, tools: Toolbox, spec: ClusterSpec, mac
   await waitFor(ctx, options, async () => {
     if (carriesEtcd(spec, machine)) {
       const { knowsLeader } = await readMemberStatus(ctx, tools.fleet.machine(name));
-      if (!knowsLeader) return 'its etcd member knows no leader';
+      if (!knowsLeader) return 'its etcd member has no leader';
     }
     const probe = machine.role === 'control-plane' ? await tools.probe(ctx, address) : { ready: true };
     if (!probe.ready) return `its API server is not ready: ${probe.detail ?? 'no answer'}`;
     const kube = await tools.kube(ctx);
     const isSilent = isNode(machine) && (await readNodeHeartbeat(kube, name)) < begun - LEASE_MS;
-    if (isSilent) return 'its kubelet is silent';
+    if (isSilent) return 'its kubelet has not renewed its Lease';
     const leases = await readLeases(kube);
     const free = COMPONENT_LEASES.filter((lease) => Date.now() - (leases[lease]?.renewedMs ?? 0) > LEASE_MS);
     return free.length === 0 ? true : `no machine holds ${free.join(' and ')}`;
@@ -185,7 +185,7 @@ function awaitApi(observed: Observed): Step {
     id: 'api',
     lane: SERIAL_LANE,
     title: 'wait until the API answers',
-    why: observed.kube === undefined ? 'it does not answer now' : 'certificates had expired',
+    why: observed.kube === undefined ? 'the API is unreachable' : 'certificates had expired',
     run: (ctx, tools) =>
       waitFor(ctx, { condition: 'the API answers', deadlineMs: BACK_DEADLINE_MS, intervalMs: 1_000 }, async () => {
         await tools.kube(ctx);

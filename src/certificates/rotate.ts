@@ -1,4 +1,4 @@
-// `quorate certs rotate-…`: replaces authorities and keys, stage after stage.
+// `quorate certs rotate-…`: replaces CAs and keys, stage after stage.
 import { type ChangeOptions, type ChangePlan, changeCluster } from '../change/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
 import { openCluster } from '../change/open-cluster.ts';
@@ -34,7 +34,7 @@ export interface RotateOptions extends Omit<ChangeOptions, 'confirm'> {
   readonly direction: RotationDirection;
   /** The last stage of this run; default: as far as possible. */
   readonly until?: RotationStage;
-  /** Also restart workloads that quorate does not manage, if they loaded the old authorities. */
+  /** Also restart workloads that quorate does not manage, if they loaded the old CA bundle. */
   readonly restartWorkloads?: boolean;
   /** How long the new key must have signed tokens before the old one is removed. */
   readonly minAgeMs?: number;
@@ -50,14 +50,14 @@ export interface RotateReport {
   readonly stages: readonly { readonly stage: RotationStage; readonly steps: number; readonly durationMs: number }[];
   /** The stage of the unfinished rotation; absent when there is none. */
   readonly state?: RotationStage;
-  /** Workloads that loaded the authorities before they changed. */
+  /** Workloads that loaded the CA bundle before it changed. */
   readonly behind?: BehindWorkloads;
   readonly durationMs: number;
 }
 
 /**
  * Continues an unfinished rotation, or begins one. Throws ROTATION_REFUSED, ROTATION_UNFINISHED, MACHINE_UNREACHABLE,
- * and as changeCluster.
+ * and changeCluster's errors.
  */
 export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions): Promise<RotateReport> {
   const start = Date.now();
@@ -102,7 +102,7 @@ function requireAll(spec: ClusterSpec, observed: Observed): void {
   if (silent.length === 0) return;
   const names = silent.map(({ name }) => name).join(', ');
   throw new QuorateError('MACHINE_UNREACHABLE', `${names}: no answer, and a rotation needs every machine`, {
-    hint: 'bring it back, or remove it from cluster.yaml and run quorate up first',
+    hint: 'bring the machine back, or remove it from cluster.yaml and run quorate up first',
   });
 }
 
@@ -111,7 +111,7 @@ function requireSameKind(spec: ClusterSpec, observed: Observed, kind: RotationKi
   const state = rotationOf(spec, observed)?.state;
   if (state === undefined) refuseConflicts(spec, observed);
   if (state === undefined || state.kind === kind) return state;
-  throw new QuorateError('ROTATION_UNFINISHED', `another rotation is unfinished, in its stage "${state.stage}"`, {
+  throw new QuorateError('ROTATION_UNFINISHED', `another rotation is in progress, in stage "${state.stage}"`, {
     hint: `finish it first: ${ROTATION_COMMANDS[state.kind]}`,
   });
 }
@@ -157,7 +157,7 @@ function requireOldTokensExpired(
   );
   const leftMs = Math.max(...written) + minAgeMs - observed.takenAtMs;
   if (leftMs <= 0) return;
-  const text = `pods may still have tokens of the old key; it can be removed in ${formatDuration(leftMs)}`;
+  const text = `pods may still have tokens signed by the old key; the key can be removed in ${formatDuration(leftMs)}`;
   throw new QuorateError('ROTATION_REFUSED', text, {
     hint: 'kubelets renew the tokens of pods within an hour; then run the same command again',
   });
@@ -166,23 +166,23 @@ function requireOldTokensExpired(
 /** An API server that has just restarted is ready within seconds, on a busy host within a minute. */
 const LIST_DEADLINE_MS = 60_000;
 
-/** undefined when the API could not tell, which is no reason to interrupt a rotation. */
+/** undefined if the API cannot be read, which is no reason to interrupt a rotation. */
 async function oldWorkloads(ctx: Context, fleet: Fleet): Promise<BehindWorkloads | undefined> {
   try {
     return await workloadsBehind(await awaitKube(ctx, fleet, LIST_DEADLINE_MS));
   } catch (error) {
     if (ctx.signal.aborted) throw error;
-    ctx.emit('warning', { text: `workloads that loaded the old authorities cannot be listed: ${messageOf(error)}` });
+    ctx.emit('warning', { text: `workloads that loaded the old CA bundle cannot be listed: ${messageOf(error)}` });
     return undefined;
   }
 }
 
-/** Before the new authority signs certificates: workloads that loaded only the old one may reject them. */
+/** Before the new CA signs certificates: workloads that loaded only the old one may reject them. */
 async function warnOfOldWorkloads(ctx: Context, fleet: Fleet): Promise<void> {
   const { workloads, pods } = (await oldWorkloads(ctx, fleet)) ?? { workloads: [], pods: [] };
   const names = [...workloads.map(keyOf), ...pods];
   if (names.length === 0) return;
   ctx.emit('warning', {
-    text: `these loaded only the old authorities, and lose the API unless they reload them: ${names.join(', ')}; restart them first, or run with --restart-workloads --until trust`,
+    text: `these workloads trust only the old CAs, and lose API access unless they reload the CA bundle: ${names.join(', ')}; restart them first, or run with --restart-workloads --until trust`,
   });
 }

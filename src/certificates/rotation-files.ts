@@ -75,7 +75,7 @@ async function readAll(
     });
     const content = holder && (await fleet.machine(holder.name).readFile(ctx, from));
     if (content !== undefined && content.length > 0) return [path, Buffer.from(content).toString()];
-    throw new QuorateError('PKI_LOST', `no machine that answers has ${from}`, {
+    throw new QuorateError('PKI_LOST', `no reachable machine has ${from}`, {
       hint: 'bring back a control plane that has it, then run the same command again',
     });
   };
@@ -108,11 +108,11 @@ function registerSecrets(ctx: Pick<Context, 'redactor'>, contents: SharedContent
 
 /** What a stage does, for the plan. */
 export const STAGE_TITLES: Readonly<Record<RotationStage, string>> = {
-  trust: 'trust the old and the new authorities',
-  trusted: 'trust the old and the new authorities',
-  reissue: 'sign with the new authorities',
-  reissued: 'sign with the new authorities',
-  distrust: 'trust only the new authorities',
+  trust: 'trust the old and the new CAs',
+  trusted: 'trust the old and the new CAs',
+  reissue: 'sign with the new CAs',
+  reissued: 'sign with the new CAs',
+  distrust: 'trust only the new CAs',
   verify: 'accept tokens of the old and the new key',
   verified: 'accept tokens of the old and the new key',
   sign: 'sign tokens with the new key',
@@ -122,8 +122,8 @@ export const STAGE_TITLES: Readonly<Record<RotationStage, string>> = {
   readable: 'decrypt with the old and the new key',
   write: 'encrypt with the new key',
   written: 'encrypt with the new key',
-  back: 'sign with the old ones again',
-  restore: 'trust only the old ones again',
+  back: 'sign with the old keys again',
+  restore: 'trust only the old keys again',
 };
 
 /** Writes the files of a stage to every machine that shares them. */
@@ -179,7 +179,7 @@ function changedFiles(
   });
 }
 
-/** How a complete stage is recorded. The others end the rotation. */
+/** The state recorded when a stage completes. Stages that are not listed end the rotation. */
 const COMPLETE: Readonly<Partial<Record<RotationStage, RotationStage>>> = {
   trust: 'trusted',
   reissue: 'reissued',

@@ -1,5 +1,4 @@
-// Looks at every certificate of a cluster, on disk and as it is served: `quorate certs list` and `check`. Works without
-// the API.
+// Inspects every certificate, on disk and as served, for `quorate certs list` and `check`. Needs no API.
 
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { type CertificateSurvey, checkCertificates, type SurveyedMachine } from '../cluster/health/certificates.ts';
@@ -71,7 +70,7 @@ async function surveyMachine(
   };
 }
 
-/** Which certificates are meant; an absent field does not narrow the choice. */
+/** A filter for certificates. An absent field matches all. */
 export interface CertificateChoice {
   /** As `certs list` shows them: apiserver, etcd-server, admin.conf. */
   readonly names?: readonly string[];
@@ -153,7 +152,7 @@ export function judgeSurvey(spec: ClusterSpec, survey: CertificateSurvey): Certi
   return { cluster: spec.name, good, conditions, unchecked };
 }
 
-/** Every control plane has them, whatever the topology of etcd. */
+/** Every control plane has these files, whatever the etcd topology. */
 const ON_CONTROL_PLANES = [keyPath('ca'), SA_KEY_PATH, SA_PUB_PATH, ENCRYPTION_CONFIG_PATH];
 
 export function uncheckedOf({ machines }: CertificateSurvey): readonly string[] {

@@ -44,10 +44,10 @@ export interface LeafRequest {
   readonly ttlMs?: number;
 }
 
-/** An authority that is ready to sign. Its key is parsed once for many certificates. */
+/** A CA that is ready to sign. Its key is parsed once for many certificates. */
 export type Issuer = (request: LeafRequest, nowMs: number) => Promise<KeyPair>;
 
-/** Makes a self-signed authority. Like kubeadm's, its common name is also a DNS name. */
+/** Makes a self-signed CA. Like kubeadm's, its common name is also a DNS name. */
 export async function createCa(commonName: string, nowMs: number): Promise<KeyPair> {
   const x509 = await import('./x509.ts');
   const privateKey = await newPrivateKey();
@@ -184,7 +184,7 @@ function publicKeyDer(privateKeyPem: string): Uint8Array<ArrayBuffer> {
   return new Uint8Array(createPublicKey(privateKeyPem).export({ type: 'spki', format: 'der' }));
 }
 
-/** kubeadm's authorities have RSA keys by default, so those work too. Throws PKI_INVALID for other kinds. */
+/** kubeadm's CAs have RSA keys by default, so those work too. Throws PKI_INVALID for other kinds. */
 async function importSigningKey(privateKeyPem: string): Promise<webcrypto.CryptoKey> {
   const key = createPrivateKey(privateKeyPem);
   const der = key.export({ type: 'pkcs8', format: 'der' });
@@ -198,5 +198,5 @@ function signingAlgorithm(key: KeyObject): webcrypto.EcKeyImportParams | webcryp
   const curve = CURVES[key.asymmetricKeyDetails?.namedCurve ?? ''];
   if (curve !== undefined) return { name: 'ECDSA', namedCurve: curve };
   if (key.asymmetricKeyType === 'rsa') return { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
-  throw new QuorateError('PKI_INVALID', `the authority has a key of type ${key.asymmetricKeyType}; use ECDSA or RSA`);
+  throw new QuorateError('PKI_INVALID', `the CA has a key of type ${key.asymmetricKeyType}; use ECDSA or RSA`);
 }

@@ -122,7 +122,7 @@ export function kubeletClient(machine: MachineSpec): ExpectedCertificate {
 }
 
 /**
- * Certificates that kubelets renew themselves; quorate writes them only for new nodes and while authorities rotate.
+ * Certificates that kubelets renew themselves; quorate writes them only for new nodes and while CAs rotate.
  * The names are those that the kubelet requests, so that it finds nothing to renew.
  */
 export function kubeletCertificates(machine: MachineSpec): readonly ExpectedCertificate[] {

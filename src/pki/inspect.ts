@@ -14,7 +14,7 @@ export interface CertificateInfo {
   readonly sans: readonly string[];
   readonly notBefore: Date;
   readonly notAfter: Date;
-  /** Written like `subject`. It identifies nothing: the authorities of all clusters have the same name. */
+  /** Written like `subject`. It identifies nothing: the CAs of all clusters have the same name. */
   readonly issuer: string;
   /** Upper-case hex. */
   readonly serial: string;
@@ -41,7 +41,7 @@ export function inspectCertificate(pem: string): CertificateInfo {
   };
 }
 
-/** The same; undefined for a missing or damaged certificate. */
+/** Like inspectCertificate, but undefined for a missing or damaged certificate. */
 export function tryParseCertificate(pem: string | undefined): CertificateInfo | undefined {
   if (pem === undefined || pem === '') return undefined;
   try {
@@ -51,7 +51,7 @@ export function tryParseCertificate(pem: string | undefined): CertificateInfo | 
   }
 }
 
-/** By PEM. Parsing is slow, and an authority is read again for every certificate that it issued. */
+/** Cache by PEM. Parsing is slow, and a CA is read again for every certificate that it issued. */
 const parsed = new Map<string, X509Certificate>();
 const MAX_PARSED = 200;
 
@@ -123,7 +123,7 @@ export function caHash(pem: string): string {
   return `sha256:${createHash('sha256').update(spki).digest('hex')}`;
 }
 
-/** The certificates of a PEM text. Files of authorities hold two during a rotation. */
+/** The certificates of a PEM text. A CA bundle holds two during a rotation. */
 export function certificatesIn(pem: string): readonly string[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => `${block}\n`);

@@ -9,11 +9,11 @@ import { type CertificateProblem, certificateProblems } from './problems.ts';
 import type { ServingPort } from './serving.ts';
 
 export interface ServedPort extends ServingPort {
-  /** other: not the one on disk, most often the one before it. in-memory: never on disk. silent: no answer. */
+  /** other: differs from the file, usually the previous certificate. in-memory: never on disk. silent: no response. */
   readonly state: 'same' | 'other' | 'in-memory' | 'silent';
-  /** Lower-case hex SHA-256 of what it presents; absent while it is silent. */
+  /** Lower-case hex SHA-256 of the presented certificate; absent if the port does not respond. */
   readonly fingerprint?: string;
-  /** When that expires, ISO 8601. */
+  /** When the presented certificate expires, ISO 8601. */
   readonly ends?: string;
 }
 
@@ -40,7 +40,7 @@ export interface CertificateRow {
   /** leaf: issued by quorate or kubeadm. kubelet: requested and rotated by the kubelet. */
   readonly kind: 'authority' | 'leaf' | 'kubelet' | 'other';
   readonly subject: string;
-  /** The authority that signed it, by the signature: `ca`, `etcd-ca`; `self`; else the issuer that it names. */
+  /** The signing CA, verified by signature: `ca`, `etcd-ca`, `self`; otherwise the issuer's name. */
   readonly authority: string;
   /** ISO 8601. */
   readonly begins: string;
@@ -129,7 +129,7 @@ function nameByPath(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-/** Decided by the signature: the authorities of all clusters have the same names. */
+/** Decided by the signature: the CAs of all clusters have the same names. */
 function authorityOf(certificates: Readonly<Record<string, string>>, path: string, info: CertificateInfo): string {
   const certificate = new X509Certificate(certificates[path] ?? '');
   const signedBy = (pem: string) => {

@@ -31,7 +31,7 @@ export function controlPlaneKubeletConf(
 
 /**
  * The files of the wanted certificates, with new keys. A kubelet's is written to the target of its link (names.ts);
- * the caller makes the link. Throws PKI_INVALID for an authority that cannot sign.
+ * the caller makes the link. Throws PKI_INVALID for a CA that cannot sign.
  */
 export async function issueCertificates(
   material: SharedMaterial,

@@ -9,7 +9,7 @@ export interface KubeconfigParams {
   readonly user: string;
   /** URL of the API server or endpoint. */
   readonly server: string;
-  /** PEM of the cluster's authority. */
+  /** PEM of the cluster's CA. */
   readonly authority: string;
   /** An embedded certificate, a PEM file on the machine, or a token. */
   readonly credentials: { readonly pair: KeyPair } | { readonly pemFile: string } | { readonly token: string };

@@ -26,7 +26,7 @@ export const KUBELET_CLIENT_LINK = {
   target: '/var/lib/kubelet/pki/kubelet-client-initial.pem',
 } as const;
 
-/** Its serving certificate, which it requests from the cluster. quorate writes it only while authorities rotate. */
+/** The kubelet's serving certificate, which it requests itself. quorate writes it only during a CA rotation. */
 export const KUBELET_SERVER_LINK = {
   path: '/var/lib/kubelet/pki/kubelet-server-current.pem',
   target: '/var/lib/kubelet/pki/kubelet-server-initial.pem',
@@ -40,7 +40,7 @@ export const SYSTEM_MASTERS = 'system:masters';
 /** The certificate authorities, by their file name below pki/. */
 export type CaName = 'ca' | 'etcd/ca' | 'front-proxy-ca';
 
-/** Common name of each authority. */
+/** Common name of each CA. */
 export const AUTHORITIES: Readonly<Record<CaName, string>> = {
   ca: 'kubernetes',
   'etcd/ca': 'etcd-ca',
@@ -59,7 +59,7 @@ export function keyPath(name: string): string {
   return `${PKI_DIR}/${name}.key`;
 }
 
-/** Files that machines share: authorities, the service account key, the encryption configuration. */
+/** Files that machines share: CAs, the service account key, the encryption configuration. */
 export const SHARED_PATHS: readonly string[] = [
   ...CA_NAMES.flatMap((name) => [certificatePath(name), keyPath(name)]),
   SA_KEY_PATH,

@@ -44,7 +44,7 @@ export function certificateProblems(
   authority: string | undefined,
   nowMs: number,
 ): readonly CertificateProblem[] {
-  if (actual === undefined || actual === '') return [problem('missing', 'not there yet')];
+  if (actual === undefined || actual === '') return [problem('missing', 'not present yet')];
   const certificate = tryParse(actual);
   if (!certificate) return [problem('unreadable', 'not a certificate')];
   const info = inspectCertificate(actual);
@@ -58,7 +58,7 @@ export function certificateProblems(
 
 /**
  * The certificates that a machine needs, with the reasons. `certificates` is PEM by absolute path; `authorities` is
- * what kubeconfigs trust, likewise. A kubeconfig that trusts other authorities is written again.
+ * what kubeconfigs trust, likewise. A kubeconfig that trusts other CAs is written again.
  */
 export function certificatesToIssue(
   spec: ClusterSpec,
@@ -83,17 +83,18 @@ function trustProblems(
 ): CertificateProblem[] {
   if (kind !== 'kubeconfig' || embedded === undefined || authority === undefined) return [];
   if (trustDigest(embedded) === trustDigest(authority)) return [];
-  return [problem('wrong-authority', `trusts other authorities than ${certificatePath(issuer)}`)];
+  return [problem('wrong-authority', `its CA bundle differs from ${certificatePath(issuer)}`)];
 }
 
-/** Decided by the signature: the authorities of all clusters have the same name. */
+/** Decided by the signature: the CAs of all clusters have the same name. */
 function issuerProblems(
   certificate: X509Certificate,
   authorityPem: string | undefined,
   { issuer }: ExpectedCertificate,
 ): CertificateProblem[] {
   const authority = authorityPem === undefined ? undefined : tryParse(authorityPem);
-  if (!authority) return [problem('wrong-issuer', `${certificatePath(issuer)} is missing, so it cannot be checked`)];
+  if (!authority)
+    return [problem('wrong-issuer', `${certificatePath(issuer)} is missing, so the issuer cannot be checked`)];
   const signed = certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
   return signed ? [] : [problem('wrong-issuer', `not issued by ${certificatePath(issuer)}`)];
 }
@@ -112,10 +113,12 @@ function sanProblems(expected: ExpectedCertificate, info: CertificateInfo): Cert
 
 function validityProblems(info: CertificateInfo, nowMs: number): CertificateProblem[] {
   const early = info.notBefore.getTime() - nowMs;
-  if (early > 0) return [problem('not-yet-valid', `valid only in ${formatDuration(early)}`)];
+  if (early > 0) return [problem('not-yet-valid', `not valid for another ${formatDuration(early)}`)];
   if (info.notAfter.getTime() <= nowMs) return [problem('expired', `expired on ${dayOf(info.notAfter)}`)];
   const days = daysLeft(info, nowMs);
-  return days < RENEW_BELOW_DAYS ? [problem('expiring', `expires in ${days} days, on ${dayOf(info.notAfter)}`)] : [];
+  return days < RENEW_BELOW_DAYS
+    ? [problem('expiring', `expires in ${days} ${days === 1 ? 'day' : 'days'}, on ${dayOf(info.notAfter)}`)]
+    : [];
 }
 
 function dayOf(date: Date): string {

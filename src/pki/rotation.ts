@@ -1,5 +1,5 @@
-// Rotating the secrets that control planes share, in stages. The old and the new ones are kept beside the files
-// themselves, so that any operator can continue or roll back: every file of every stage follows from these two.
+// Rotates the control planes' shared secrets in stages. Copies of the old and new secrets stay on the machines, and
+// every stage's files derive from them, so any operator can resume or roll back.
 import { createHash } from 'node:crypto';
 import { parse } from 'yaml';
 import { QuorateError } from '../core/errors.ts';
@@ -27,8 +27,8 @@ export const SIGNING_CERTIFICATE_PATH = `${ROTATION_DIR}/signing-ca.crt`;
 export type RotationKind = 'authorities' | 'service-account' | 'encryption';
 
 /**
- * Stages of each kind in their order. A stage is followed by the word for its completion (trust, trusted). `back` and
- * `restore` are the way back, which a cluster follows to its end.
+ * The stages of each kind, in order, each followed by its completed form (trust, trusted). `back` and `restore` are the
+ * rollback, which must run to its end.
  */
 const STAGES = {
   authorities: ['trust', 'trusted', 'reissue', 'reissued', 'distrust', 'back', 'restore'],
@@ -102,8 +102,8 @@ function backward(kind: RotationKind, stage: RotationStage | undefined): readonl
   }
   // Nothing has been signed or written with the new key yet.
   if (['verify', 'verified', 'read', 'readable', 'restore'].includes(stage)) return ['restore'];
-  throw new QuorateError('ROTATION_REFUSED', `a rotation cannot be rolled back from its stage "${stage}"`, {
-    hint: 'finish it, then rotate again for another new key',
+  throw new QuorateError('ROTATION_REFUSED', `a rotation cannot be rolled back from stage "${stage}"`, {
+    hint: 'finish the rotation, then rotate again to replace the new key',
   });
 }
 
@@ -251,7 +251,7 @@ export function encryptionKeys(text: string): readonly EncryptionKey[] {
   return writingProvider(parse(text) as EncryptionConfiguration | null).settings.keys;
 }
 
-/** How values in etcd begin that this configuration writes. Throws PKI_INVALID. */
+/** The prefix of the etcd values that this configuration writes. Throws PKI_INVALID. */
 export function encryptionMark(text: string): string {
   const { name, settings } = writingProvider(parse(text) as EncryptionConfiguration | null);
   return `k8s:enc:${name}:v1:${settings.keys[0]?.name}:`;

@@ -20,7 +20,7 @@ export interface ServingPort {
   readonly path?: string;
 }
 
-/** The ports of a machine that present a certificate. The virtual IP is none: load balancers pass TLS through. */
+/** The ports of a machine that present a certificate. Not the virtual IP: load balancers pass TLS through. */
 export function servingPorts(spec: ClusterSpec, machine: MachineSpec): readonly ServingPort[] {
   const isMember = etcdMachines(spec).some(({ name }) => name === machine.name);
   const isPlane = machine.role === 'control-plane';

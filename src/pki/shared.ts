@@ -1,4 +1,4 @@
-// The secrets that control planes share: authorities, the service account key and the encryption configuration. They
+// The secrets that control planes share: CAs, the service account key and the encryption configuration. They
 // are made once in a cluster's life, and read back from any machine that has them.
 import { createHash, createPrivateKey, createPublicKey, randomBytes, X509Certificate } from 'node:crypto';
 import type { Context } from '../core/context.ts';
@@ -32,7 +32,7 @@ export interface SharedMaterial {
 
 /**
  * The shared files of a machine. With stacked etcd a control plane has all of them, as with kubeadm. With external
- * etcd the key of etcd's authority stays on the etcd machines.
+ * etcd the etcd CA key stays on the etcd machines.
  */
 export function sharedPathsOf(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
   if (machine.role === 'etcd') return [certificatePath('etcd/ca'), keyPath('etcd/ca')];
@@ -164,7 +164,7 @@ function registerSecrets(ctx: Pick<Context, 'redactor'>, material: SharedMateria
 }
 
 /**
- * etcd's --initial-cluster-token keeps members of different clusters apart. Derived from etcd's authority (PEM), it is
+ * etcd's --initial-cluster-token keeps members of different clusters apart. Derived from etcd's CA (PEM), it is
  * the same on every control plane and need not be stored.
  */
 export function etcdClusterToken(etcdAuthority: string, clusterName: string): string {

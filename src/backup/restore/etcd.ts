@@ -23,7 +23,7 @@ export function restoreMembers(source: RestoreSource): Phase {
   const { takenAt, revision } = source.meta;
   return {
     id: 'restore-members',
-    title: 'Restore the members of etcd',
+    title: 'Restore the etcd members',
     plan: (spec, observed, results = []) =>
       etcdMachines(spec).flatMap((machine): Step[] => {
         const input = groupInput(spec, observed, machine);
@@ -87,10 +87,10 @@ export function compareData({ meta }: RestoreSource): Phase {
         id: 'content',
         lane: SERIAL_LANE,
         title: `compare ${meta.keys} keys and their content hash`,
-        why: 'incomplete data must not serve',
+        why: 'incomplete data must not be served',
         run: async (ctx, { fleet }) => {
           const machines = etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
-          const condition = `${machines.length} restored etcd members serve`;
+          const condition = `every restored etcd member is serving`;
           const deadlineMs = ELECTION_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
           await waitFor(ctx, { condition, deadlineMs, intervalMs: 300 }, async () => {
             const { members } = clusterView(fleet.spec, { etcd: await readEtcd(ctx, machines) });

@@ -27,7 +27,7 @@ export interface RestoreSource {
 /** For reading or writing all data: a gigabyte takes half a minute on a slow disk, and there may be eight. */
 export const RESTORE_DEADLINE_MS = 20 * 60_000;
 
-/** More than a week with 1500 writes a second (etcd.io, "Disaster recovery", Restoring with revision bump). */
+/** Enough for more than a week at 1500 writes a second (etcd.io, "Disaster recovery", Restoring with revision bump). */
 export const REVISION_BUMP = 1_000_000_000;
 
 /** What steps here return. */
@@ -48,8 +48,8 @@ export function bumpFor(revision: number, seen: number): number {
 }
 
 /**
- * The highest revision in the output of the script. `revision N` is that of data. After `restored N`, and in data that
- * is `unreadable`, clients may have written more, but less than a billion times.
+ * The highest revision in the script's output. `revision N` is exact. After `restored N`, or with `unreadable` data,
+ * clients may have made more writes, but fewer than a billion.
  */
 export function highestRevision(text: string, archived = 0): number {
   const found = [...text.matchAll(/^(revision|restored) (\d+)$/gm)].map(
@@ -73,7 +73,7 @@ export function fenceControlPlanes(source: RestoreSource): Phase {
   };
 }
 
-/** A silent machine may still serve, or return later with the old data. Throws MACHINE_UNREACHABLE. */
+/** An unreachable machine may still serve, or return later with the old data. Throws MACHINE_UNREACHABLE. */
 function refuseSilent(spec: ClusterSpec, observed: Observed): void {
   const silent = sharingMachines(spec)
     .map(({ name }) => name)
@@ -81,7 +81,7 @@ function refuseSilent(spec: ClusterSpec, observed: Observed): void {
   if (silent.length === 0) return;
   const text = `${silent.join(', ')}: no answer, so the old control plane cannot be stopped there`;
   throw new QuorateError('MACHINE_UNREACHABLE', text, {
-    hint: 'bring it back; if it is permanently lost, replace it in cluster.yaml with another machine',
+    hint: 'bring the machine back; if it is permanently lost, replace it in cluster.yaml with another machine',
   });
 }
 
@@ -107,8 +107,8 @@ function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec,
       lane: name,
       machine: name,
       id: `${name}/archived-keys`,
-      title: 'write the authorities and keys of the backup',
-      why: 'only they can decrypt its Secrets and verify its tokens',
+      title: "write the backup's CAs and keys",
+      why: "only these keys can decrypt the backup's Secrets and verify its tokens",
       run: (ctx, { fleet }) => {
         const wanted = sharedPathsOf(spec, machine);
         const files = sharedFiles(source.material).filter(({ path }) => wanted.includes(path));
@@ -132,8 +132,8 @@ function workerSteps(observed: Observed, { name }: MachineSpec, { material }: Re
   const revision: Step = {
     ...about,
     id: `${name}/revision`,
-    title: 'read which revision it may have seen',
-    why: 'the restored revision must be above it',
+    title: 'read the highest revision that the node may have seen',
+    why: 'the restored revision must be higher',
     run: async (ctx, { fleet }): Promise<Seen | undefined> => {
       const content = await fleet.machine(name).readFile(ctx, RESTORED_PATH);
       const digits = /"revision":(\d+)/.exec(Buffer.from(content ?? '').toString())?.[1];
@@ -144,7 +144,7 @@ function workerSteps(observed: Observed, { name }: MachineSpec, { material }: Re
     ...about,
     id: `${name}/forget`,
     title: 'remove its certificates, so that it joins again',
-    why: 'the authorities of the backup did not sign them',
+    why: "the backup's CAs did not sign these certificates",
     run: (ctx, { fleet }) => fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT]),
   };
   return isForeign ? [revision, forget] : [revision];

@@ -60,7 +60,7 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
         id: 'endpoint',
         lane: SERIAL_LANE,
         title: `wait until ${spec.endpoint.url} answers`,
-        why: 'clients connect through it',
+        why: 'clients connect through this endpoint',
         run: async (ctx, { fleet }): Promise<Ready> => {
           const { url } = spec.endpoint;
           // API servers read all objects into their caches first.
@@ -81,7 +81,7 @@ const FORGET_SCRIPT = renderScript(forgetRevisions);
 export function resumeNodes(source: RestoreSource): Phase {
   return {
     id: 'resume-nodes',
-    title: 'Restart what runs on the nodes',
+    title: 'Restart the node components',
     plan: (spec, observed, results = []) => [
       {
         id: 'stale-nodes',
@@ -119,7 +119,7 @@ export function resumeNodes(source: RestoreSource): Phase {
   };
 }
 
-/** Only nodes in the restored record: others may have joined their own. */
+/** Only nodes in the restored record: other nodes may have been joined manually. */
 async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promise<void> {
   const kube = await tools.kube(ctx);
   const { record, nodes } = await readKube(kube);
@@ -193,7 +193,7 @@ async function checkEndpoints(ctx: Context, tools: Toolbox): Promise<void> {
   const condition = `the endpoints of the API are ${wanted.join(', ')}`;
   await waitFor(ctx, { condition, deadlineMs: ENDPOINTS_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const found = await readApiEndpoints(await tools.kube(ctx));
-    return found.join() === wanted.join() ? true : `they are ${found.join(', ') || 'none'}`;
+    return found.join() === wanted.join() ? true : `the endpoints are ${found.join(', ') || 'none'}`;
   });
 }
 
@@ -223,6 +223,6 @@ export function phantoms(node: string, pods: readonly PodIdentity[], sandboxes: 
     ...sandboxes.filter((uid) => !known.has(uid)).map((uid) => `${node} runs pod ${uid}, which the API does not list`),
     ...own
       .filter(({ uid, isRunning }) => isRunning && !running.has(uid))
-      .map(({ name }) => `the API lists ${name} as running on ${node}, but it does not run`),
+      .map(({ name }) => `the API lists ${name} as running on ${node}, but the pod is not running`),
   ];
 }

@@ -55,7 +55,7 @@ describe('the digest over keys', () => {
     expect(asked[0]).toContain('"--limit=500"');
   });
 
-  it('of a list that was cut off is none', async () => {
+  it('is refused for a truncated list', async () => {
     const failure = { code: 'ETCD_UNAVAILABLE', message: expect.stringMatching(/deadline exceeded/) };
     await expect(digest(KEYS, 'compact_rev_key')).rejects.toMatchObject(failure);
     await expect(digest([])).rejects.toMatchObject({ message: expect.stringMatching(/not complete/) });
@@ -83,7 +83,7 @@ describe('the digest over keys', () => {
     expect(contentDifferences(content, { ...content })).toEqual([]);
     expect(contentDifferences(content, { ...content, keys: 4, contentHash: 'b'.repeat(64) })).toEqual([
       '4 keys instead of 3',
-      'another content hash',
+      'a different content hash',
     ]);
   });
 });

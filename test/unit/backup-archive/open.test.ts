@@ -91,7 +91,7 @@ describeSealed('an archive that is whole', () => {
     expect(JSON.stringify(ctx.events)).not.toContain('AGE-SECRET-KEY');
   });
 
-  it('as GNU tar writes it, directories and a long name included', async () => {
+  it('opens in GNU tar format, with directories and a long name', async () => {
     const long = `etc/kubernetes/pki/${'a'.repeat(60)}/${'b'.repeat(60)}.crt`;
     const what = contents({}, fakeSnapshot(), { [long]: 'x', 'etc/kubernetes/pki/ca.crt': 'y' });
     const tree = join(directory, 'tree');
@@ -131,7 +131,7 @@ describeSealed('the seal', () => {
   it.each([0, 1, 20, 22, 100, 180, 400, 65_000])('a file of %i bytes only is damaged', async (length) => {
     const path = await sealArchive(directory, contents(), key.recipient, { label: false });
     await truncate(path, length);
-    await refused(path, 'ARCHIVE_DAMAGED', length === 0 ? /is empty/ : /damaged or cut off|does not begin/);
+    await refused(path, 'ARCHIVE_DAMAGED', length === 0 ? /is empty/ : /damaged or truncated|does not begin/);
   });
 
   it('cut at the border of age chunks', async () => {
@@ -144,7 +144,7 @@ describeSealed('the seal', () => {
     const payload = bytes.indexOf('\n', bytes.indexOf('\n--- ') + 1) + 1 + 16;
     for (const chunks of [0, 1, 2, 3]) {
       await writeFile(path, bytes.subarray(0, payload + chunks * (65_536 + 16)));
-      await refused(path, 'ARCHIVE_DAMAGED', /damaged or cut off/);
+      await refused(path, 'ARCHIVE_DAMAGED', /damaged or truncated/);
     }
   });
 
@@ -164,7 +164,7 @@ describeSealed('the seal', () => {
     const path = await sealArchive(directory, contents(), key.recipient);
     await refused(path, 'ARCHIVE_LOCKED', new RegExp(key.recipient), { identities: [other.identity] });
     await refused(path, 'ARCHIVE_LOCKED', /no identity/, { identities: [] });
-    await refused(path, 'ARCHIVE_LOCKED', /label carries no identity/, {
+    await refused(path, 'ARCHIVE_LOCKED', /label has no passphrase-protected identity/, {
       identities: [],
       passphrases: ['secret-word'],
     });
@@ -187,14 +187,14 @@ describeSealed('the label', () => {
     const path = await sealArchive(directory, contents(), key.recipient);
     const whole = await readFile(path);
     await writeFile(path, whole.subarray(0, -1));
-    await refused(path, 'ARCHIVE_DAMAGED', /is cut off/);
+    await refused(path, 'ARCHIVE_DAMAGED', /is truncated/);
     await writeFile(path, Buffer.concat([whole, Buffer.from('x')]));
-    await refused(path, 'ARCHIVE_DAMAGED', /not the file of its label/);
+    await refused(path, 'ARCHIVE_DAMAGED', /is too large/);
     await writeFile(path, await flipped(path, 30).then((bytes) => bytes.subarray(0, whole.length)));
     await refused(path, 'ARCHIVE_DAMAGED', /was changed/);
   });
 
-  it('that says something else than the archive', async () => {
+  it('is refused if it disagrees with the archive', async () => {
     const path = await sealArchive(directory, contents(), key.recipient);
     const label = path.replace('.tar.age', '.json');
     const text = await readFile(label, 'utf8');
@@ -212,12 +212,12 @@ describeSealed('what is in it', () => {
   const withMeta = (fields: object) => [{ ...meta, content: JSON.stringify({ ...whole.meta, ...fields }) }, ...rest];
 
   it.each<[string, Parameters<typeof packFiles>[0], ErrorCode, RegExp]>([
-    ['nothing', [], 'ARCHIVE_DAMAGED', /begins with nothing/],
+    ['nothing', [], 'ARCHIVE_DAMAGED', /the archive is empty/],
     ['meta.json is not first', [...rest, meta], 'ARCHIVE_DAMAGED', /begins with cluster.yaml/],
     ['meta.json is not JSON', [{ ...meta, content: '{' }, ...rest], 'ARCHIVE_DAMAGED', /not JSON/],
     ['meta.json lacks a field', withMeta({ contentHash: undefined }), 'ARCHIVE_DAMAGED', /contentHash/],
     ['another format', withMeta({ format: 2 }), 'ARCHIVE_VERSION', /format 2/],
-    ['another cluster', withMeta({ cluster: 'prod' }), 'WRONG_CLUSTER', /cluster prod, not of demo/],
+    ['another cluster', withMeta({ cluster: 'prod' }), 'WRONG_CLUSTER', /cluster prod, not demo/],
     ['an older etcd', withMeta({ etcdVersion: '3.5.21' }), 'ARCHIVE_VERSION', /3\.5\.21.*older/],
     ['a newer etcd', withMeta({ etcdVersion: '3.10.0' }), 'ARCHIVE_VERSION', /3\.10\.0.*newer/],
     ['a file is missing', [meta, ...rest.slice(1)], 'ARCHIVE_DAMAGED', /lacks cluster.yaml/],
@@ -231,7 +231,7 @@ describeSealed('what is in it', () => {
       'another file',
       [meta, { ...rest[0], name: 'cluster.yaml', mode: 0o600, content: 'kind: ClusteR\n' }, ...rest.slice(1)],
       'ARCHIVE_DAMAGED',
-      /cluster.yaml .* not what its meta.json says/,
+      /cluster.yaml .* does not match its checksum/,
     ],
     ['a file twice', [meta, ...rest, ...rest.slice(0, 1)], 'ARCHIVE_DAMAGED', /cluster.yaml twice/],
     ['a way out', [meta, { name: '../evil', mode: 0o600, content: '' }, ...rest], 'ARCHIVE_DAMAGED', /"\.\.\/evil"/],
@@ -281,7 +281,7 @@ describeSealed('what is in it', () => {
 });
 
 describeSealed('the snapshot', () => {
-  it('without the hash that etcd writes behind it, though sealed properly', async () => {
+  it('is refused without the trailing etcd hash, even if properly encrypted', async () => {
     const snapshot = fakeSnapshot();
     snapshot[1_000] = 0;
     await refused(
@@ -296,14 +296,14 @@ describeSealed('the snapshot', () => {
     );
   });
 
-  it('that etcdutl cannot read, or that is of another revision', async () => {
+  it('is refused if etcdutl cannot read it, or its revision differs', async () => {
     const path = await sealArchive(directory, contents(), key.recipient);
     await fakeEtcdutl(directory, '', 2);
     await refused(path, 'ARCHIVE_DAMAGED', /etcdutl cannot read/);
     await fakeEtcdutl(directory, GOOD.replace('42', '41'));
     await refused(path, 'ARCHIVE_DAMAGED', /revision 41, meta.json says 42/);
     await fakeEtcdutl(directory, 'hello');
-    await refused(path, 'ARCHIVE_DAMAGED', /nothing of use/);
+    await refused(path, 'ARCHIVE_DAMAGED', /unexpected output/);
     await refused(path, 'HOST_TOOL_MISSING', /does not run on this host/, { etcdutl: 'false' });
     await refused(path, 'HOST_TOOL_MISSING', /no etcdutl/, { etcdutl: join(directory, 'none') });
   });

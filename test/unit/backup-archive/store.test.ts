@@ -89,7 +89,7 @@ describe('merge', () => {
 
   it.each([
     ['a file that is cut off', { ...listed(NEW, 'new'), sizeBytes: 2 }, /2 bytes/],
-    ['a label of another file', listed(NEW, 'new', JSON.stringify(label(OLD, 'new'))), /its label is that of/],
+    ['a label of another file', listed(NEW, 'new', JSON.stringify(label(OLD, 'new'))), /its label belongs to/],
     ['a label of another cluster', listed(NEW, 'new', JSON.stringify(label(NEW, 'new', { cluster: 'prod' }))), /prod/],
     ['a label that is not JSON', listed(NEW, 'new', '{'), /not JSON/],
     ['a label of a later format', listed(NEW, 'new', '{"format":7}'), /format 7/],
@@ -194,7 +194,7 @@ describe('a fleet', () => {
     });
   });
 
-  it('with no whole copy left is an error, and nothing is left here', async () => {
+  it('fails without an intact copy, and leaves no file behind', async () => {
     put('cp1', NEW, 'n', 'new');
     const ctx = recordingContext();
     const archive = chooseArchive(await listArchives(ctx, fleet), NEW);

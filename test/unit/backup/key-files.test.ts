@@ -43,7 +43,7 @@ describe('a passphrase', () => {
     },
   );
 
-  it('that nobody could type is refused for a new key', async () => {
+  it('is refused for a new key if nobody could type it', async () => {
     writeFileSync(path, Buffer.from('Zoë', 'latin1'));
     await expect(readPassphrase(recordingContext(), path)).rejects.toThrow('line 1 is not UTF-8 text');
     writeFileSync(path, '\n');

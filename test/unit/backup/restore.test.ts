@@ -61,7 +61,7 @@ describe('phantom pods', () => {
   it('run without being known, or are known without running', () => {
     expect(phantoms('w1', [pod('a')], ['z'])).toEqual([
       'w1 runs pod z, which the API does not list',
-      'the API lists default/a as running on w1, but it does not run',
+      'the API lists default/a as running on w1, but the pod is not running',
     ]);
   });
 });

@@ -77,7 +77,7 @@ describe('a backup now', () => {
     );
   });
 
-  it('that fails says why', async () => {
+  it('says why it failed', async () => {
     const { driver } = await machineWith({ ...BEFORE, lastAttempt: 'now', outcome: 'failed', error: 'no space left' });
     await expect(save(driver)).rejects.toMatchObject({
       code: 'BACKUP_FAILED',
@@ -85,7 +85,7 @@ describe('a backup now', () => {
     });
   });
 
-  it('that left the state of the one before has not happened', async () => {
+  it('fails if the state is still that of the previous backup', async () => {
     const { driver } = await machineWith(undefined);
     await expect(save(driver)).rejects.toMatchObject({ code: 'BACKUP_FAILED' });
   });

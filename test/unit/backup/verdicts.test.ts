@@ -52,6 +52,6 @@ describe('a rehearsal', () => {
 
   it('does not pass with an empty etcd', () => {
     expect(compareCounts({ namespaces: 4 }, { namespaces: 4 })).toBe('1 resources');
-    expect(() => compareCounts({}, {})).toThrow('there is no namespace');
+    expect(() => compareCounts({}, {})).toThrow('no namespace found');
   });
 });

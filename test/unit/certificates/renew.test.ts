@@ -27,7 +27,7 @@ describe('the plan of a renewal', () => {
     expect(steps.map(({ id }) => id)).toEqual(['cp2/renew', 'cp3/renew', 'cp1/renew']);
     expect(new Set(steps.map(({ lane }) => lane))).toEqual(new Set([SERIAL_LANE]));
     expect(steps[0]?.title).toMatch(/^renew 11 certificates \(apiserver, .*scheduler.conf\)$/);
-    expect(steps[0]?.why).toBe('the first of them expires in 365 days');
+    expect(steps[0]?.why).toBe('the earliest expires in 365 days');
     // Nothing is stopped that a quorum or the only API server hangs on.
     expect(steps.filter(({ disruption }) => disruption !== undefined)).toEqual([]);
   });
@@ -64,7 +64,7 @@ describe('the plan of a renewal', () => {
   it('needs neither an API nor etcd, and waits for them at the end', () => {
     const steps = plan({ withinDays: 0 }, dead());
     expect(steps.map(({ id }) => id)).toEqual(['cp1/renew', 'cp2/renew', 'cp3/renew', 'api']);
-    expect(steps[0]?.why).toBe('one of them has expired or is unreadable');
+    expect(steps[0]?.why).toBe('a certificate has expired or is unreadable');
   });
 
   it('takes silence for no proof that anything has ended: it still waits for each machine', () => {

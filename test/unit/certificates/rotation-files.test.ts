@@ -69,7 +69,7 @@ describe('a rotation that was ended half-way', () => {
     const whole = written('trust');
     const half: Observed = { ...whole, machines: { ...whole.machines, cp3: healthy.machines.cp3 ?? expect.fail() } };
     expect(() => makePlan(spec, half)).toThrowError(
-      expect.objectContaining({ code: 'ROTATION_UNFINISHED', hint: 'go on with: quorate certs rotate-ca' }),
+      expect.objectContaining({ code: 'ROTATION_UNFINISHED', hint: 'resume it: quorate certs rotate-ca' }),
     );
     expect(() => makePlan(spec, written('trust', half))).not.toThrow();
   });

@@ -5,7 +5,7 @@ import { kubeletConf } from '../../../src/pki/kubeconfig.ts';
 const authority = 'AUTHORITY\n';
 
 describe('kubeconfigs', () => {
-  it('for a kubelet point at the certificate that it rotates', async () => {
+  it('point a kubelet at the certificate that it rotates', async () => {
     const file = kubeletConf({ clusterName: 'demo', nodeName: 'cp1', server: 'https://10.87.0.11:6443', authority });
     expect(file).toMatchObject({ path: '/etc/kubernetes/kubelet.conf', mode: 0o600 });
     await expect(file.content).toMatchFileSnapshot('../../golden/pki/kubelet.conf');

@@ -46,7 +46,7 @@ describe('shared files', () => {
 });
 
 describe('certificates with external etcd', () => {
-  it('of a control plane are those of a client of etcd, and of no member', () => {
+  it('give a control plane an etcd client certificate, and no member certificates', () => {
     expect(certificates(external, 'cp1').filter((name) => name.includes('etcd'))).toEqual(['apiserver-etcd-client']);
     expect(certificates(stacked, 'cp1').filter((name) => name.includes('etcd'))).toEqual([
       'apiserver-etcd-client',
@@ -56,7 +56,7 @@ describe('certificates with external etcd', () => {
     ]);
   });
 
-  it("of an etcd machine are its member's, with its own names", () => {
+  it('give an etcd machine member certificates with its own names', () => {
     expect(certificates(external, 'etcd2')).toEqual(['etcd-server', 'etcd-peer', 'etcd-healthcheck-client']);
     const [server] = expectedCertificates(external, machine(external, 'etcd2'));
     expect(server).toMatchObject({

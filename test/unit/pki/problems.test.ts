@@ -79,33 +79,33 @@ describe('a certificate', () => {
   const problemsOf = (actual: string | undefined, authority = found[CA], nowMs = NOW_MS) =>
     certificateProblems(expected(), actual, authority, nowMs).map(({ kind, detail }) => `${kind}: ${detail}`);
 
-  it('that is no certificate is a problem, not an error', () => {
+  it('is reported as a problem, not an error, if it cannot be parsed', () => {
     expect(problemsOf('-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n')).toEqual([
       'unreadable: not a certificate',
     ]);
-    expect(problemsOf('')).toEqual(['missing: not there yet']);
-    expect(problemsOf(undefined)).toEqual(['missing: not there yet']);
+    expect(problemsOf('')).toEqual(['missing: not present yet']);
+    expect(problemsOf(undefined)).toEqual(['missing: not present yet']);
   });
 
   it('cannot be trusted without its authority', () => {
     expect(certificateProblems(expected(), found[APISERVER], undefined, NOW_MS)).toEqual([
-      { kind: 'wrong-issuer', detail: `${CA} is missing, so it cannot be checked` },
+      { kind: 'wrong-issuer', detail: `${CA} is missing, so the issuer cannot be checked` },
     ]);
   });
 
-  it('whose time has not come says when it does', () => {
+  it('reports when it becomes valid', () => {
     expect(problemsOf(found[APISERVER], found[CA], NOW_MS - DAY_MS)).toEqual([
-      expect.stringMatching(/^not-yet-valid: valid only in 1435 min/),
+      expect.stringMatching(/^not-yet-valid: not valid for another 1435 min/),
     ]);
   });
 
-  it('that ends soon says when', () => {
+  it('reports when it expires soon', () => {
     expect(problemsOf(found[APISERVER], found[CA], NOW_MS + 353 * DAY_MS)).toEqual([
       'expiring: expires in 11 days, on 2027-01-01',
     ]);
   });
 
-  it('of another identity names both', () => {
+  it('reports both identities if its subject is wrong', () => {
     expect(problemsOf(found['/etc/kubernetes/admin.conf'])).toContain(
       'wrong-subject: issued to O=kubeadm:cluster-admins, CN=kubernetes-admin, not CN=kube-apiserver',
     );

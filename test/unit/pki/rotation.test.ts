@@ -166,7 +166,7 @@ function finish(disks: Record<string, Disk>, kind: RotationKind, direction: 'for
 const shared = (disk: Disk = {}) => Object.fromEntries(SHARED_PATHS.map((path) => [path, disk[path]]));
 
 describe('a rotation that is ended between any two writes', () => {
-  it.each(['trust', 'reissue', 'distrust'] as const)('of the stage %s ends the same when it goes on', (stage) => {
+  it.each(['trust', 'reissue', 'distrust'] as const)('reaches the same result when it resumes in stage %s', (stage) => {
     const writes = writesOf({ kind: 'authorities', stage });
     for (let count = 0; count <= writes.length; count++) {
       const disks = begun(stage, writes.slice(0, count));
@@ -175,7 +175,7 @@ describe('a rotation that is ended between any two writes', () => {
     }
   });
 
-  it.each(['trust', 'reissue'] as const)('of the stage %s restores every byte when it goes back', (stage) => {
+  it.each(['trust', 'reissue'] as const)('restores every byte when it rolls back from stage %s', (stage) => {
     const writes = writesOf({ kind: 'authorities', stage });
     for (let count = 0; count <= writes.length; count++) {
       const disks = begun(stage, writes.slice(0, count));
@@ -245,7 +245,7 @@ describe('the next stages', () => {
     expect(() => of(kind, stage, direction)).toThrowError(expect.objectContaining({ code: 'ROTATION_REFUSED' }));
   });
 
-  it('of the service account key wait for --finish', () => {
+  it('wait for --finish when the service account key rotates', () => {
     expect(of('service-account', 'signed', 'forward')).toBe('');
     expect(of('service-account', 'signed', 'finish')).toBe('finish');
     expect(of('encryption', 'finish', 'forward')).toBe('finish');
