@@ -1,4 +1,4 @@
-// etcd as data, for `quorate etcd status` and `members`. Pure.
+// Builds the data for `quorate etcd status` and `quorate etcd members`. Pure.
 
 import { QUOTA_BACKEND_BYTES } from '../node/etcd.ts';
 import type { ClusterSpec } from '../spec/types.ts';
@@ -27,7 +27,7 @@ export interface EtcdReport {
 export interface EtcdMemberRow {
   readonly name: string;
   readonly id: string;
-  /** Its machine in cluster.yaml, if there is one. */
+  /** The member's machine in cluster.yaml, if there is one. */
   readonly machine?: string;
   readonly role: 'leader' | 'follower' | 'learner' | 'down';
   readonly isLearner: boolean;
@@ -41,7 +41,7 @@ export interface EtcdMemberRow {
   readonly quotaUsed?: number;
   readonly raftTerm?: number;
   readonly raftIndex?: number;
-  /** Entries of the leader's log that it has not applied. Members are polled in turn, so a few are normal. */
+  /** Leader log entries that the member has not applied. Members are polled in turn, so a few are normal. */
   readonly appliedLag?: number;
   readonly errors: readonly string[];
 }
@@ -59,9 +59,9 @@ export interface EtcdMember {
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
   readonly isLearner: boolean;
-  /** false: it has never started. */
+  /** False if the member has never started. */
   readonly hasStarted: boolean;
-  /** Of cluster.yaml; absent where none has its address. */
+  /** The machine in cluster.yaml with the member's address, if there is one. */
   readonly machine?: string;
 }
 
@@ -105,7 +105,7 @@ function memberRow(member: MemberView, newest: number): EtcdMemberRow {
   const about = { ...identityOf(member), role };
   if (status === undefined) return { ...about, errors: [member.error ?? 'does not answer'] };
   const { version, dbSizeBytes, dbInUseBytes, raftTerm, raftIndex } = status;
-  // Members before 3.6 do not say: every member of ours has the same.
+  // etcd before 3.6 does not report its quota. quorate gives every member the same quota.
   const quotaBytes = status.quotaBytes ?? QUOTA_BACKEND_BYTES;
   return {
     ...about,

@@ -1,25 +1,24 @@
-// The members of etcd: which ones vote, who leads, and how many may still fail. The one place that decides whether a
-// voter counts as up. Pure.
+// etcd members: who votes, who leads, and how many may still fail. Only this file decides whether a voter is up. Pure.
 
 import type { MachineSpec } from '../spec/types.ts';
 import { isMemberAt } from './etcd/members.ts';
 import type { ObservedEtcd, ObservedMember } from './etcd/types.ts';
 import { quorum, tolerance } from './quorum.ts';
 
-/** A member of etcd. */
+/** An etcd member. */
 export interface MemberView extends ObservedMember {
-  /** Its own name; before its first start the name of its machine, else its id. */
+  /** The member's name. Before its first start: its machine's name, or else its ID. */
   readonly name: string;
-  /** false: it has never started, so that it has no name of its own. */
+  /** False if the member has never started. */
   readonly hasName: boolean;
   /** The machine at its peer address. */
   readonly machine?: MachineSpec;
   readonly role: 'leader' | 'follower' | 'learner' | 'down';
   /** Its vote counts: it answers, knows a leader and is not corrupt. */
   readonly isUp: boolean;
-  /** The id of the member that it takes for the leader; absent when it knows none. */
+  /** ID of the leader according to this member; absent if it knows none. */
   readonly follows?: string;
-  /** What it has raised: NOSPACE, CORRUPT. */
+  /** The member's alarms: NOSPACE, CORRUPT. */
   readonly alarms: readonly string[];
 }
 
@@ -35,7 +34,7 @@ export interface Quorum {
   readonly designed: number;
 }
 
-/** The members with what follows from each other's answers. `machines`: where they may be. */
+/** Derives each member's role and state from all responses. `machines`: candidates to match members to. */
 export function viewMembers(etcd: ObservedEtcd, machines: readonly MachineSpec[]): readonly MemberView[] {
   const leader = leaderId(etcd);
   return etcd.members.map((member) => {
@@ -49,7 +48,7 @@ export function viewMembers(etcd: ObservedEtcd, machines: readonly MachineSpec[]
       hasName: name !== '',
       ...(machine === undefined ? {} : { machine }),
       role: status === undefined ? 'down' : isLearner ? 'learner' : id === leader ? 'leader' : 'follower',
-      // Without any leader, those that answer can still elect one.
+      // If there is no leader at all, the responding members can still elect one.
       isUp: status !== undefined && !alarms.includes('CORRUPT') && (follows !== undefined || leader === undefined),
       ...(follows === undefined ? {} : { follows }),
       alarms,
@@ -57,13 +56,13 @@ export function viewMembers(etcd: ObservedEtcd, machines: readonly MachineSpec[]
   });
 }
 
-/** The leader of the newest term: a member that was cut off still names the one before. */
+/** The leader of the newest term: a partitioned member still reports the previous leader. */
 export function leaderId({ members }: ObservedEtcd): string | undefined {
   const led = members.flatMap(({ status }) => (status === undefined || status.leaderId === '0' ? [] : [status]));
   return led.toSorted((a, b) => b.raftTerm - a.raftTerm)[0]?.leaderId;
 }
 
-/** The votes. `planned`: how many voters there are to be, for an etcd that does not answer. */
+/** Counts the votes. `planned`: the number of voters to assume if etcd is unreachable. */
 export function countVotes(members: readonly MemberView[], planned: number): Quorum {
   const all = members.filter(({ isLearner }) => !isLearner);
   const voters = all.length || planned;

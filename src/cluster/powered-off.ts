@@ -8,7 +8,7 @@ export interface PoweredOffText {
 /** Shown instead of a lost quorum. undefined: a machine runs, or does not answer and may run. */
 export function poweredOffText(machines: readonly { readonly state: string }[]): PoweredOffText | undefined {
   if (machines.every(({ state }) => state === 'absent'))
-    return { headline: 'no machine exists', detail: 'to make them, and a cluster of them: quorate up' };
+    return { headline: 'no machine exists', detail: 'to create the machines and the cluster: quorate up' };
   if (machines.every(({ state }) => state === 'absent' || state === 'stopped'))
     return { headline: 'all machines are off', detail: 'nothing runs, and their disks are kept' };
   return undefined;

@@ -11,21 +11,18 @@ export interface QuorumView {
     /** Members that do not answer are down. */
     readonly up: boolean;
   }[];
-  /** They do not vote. */
+  /** Learners do not vote. */
   readonly learners: readonly string[];
   /** Members that another step takes down (restart, cordon, drill). They count as down. */
   readonly plannedDown: readonly string[];
 }
 
-/** promote: a learner gets its vote. */
+/** An action that the gate allows or refuses. */
 export interface QuorumAction {
   /** promote: a learner gets its vote. */
   readonly kind: 'restart' | 'remove' | 'promote';
   readonly machine: string;
-  /**
-   * The owner has agreed to an outage. It only allows restarting the single voter of a cluster: there is no other way
-   * to change it.
-   */
+  /** The owner has accepted an outage. This only allows restarting a cluster's single voter, which is unavoidable. */
   readonly outageAccepted?: boolean;
 }
 
@@ -89,7 +86,7 @@ function mayRestart(view: QuorumView, { machine, outageAccepted = false }: Quoru
   const after = now.up.filter((name) => name !== machine).length;
   const isDownNow = now.down.includes(machine);
   if (isDownNow) {
-    const reason = `${machine} is down already, restarting it takes nothing away; ${summary(now, after)}`;
+    const reason = `${machine} is already down, so a restart does not affect the quorum; ${summary(now, after)}`;
     return decide(true, now.voters, after, reason);
   }
   if (after >= quorum(now.voters)) {
@@ -106,7 +103,7 @@ function mayRemove(view: QuorumView, machine: string): QuorumDecision {
   const now = tally(view);
   const needed = quorum(now.voters);
   if (!isVoter(view, machine) && !view.learners.includes(machine)) {
-    return decide(true, now.voters, now.up.length, `${machine} is no etcd member; ${summary(now, now.up.length)}`);
+    return decide(true, now.voters, now.up.length, `${machine} is not an etcd member; ${summary(now, now.up.length)}`);
   }
   if (now.up.length < needed) {
     const reason = `${state(now)}: ${now.up.length} up is below quorum ${needed}, so etcd cannot agree to remove ${machine}`;
@@ -117,7 +114,7 @@ function mayRemove(view: QuorumView, machine: string): QuorumDecision {
   }
   const voters = now.voters - 1;
   const after = now.up.filter((name) => name !== machine).length;
-  if (voters < 1) return decide(false, 0, 0, `${machine} is the only voter: removing it would end the cluster`);
+  if (voters < 1) return decide(false, 0, 0, `${machine} is the only voter: removing it would destroy the cluster`);
   if (after < quorum(voters)) return decide(false, voters, after, refusal(now, machine, 'removing', after, voters));
   const rest = without(now, machine);
   return decide(
@@ -131,14 +128,14 @@ function mayRemove(view: QuorumView, machine: string): QuorumDecision {
 /** A new voter raises the quorum at once, even when it fails right after its promotion. */
 function mayPromote(view: QuorumView, machine: string): QuorumDecision {
   const now = tally(view);
-  if (isVoter(view, machine)) return decide(true, now.voters, now.up.length, `${machine} votes already`);
+  if (isVoter(view, machine)) return decide(true, now.voters, now.up.length, `${machine} is already a voter`);
   const voters = now.voters + 1;
   const up = now.up.length;
   // A new voter that is about to go down raises the quorum and does not help to reach it.
   const isPlanned = view.plannedDown.includes(machine);
   const then = isPlanned ? up : up + 1;
   if (up < quorum(now.voters)) {
-    const reason = `${state(now)}: ${up} up is below quorum ${quorum(now.voters)}, so etcd cannot agree to let ${machine} in`;
+    const reason = `${state(now)}: ${up} up is below quorum ${quorum(now.voters)}, so etcd cannot agree to add ${machine}`;
     return decide(false, now.voters, up, reason);
   }
   if (then < quorum(voters)) return decide(false, voters, then, refusal(now, machine, 'adding', then, voters));
@@ -147,7 +144,7 @@ function mayPromote(view: QuorumView, machine: string): QuorumDecision {
   return decide(true, voters, then, reason);
 }
 
-/** The members after a step, for planning the steps behind it. */
+/** The members after a step, for planning the following steps. */
 export function afterAction(view: QuorumView, { kind, machine }: QuorumAction): QuorumView {
   const voters = view.voters.filter(({ name }) => name !== machine);
   const learners = view.learners.filter((name) => name !== machine);
@@ -166,7 +163,7 @@ function isVoter(view: QuorumView, machine: string): boolean {
 }
 
 function roleOf(view: QuorumView, machine: string): string {
-  return view.learners.includes(machine) ? 'a learner' : 'no etcd member';
+  return view.learners.includes(machine) ? 'a learner' : 'not an etcd member';
 }
 
 function decide(allowed: boolean, voters: number, votersAfter: number, reason: string): QuorumDecision {

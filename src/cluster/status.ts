@@ -88,7 +88,7 @@ export interface BackupReport {
   readonly rehearsal?: RehearsalState & { readonly ageMs: number };
 }
 
-/** down: the member does not answer. Sizes in bytes. */
+/** down: the member does not respond. Sizes are in bytes. */
 export interface EtcdRow {
   readonly name: string;
   readonly id: string;

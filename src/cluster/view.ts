@@ -1,5 +1,5 @@
-// What an observation means: whether etcd has a quorum, who leads, and where each machine stands. Everything that
-// plans, decides or reports reads this, so no two parts of quorate see the same cluster differently. Pure.
+// Interprets an observation: whether etcd has a quorum, who leads, and each machine's stage. All code that plans,
+// decides or reports reads this view, so that all of it agrees. Pure.
 
 import { QuorateError } from '../core/errors.ts';
 import { findByName, perObject } from '../core/per-object.ts';
@@ -18,18 +18,18 @@ export type { MemberView, Quorum } from './members.ts';
 
 /**
  * living: etcd answers, so it has a quorum.
- * down: etcd is silent, and something shows that there has been a cluster.
- * new: no machine for etcd has any trace of a cluster.
- * unknown: one of them could not be looked at, and may hold all the data there is.
+ * down: etcd is unreachable, but there are traces of a cluster.
+ * new: no etcd machine has any trace of a cluster.
+ * unknown: an etcd machine could not be inspected, and may hold the only copy of the data.
  */
 export type ClusterLife = 'new' | 'living' | 'down' | 'unknown';
 
 /**
  * start: nothing runs there, and it can be started together with others.
- * join: it has no vote yet in a living cluster.
- * running: changing it takes something away, so changes are rolled out.
+ * join: it has no vote yet in a running cluster.
+ * running: changing it is disruptive, so changes are rolled out.
  * lost: its member has voted, and its data is gone.
- * waiting: nothing can be said or done now. A process that does not answer is not a dead one.
+ * waiting: its state is unknown, so nothing can be done. An unreachable process may still be running.
  */
 export type Stage = 'start' | 'join' | 'running' | 'lost' | 'waiting';
 
@@ -38,11 +38,11 @@ export interface MachineView {
   readonly state: PowerState;
   /** Present when it runs and answers. */
   readonly facts?: MachineFacts;
-  /** The same; a machine that does not exist yet has those of a bare one, so that a new cluster can be planned. */
+  /** Like `facts`, but a machine that does not exist yet gets default facts, so that a new cluster can be planned. */
   readonly planningFacts?: MachineFacts;
   readonly member?: MemberView;
   readonly node?: ObservedNode;
-  /** Of its etcd member; of its API server where etcd runs elsewhere. */
+  /** Stage of the machine's etcd member, or of its API server if etcd runs elsewhere. */
   readonly stage: Stage;
   /** etcd keeps its quorum when this machine fails next. */
   readonly mayFail: boolean;
@@ -51,7 +51,7 @@ export interface MachineView {
 /** The cluster at one moment. */
 export interface ClusterView {
   readonly life: ClusterLife;
-  /** It has served once. From then on an empty disk is a loss. */
+  /** The cluster has served before. From then on, an empty disk means data loss. */
   readonly hasFormed: boolean;
   readonly quorum: Quorum;
   /** The votes by name, for mayDisrupt. */
@@ -59,9 +59,9 @@ export interface ClusterView {
   /** The member that others follow; absent during an election and without a quorum. */
   readonly leader?: MemberView;
   readonly members: readonly MemberView[];
-  /** All alarms of etcd. `member` is absent for one that has left. */
+  /** All etcd alarms. `member` is absent if the member has left. */
   readonly alarms: readonly { readonly alarm: string; readonly memberId: string; readonly member?: string }[];
-  /** Machines for etcd that exist and could not be looked at. */
+  /** etcd machines that exist but could not be inspected. */
   readonly unseen: readonly MachineSpec[];
   /** Throws MACHINE_NOT_FOUND. */
   machine(name: string): MachineView;
@@ -69,7 +69,7 @@ export interface ClusterView {
   leaderLast<M extends { readonly name: string }>(machines: readonly M[]): readonly M[];
 }
 
-/** The view of an observation, made once for each. A part that is absent was not looked at or did not answer. */
+/** The view of an observation, cached per observation. An absent part was not observed, or did not respond. */
 export function clusterView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
   return viewsOf(observed)(spec);
 }
@@ -162,7 +162,7 @@ function serverStage({ state, facts }: Seen): Stage {
   return facts?.running.includes('kube-apiserver') ? 'running' : 'start';
 }
 
-/** By the cluster's own mark, or by a worker that has joined. */
+/** True if a machine has the marker file of a formed cluster, or a worker has joined. */
 function hasServed(spec: ClusterSpec, machines: Observed['machines']): boolean {
   const has = (path: string, name: string) => machines[name]?.facts?.files[path] !== undefined;
   return (
@@ -202,7 +202,7 @@ function bareFacts(machine: MachineSpec): MachineFacts {
   };
 }
 
-/** The machine that has stand-ins for lost members, while a recovery of the quorum has not ended (ADR 0013). */
+/** The machine that runs stand-ins for lost members during an unfinished quorum recovery (ADR 0013). */
 export function standInHolder({ machines }: Pick<Observed, 'machines'>): string | undefined {
   return Object.values(machines).find(({ facts }) =>
     Object.keys(facts?.files ?? {}).some((path) => path.startsWith(`${STAND_IN_DIR}/`)),

@@ -1,15 +1,14 @@
-// How long etcd may take for what grows with its data: hashes, snapshots, a restart. Its client gives up after 5
-// seconds by default.
+// Timeouts for etcd operations that grow with the database: hash, snapshot, restart. etcdctl's default is 5 s.
 import { QUOTA_BACKEND_BYTES } from '../../node/etcd.ts';
 
-/** 10 MB/s: the slowest disk that etcd's documentation speaks of ("Hardware recommendations"). */
+/** 10 MB/s: the slowest disk in etcd's "Hardware recommendations". */
 const BYTES_PER_MS = 10_000;
 /** For small databases and busy machines. */
 const BASE_MS = 120_000;
-/** The client's own deadline comes first: its message says more. */
+/** Lets etcdctl time out first, because its error message is more useful. */
 const GRACE_MS = 10_000;
 
-/** Milliseconds for reading or writing a database once; without a size for the largest, 16 minutes. */
+/** Milliseconds to read or write a database once. The default is for a full quota: 16 minutes. */
 export function databaseDeadlineMs(bytes: number = QUOTA_BACKEND_BYTES): number {
   return BASE_MS + Math.ceil(bytes / BYTES_PER_MS);
 }

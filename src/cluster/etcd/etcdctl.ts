@@ -1,5 +1,5 @@
-// etcd is asked by the machine's own etcdctl (ADR 0003): its ports are open to peers and API servers only, and the
-// same way works over SSH. Member ids are 64-bit; they are handled as the hexadecimal that etcdctl prints.
+// Runs etcdctl on the machine (ADR 0003): etcd's ports are open only to peers and API servers, and this works over SSH.
+// Member IDs have 64 bits, so they are kept as the hexadecimal strings that etcdctl prints.
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
@@ -53,10 +53,7 @@ export async function fromFirstMember<T>(
   throw new QuorateError('ETCD_UNAVAILABLE', `no etcd member answers\n${reasons.map((r) => `  ${r}`).join('\n')}`);
 }
 
-/**
- * argv that prints the own status of every member at these URLs that is there, as `etcdctl endpoint status -w json`
- * does.
- */
+/** argv that prints the status of each reachable member at `urls`, like `etcdctl endpoint status -w json`. */
 export function statusOf(urls: readonly string[]): readonly string[] {
   const script = renderScript(etcdStatus, {
     ETCDCTL: scaledFlags(ETCDCTL).join(' '),
@@ -103,9 +100,9 @@ export interface EndpointStatus {
     raftIndex?: number | string;
     raftAppliedIndex?: number | string;
     dbSizeQuota?: number;
-    /** The version that the members have agreed on: 3.6.0. */
+    /** The storage version that the members agreed on, such as 3.6.0. */
     storageVersion?: string;
-    /** While the cluster goes back to an older minor version. */
+    /** Set during a downgrade to an older minor version. */
     downgradeInfo?: { enabled?: boolean; targetVersion?: string };
     errors?: string[];
   };
@@ -123,7 +120,7 @@ function toMember(
   const status = statuses.find((candidate) => toHex(candidate.Status.header?.member_id ?? '0') === id)?.Status;
   return {
     id,
-    // A member that has never started has no name yet; its peer URL tells which machine it is to be.
+    // A member that has never started has no name yet; its peer URL identifies its machine.
     name: member.name ?? '',
     peerURLs: member.peerURLs ?? [],
     clientURLs: member.clientURLs ?? [],
@@ -132,7 +129,7 @@ function toMember(
   };
 }
 
-/** What a member says of itself. */
+/** Converts the status that a member reports. */
 export function toStatus(status: EndpointStatus['Status']): NonNullable<ObservedMember['status']> {
   return {
     version: status.version ?? '',

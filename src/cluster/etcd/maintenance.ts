@@ -1,4 +1,4 @@
-// What keeps etcd's file in bounds: compaction, defragmentation, and the alarm that is raised when neither was done.
+// Keeps etcd's database small: compaction, defragmentation, and clearing the NOSPACE alarm.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
@@ -8,20 +8,17 @@ import { etcdctl } from './etcdctl.ts';
 
 const TIMEOUT = { timeoutMs: 20_000 };
 
-/** The key that is written and deleted to see that writes work. Kubernetes keeps to /registry. */
+/** Written and deleted to test writes. Kubernetes uses only keys under /registry. */
 const WRITE_CHECK_KEY = '/quorate/write-check';
 
-/**
- * Rewrites the file of the machine's own member without its holes. The member answers no request meanwhile. Throws
- * COMMAND_FAILED.
- */
+/** Defragments the machine's member, which serves no requests meanwhile. Throws COMMAND_FAILED. */
 export async function defragment(ctx: Context, machine: Machine): Promise<void> {
   await machine.exec(ctx, etcdctl(LARGE_REQUEST_FLAG, 'defrag'), LARGE_REQUEST);
 }
 
 /**
- * Forgets all revisions before `revision`, and waits until their space is free. false: they were compacted before
- * (the API server does that every five minutes). Throws COMMAND_FAILED with etcd's message.
+ * Compacts all revisions before `revision`, and waits until their space is free. Returns false if they were already
+ * compacted (the API server does that every five minutes). Throws COMMAND_FAILED with etcd's message.
  */
 export async function compactTo(ctx: Context, via: Machine, revision: number): Promise<boolean> {
   const argv = etcdctl(LARGE_REQUEST_FLAG, 'compaction', '--physical', String(revision));
@@ -30,7 +27,7 @@ export async function compactTo(ctx: Context, via: Machine, revision: number): P
   if (/required revision has been compacted/.test(result.stderr)) return false;
   throw new QuorateError(
     'COMMAND_FAILED',
-    `etcd of ${via.name} was not compacted to ${revision}: ${lastLine(result.stderr)}`,
+    `cannot compact etcd on ${via.name} to revision ${revision}: ${lastLine(result.stderr)}`,
   );
 }
 
@@ -39,7 +36,7 @@ export async function disarm(ctx: Context, via: Machine): Promise<void> {
   await via.exec(ctx, etcdctl('alarm', 'disarm'), TIMEOUT);
 }
 
-/** Writes a key of quorate's own and deletes it again. Throws ETCD_ALARMED with etcd's words when it refuses. */
+/** Writes and deletes a test key. Throws ETCD_ALARMED with etcd's message if the write is refused. */
 export async function checkWrite(ctx: Context, via: Machine): Promise<void> {
   for (const words of [
     ['put', WRITE_CHECK_KEY, new Date().toISOString()],

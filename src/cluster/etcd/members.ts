@@ -1,4 +1,4 @@
-// Members are matched with machines by their peer URLs: one that has never started has no name.
+// Members are matched to machines by peer URL, because a member that has never started has no name.
 import type { ObservedMember } from './types.ts';
 
 /** `address`: IPv4. */
@@ -6,7 +6,7 @@ export function isMemberAt({ peerURLs }: Pick<ObservedMember, 'peerURLs'>, addre
   return peerURLs.some((url) => url.includes(`//${address}:`));
 }
 
-/** The member of a machine. By name too, because the machine may have another address by now. */
+/** Finds a machine's member by address, then by name, because the address may have changed. */
 export function memberOf<M extends Pick<ObservedMember, 'name' | 'peerURLs'>>(
   members: readonly M[],
   { name, address }: { readonly name: string; readonly address: string },
@@ -18,7 +18,7 @@ export function peerAddress({ peerURLs: [url = ''] }: Pick<ObservedMember, 'peer
   return URL.canParse(url) ? new URL(url).hostname : url;
 }
 
-/** Its own name; before its first start the name of its machine, else its id. */
+/** The member's name. Before its first start: its machine's name, or else its ID. */
 export function memberName(
   member: Pick<ObservedMember, 'name' | 'id' | 'peerURLs'>,
   machines: readonly { readonly name: string; readonly address: string }[],

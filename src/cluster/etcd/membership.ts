@@ -1,5 +1,4 @@
-// Changes of etcd's membership. Callers ask the gate first; etcd itself refuses what would cost the quorum (strict-
-// reconfig-check).
+// etcd membership changes. Callers check the quorum gate first; etcd's strict-reconfig-check also protects the quorum.
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
@@ -21,7 +20,7 @@ const NOT_CONNECTED_YET = /unhealthy cluster/;
 export async function addLearner(ctx: Context, via: Machine, name: string, peerUrl: string): Promise<string> {
   const argv = etcdctl('member', 'add', name, `--peer-urls=${peerUrl}`, '--learner');
   let stdout = '';
-  const condition = `etcd lets ${name} in`;
+  const condition = `etcd accepts ${name} as a learner`;
   const isFinal = (error: unknown) => !NOT_CONNECTED_YET.test(messageOf(error));
   await waitFor(ctx, { condition, deadlineMs: ADMISSION_DEADLINE_MS, intervalMs: 1_000, isFinal }, async () => {
     ({ stdout } = await via.exec(ctx, argv, TIMEOUT));
@@ -30,7 +29,7 @@ export async function addLearner(ctx: Context, via: Machine, name: string, peerU
   // Printed for a shell: ETCD_INITIAL_CLUSTER="cp1=https://…,cp4=https://…"
   const cluster = /^ETCD_INITIAL_CLUSTER="([^"]+)"$/m.exec(stdout)?.[1];
   if (cluster !== undefined) return cluster;
-  throw new QuorateError('ETCD_UNAVAILABLE', `etcdctl member add ${name} did not say what the membership is now`);
+  throw new QuorateError('ETCD_UNAVAILABLE', `etcdctl member add ${name} did not print the new member list`);
 }
 
 /** etcd's error for a learner that is behind. */
@@ -51,7 +50,7 @@ export async function removeMember(ctx: Context, via: Machine, id: string): Prom
   throw new QuorateError('ETCD_QUORUM_AT_RISK', `etcd did not remove ${id}: ${lastLine(result.stderr)}`);
 }
 
-/** Stopping a member that does not lead costs no election. Only the leader takes this request. */
+/** Transfers leadership, so that stopping the old leader causes no election. Only the leader accepts this request. */
 export async function moveLeader(ctx: Context, leader: Machine, toId: string): Promise<void> {
   await leader.exec(ctx, etcdctl('move-leader', toId), TIMEOUT);
 }
@@ -73,14 +72,15 @@ export async function readMemberStatus(ctx: Context, machine: Machine): Promise<
     parseJson<{ Status: { header: { member_id: string }; leader?: string; version?: string; dbSize?: number } }[]>(
       stdout,
     );
-  if (entry === undefined) throw new QuorateError('ETCD_UNAVAILABLE', `the member of ${machine.name} says nothing`);
+  if (entry === undefined)
+    throw new QuorateError('ETCD_UNAVAILABLE', `the etcd member on ${machine.name} returned no status`);
   const { header, leader = '0', version = '', dbSize = 0 } = entry.Status;
   const id = toHex(header.member_id);
   const leaderId = toHex(leader);
   return { id, knowsLeader: leaderId !== '0', leads: leaderId === id, version, sizeBytes: Number(dbSize) };
 }
 
-/** How long reading or copying all data of the member may take. One that does not answer counts as empty. */
+/** Timeout for reading or copying the member's whole database. An unreachable member counts as empty. */
 export async function memberDeadlineMs(ctx: Context, machine: Machine): Promise<number> {
   try {
     return databaseDeadlineMs((await readMemberStatus(ctx, machine)).sizeBytes);
@@ -94,7 +94,7 @@ export async function memberDeadlineMs(ctx: Context, machine: Machine): Promise<
 export async function saveSnapshot(ctx: Context, machine: Machine, path: string): Promise<void> {
   const directory = path.slice(0, path.lastIndexOf('/'));
   await machine.exec(ctx, ['install', '-d', '-m', '0700', directory]);
-  // It gets its final name after the check.
+  // The snapshot gets its final name only after it is verified.
   const unchecked = `${path}.unchecked`;
   await machine.exec(ctx, etcdctl(LARGE_REQUEST_FLAG, 'snapshot', 'save', unchecked), LARGE_REQUEST);
   await machine.exec(ctx, ['etcdutl', 'snapshot', 'status', unchecked], LARGE_REQUEST);

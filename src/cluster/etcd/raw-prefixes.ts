@@ -1,4 +1,4 @@
-// How values are stored in etcd, by what they begin with. The values themselves never leave the machine.
+// Counts etcd values by their encryption prefix. The values never leave the machine.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine, shellJoin } from '../../core/text.ts';
@@ -8,14 +8,14 @@ import { VALUE_PREFIXES_AWK } from '../../node/etcd-keys.ts';
 import { LARGE_REQUEST, LARGE_REQUEST_FLAG } from './deadline.ts';
 import { etcdctl } from './etcdctl.ts';
 
-/** argv that counts below a prefix of keys. `client`: argv of etcdctl, up to its command. */
+/** argv that counts the values under `keyPrefix`. `client`: etcdctl's argv without a subcommand. */
 export function prefixCommand(client: readonly string[], keyPrefix: string): readonly string[] {
   const end = keyPrefix.slice(0, -1) + String.fromCharCode(keyPrefix.charCodeAt(keyPrefix.length - 1) + 1);
   const ask = `ask=${shellJoin([...client, ...scaledFlags([LARGE_REQUEST_FLAG]), 'get'])}`;
   return ['env', 'LC_ALL=C', ask, 'revision=0', `from=${keyPrefix}`, `to=${end}`, 'awk', VALUE_PREFIXES_AWK];
 }
 
-/** How many values below a prefix of keys begin in which way. Throws COMMAND_FAILED when not all could be read. */
+/** Counts the values under `keyPrefix` by encryption prefix. Throws COMMAND_FAILED if not all could be read. */
 export async function countByEncryption(
   ctx: Context,
   machine: Machine,
@@ -26,11 +26,11 @@ export async function countByEncryption(
   if (counts !== undefined) return counts;
   throw new QuorateError(
     'COMMAND_FAILED',
-    `not all values below ${keyPrefix} could be read on ${machine.name}: ${lastLine(stderr)}`,
+    `cannot read all values under ${keyPrefix} on ${machine.name}: ${lastLine(stderr)}`,
   );
 }
 
-/** What prefixCommand prints; undefined when the list was not complete. */
+/** Parses the output of prefixCommand; undefined if it is incomplete. */
 export function parseCounts(text: string): ReadonlyMap<string, number> | undefined {
   if (!/^all \d+$/m.test(text)) return undefined;
   return new Map([...text.matchAll(/^(\d+) (.+)$/gm)].map(([, count, name = '']) => [name, Number(count)]));

@@ -1,4 +1,4 @@
-// How much of a member's file is unused, and when defragmenting it is worth a moment without the member. Pure.
+// How fragmented a member's database is, and when defragmenting is worth pausing the member. Pure.
 import { DEFRAG_MIN_BYTES, DEFRAG_MIN_PERCENT } from '../../node/components/defragmentation.ts';
 import type { ObservedMember } from './types.ts';
 
@@ -9,10 +9,10 @@ export function fragmentation({ dbSizeBytes, dbInUseBytes }: Sizes): number {
   return dbSizeBytes <= 0 ? 0 : Math.max(0, 1 - dbInUseBytes / dbSizeBytes);
 }
 
-/** Why a member's file is left alone; undefined when it is worth defragmenting. scripts/defragment-etcd.sh agrees. */
+/** Why a member is skipped; undefined if it needs defragmenting. Keep in sync with scripts/defragment-etcd.sh. */
 export function whyNotDefragment(sizes: Sizes): string | undefined {
   const { dbSizeBytes, dbInUseBytes } = sizes;
-  if (dbSizeBytes < DEFRAG_MIN_BYTES) return `its file is smaller than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB`;
+  if (dbSizeBytes < DEFRAG_MIN_BYTES) return `its database is smaller than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB`;
   if ((dbSizeBytes - dbInUseBytes) * 100 > dbSizeBytes * DEFRAG_MIN_PERCENT) return undefined;
-  return `${Math.round(fragmentation(sizes) * 100)} % of its file is unused, not more than ${DEFRAG_MIN_PERCENT} %`;
+  return `${Math.round(fragmentation(sizes) * 100)} % of its database is unused; the threshold is ${DEFRAG_MIN_PERCENT} %`;
 }

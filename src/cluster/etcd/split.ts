@@ -1,4 +1,4 @@
-// Whether etcd has more than one history. Cluster IDs do not show it: a cluster that is founded again has the old ID.
+// Detects an etcd split brain. Cluster IDs cannot show it: a cluster that is bootstrapped again gets the same ID.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { sleep } from '../../core/wait.ts';
@@ -21,7 +21,7 @@ export interface Holder {
 /** Longer than an election timeout: a member that was just removed has noticed by then that it has no leader. */
 const CONFIRM_AFTER_MS = 2_000;
 
-/** Adds `split`. Each member is asked for its own list only if the first answer leaves a doubt. */
+/** Adds `split`. Each member is asked for its member list only if the first response is inconclusive. */
 export async function withSplit(ctx: Context, etcd: ObservedEtcd, holders: readonly Holder[]): Promise<ObservedEtcd> {
   const served = holders.filter(({ facts }) => facts.files[FORMED_PATH] !== undefined);
   if (!isInDoubt(etcd, served)) return etcd;
@@ -81,8 +81,8 @@ async function readRecorded(ctx: Context, machine: Machine): Promise<Side['recor
 }
 
 /**
- * The sides, if two of them lead, or if one leads alone that cannot show that it ever knew the others. A member that
- * was removed, or is behind, is no split. `served`: machines with data that have been part of the cluster. Pure.
+ * Returns the sides if two have a leader, or if the only side with a leader has no record of the others. A removed or
+ * lagging member is not a split. `served`: machines with data that have been part of the cluster. Pure.
  */
 export function splitAmong(
   sides: readonly Side[],
@@ -99,7 +99,7 @@ export function splitAmong(
   return [...sides, ...(rest.length === 0 ? [] : [{ machines: rest, members: [] }])];
 }
 
-/** The sides of a split. One side alone: the cluster has served before, and etcd has started over without its data. */
+/** The sides of a split. A single side means that an existing cluster's etcd has started over without its data. */
 export function splitOf({ etcd, kube, machines }: Partial<Observed>): readonly Side[] | undefined {
   if (etcd === undefined || etcd.split !== undefined) return etcd?.split;
   const all = Object.values(machines ?? {});
@@ -112,7 +112,7 @@ export function splitOf({ etcd, kube, machines }: Partial<Observed>): readonly S
   return [{ machines: holders, members, leaderId: status?.leaderId, revision: status?.revision, recorded: [] }];
 }
 
-/** It was founded after the cluster, and has none of its objects. */
+/** True if the side was bootstrapped after the cluster, and has none of the cluster's objects. */
 export function isRefounded({ recorded }: Side): boolean {
   return recorded?.length === 0;
 }
@@ -120,7 +120,7 @@ export function isRefounded({ recorded }: Side): boolean {
 /** `cp1: members cp1; accepts writes at revision 212; has none of the cluster's data` */
 export function describeSide(side: Side): string {
   const { machines, members, leaderId, revision } = side;
-  if (members.length === 0) return `${machines.join(', ')}: etcd data, and no member responds`;
+  if (members.length === 0) return `${machines.join(', ')}: etcd data exists, but no member responds`;
   const serves = leaderId === undefined ? 'no leader' : 'accepts writes';
   return [
     `${machines.join(', ')}: members ${members.join(', ')}`,
@@ -133,7 +133,7 @@ export function splitTitle(sides: readonly Side[]): string {
   return sides.length > 1 ? 'etcd members disagree about who is in the cluster' : 'etcd has started over without data';
 }
 
-/** Any change would act on the word of one side, and could discard the other. Throws ETCD_SPLIT. */
+/** Throws ETCD_SPLIT, because any change would trust one side and could discard the other. */
 export function refuseSplit(observed: Partial<Observed>): void {
   const sides = splitOf(observed);
   if (sides === undefined) return;

@@ -1,4 +1,4 @@
-// Members asked one by one, when there is no quorum.
+// Queries etcd members one by one when there is no quorum.
 
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
@@ -11,18 +11,18 @@ import type { ObservedEtcd, ObservedMember } from './types.ts';
 
 export interface Survivor {
   readonly machine: string;
-  /** Of its member, hexadecimal. */
+  /** Member ID, hexadecimal. */
   readonly id: string;
-  /** The member that it takes for the leader. */
+  /** The leader, according to this member. */
   readonly leader?: SurvivingMember;
-  /** Its process answers, with or without a quorum. */
+  /** The etcd process responds, with or without a quorum. */
   readonly answers: boolean;
   /** There is a quorum. */
   readonly hasLeader: boolean;
   readonly raftTerm: number;
   /** The last log entry that it has applied. */
   readonly raftIndex: number;
-  /** Members that it knows; empty when it does not run. */
+  /** This member's member list; empty if it is not running. */
   readonly members: readonly SurvivingMember[];
   readonly status?: ObservedMember['status'];
 }
@@ -37,7 +37,7 @@ export interface SurvivingMember {
 const PEER_TIMEOUT_S = 3;
 const TIMEOUT = { timeoutMs: 15_000, allowFailure: true } as const;
 
-/** Asks only the member of this machine. One that does not answer is a value, not an exception. */
+/** Queries only this machine's member. Returns `answers: false` instead of throwing if it is unreachable. */
 export async function readSurvivor(ctx: Context, machine: Machine): Promise<Survivor> {
   const silent = {
     machine: machine.name,
@@ -77,7 +77,7 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
   }
 }
 
-/** A member that has restarted serves no client until it has a quorum, but it tells its peers who the members are. */
+/** A restarted member serves no clients until it has a quorum, but its peer port serves the member list. */
 async function askPeerPort(ctx: Context, machine: Machine): Promise<readonly SurvivingMember[]> {
   const argv = [
     ...['curl', '--silent', '--fail', '--noproxy', '*', '--max-time', String(scaled(PEER_TIMEOUT_S))],
@@ -95,10 +95,7 @@ function toSurviving(id: string, { name = '', peerURLs = [], isLearner = false }
   return { id: toHex(id), name, peerURLs, isLearner };
 }
 
-/**
- * What the members that still answer know of each other, when there is no quorum to ask. Alarms are not known then.
- * undefined: none answers.
- */
+/** etcd's state without a quorum, from the members that still respond; undefined if none does. Alarms are unknown. */
 export async function readSurvivors(ctx: Context, machines: readonly Machine[]): Promise<ObservedEtcd | undefined> {
   const survivors = await Promise.all(machines.map((machine) => readSurvivor(ctx, machine)));
   const [best] = survivors

@@ -19,7 +19,7 @@ export interface ObservedMember {
     readonly raftAppliedIndex?: number;
     /** Revision of the store. */
     readonly revision?: number;
-    /** Size at which it raises NOSPACE; members before 3.6 do not say. */
+    /** Database size at which the member raises NOSPACE. Not reported before etcd 3.6. */
     readonly quotaBytes?: number;
     readonly errors: readonly string[];
   };
@@ -30,7 +30,7 @@ export interface ObservedMember {
 export interface ObservedEtcd {
   readonly members: readonly ObservedMember[];
   readonly alarms: readonly { readonly memberId: string; readonly alarm: string }[];
-  /** Present when members disagree about who is in the cluster. `members` is then the word of one side only. */
+  /** Present when members disagree about the membership. `members` then comes from one side only. */
   readonly split?: readonly Side[];
 }
 

@@ -9,7 +9,7 @@ import type { ClusterInspection } from '../observe/inspect-cluster.ts';
 import { joinedByHand } from '../observe/joined-by-hand.ts';
 import { type Condition, type ConditionResult, expectNone, failed, ok, silent, skipped } from './condition.ts';
 
-/** `lost`: nodes without quorate's help whose pods do not count. */
+/** `lost`: number of unready nodes that were joined by hand. Their pods do not count. */
 function allReady(
   workloads: ObservedKube['workloads'],
   closer: ClusterInspection | undefined,
@@ -29,7 +29,7 @@ function allReady(
 
 const NEEDS_NETWORK = 'needs the pod network';
 
-/** Only DaemonSets of the machines' own network start without a pod network. */
+/** Only DaemonSets on the host network start without a pod network. */
 function canRun(spec: ClusterSpec, { nodes }: ObservedKube, { kind }: ObservedKube['workloads'][number]): boolean {
   return kind === 'DaemonSet' || nodesWithoutNetwork(spec, nodes).length === 0;
 }

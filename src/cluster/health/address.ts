@@ -1,4 +1,4 @@
-// A machine whose address has changed. doctor, plan, up and recover give the advice that is written here.
+// Advice for a machine whose address has changed, shared by doctor, plan, up and recover.
 import { findByName } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
@@ -6,7 +6,7 @@ import { differsIn } from '../../spec/local-differences.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
-/** The addresses that a machine has instead of the one in cluster.yaml; undefined if it has that one. */
+/** The addresses that a machine has instead of its address in cluster.yaml; undefined if that address is present. */
 export function otherAddresses({ endpoint, networking }: ClusterSpec, facts: MachineFacts): string[] | undefined {
   // Without iproute2, which quorate installs, addresses are unknown.
   if (facts.interface !== '' || (facts.addresses.length === 0 && facts.cluster === undefined)) return undefined;
@@ -15,7 +15,7 @@ export function otherAddresses({ endpoint, networking }: ClusterSpec, facts: Mac
   return facts.addresses.filter((address) => address !== endpoint.vip && !isOfPods(address));
 }
 
-/** How a machine of the cluster gets in with the new address that cluster.yaml has for it. */
+/** The command that rejoins a machine at its new address in cluster.yaml. */
 export function rejoin(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation, 'command' | 'does'> {
   const isLast = [controlPlanes(spec), etcdMachines(spec)].some((all) => all.length === 1 && all[0]?.name === name);
   return isLast
@@ -23,7 +23,7 @@ export function rejoin(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation
         command: 'quorate restore latest',
         does: 'restores the newest backup at the new address; later writes are lost',
       }
-    : { command: `quorate machine replace ${name}`, does: 'removes it from the cluster, and joins it again' };
+    : { command: `quorate machine replace ${name}`, does: 'removes the machine from the cluster and joins it again' };
 }
 
 /** For a machine of the cluster that has lost the address in cluster.yaml. */
@@ -38,8 +38,8 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
     const about = { id: 'address-changed', machine: name } as const;
     const former = findByName(kube?.record?.machines, name)?.address ?? address;
     if (former !== address && findByName(kube?.nodes, name) !== undefined) {
-      const found = [`the cluster knows ${name} at ${former}, and cluster.yaml has ${address}`];
-      return [{ ...about, title: `${name} has another address`, found, ...rejoin(spec, machine) }];
+      const found = [`the cluster knows ${name} at ${former}, but cluster.yaml has ${address}`];
+      return [{ ...about, title: `${name} has a new address`, found, ...rejoin(spec, machine) }];
     }
     const facts = machines[name]?.facts;
     const others = facts?.cluster === undefined ? undefined : otherAddresses(spec, facts);
@@ -48,7 +48,7 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
     const repair = differsIn('power', machine)
       ? {
           command: `quorate machine stop ${name} && quorate machine start ${name}`,
-          does: `boots it with its address; or write the new one into cluster.yaml, then: ${rejoin(spec, machine).command}`,
+          does: `reboots the machine with its old address; or write the new address into cluster.yaml, then: ${rejoin(spec, machine).command}`,
         }
       : {
           command: `quorate machine exec ${name} -- ip -brief address`,

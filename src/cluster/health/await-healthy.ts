@@ -23,9 +23,9 @@ import { lacksOnlyDnsCache, servicesUsable } from './service-access.ts';
 
 /** Nodes become Ready and DNS serves within seconds of the last step; a busy host takes many times that. */
 const DEADLINE_MS = 300_000;
-/** The API does not know why a machine stays away, so all machines are looked at this often. */
+/** The API cannot tell why a machine is missing, so all machines are inspected at this interval. */
 const PATIENCE_MS = 15_000;
-/** Without these there is no cluster to speak of, whichever machines are missing. */
+/** Conditions that must hold even while machines are missing. */
 const SERVES = ['etcd-quorum', 'etcd-leader', 'endpoint', 'leases'];
 const PRESENT = PRESENT_CONDITIONS.map(({ id }) => id);
 
@@ -35,16 +35,16 @@ export interface HealthWait {
   readonly condition?: string;
   /** Milliseconds; default: five minutes, plus CILIUM_START_MS with Cilium. */
   readonly deadlineMs?: Timeout;
-  /** How many looks in a row must find it healthy. */
+  /** Consecutive healthy checks that are required. */
   readonly successes?: number;
   /**
    * true: while machines are missing, it is enough that the cluster serves, and nodes need not be Ready while their
    * owner has yet to install the pod network.
    */
   readonly mayMissMachines?: boolean;
-  /** A look that has just been taken, used instead of the first one. */
+  /** A fresh observation to use for the first check. */
   readonly seen?: Observed;
-  /** How the whole cluster is looked at. */
+  /** Observes the whole cluster. */
   readonly look?: (ctx: Context, fleet: Fleet) => Promise<Observed>;
 }
 
@@ -52,15 +52,15 @@ export interface HealthWait {
 export interface Health {
   readonly observed: Observed;
   readonly conditions: readonly CheckedCondition[];
-  /** Those that still keep the cluster from being healthy. */
+  /** The failed conditions that are being waited for. */
   readonly failed: readonly CheckedCondition[];
-  /** Why the wait was in vain: WAIT_TIMED_OUT, or ETCD_MEMBER_LOST, which no waiting mends. */
+  /** Why the wait failed: WAIT_TIMED_OUT, or ETCD_MEMBER_LOST, which waiting cannot fix. */
   readonly problem?: QuorateError;
 }
 
 /**
- * Waits for the health conditions. Looking at all machines costs each of them a tenth of a second of a core, which a
- * starting cluster needs itself, so only the API is asked while it names a condition that fails. Throws ABORTED.
+ * Waits for the health conditions. Inspecting a machine costs 0.1 s of CPU, which a starting cluster needs, so only the
+ * API is polled while it shows a failed condition. Throws ABORTED.
  */
 export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWait = {}): Promise<Health> {
   const { condition = 'the cluster is healthy', successes = 1, look = observe } = options;
@@ -114,7 +114,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   try {
     await waitFor(own, { condition, deadlineMs, successes, intervalMs: 500, isFinal }, probe);
   } catch (error) {
-    // A deadline of the whole command is not an answer.
+    // The timeout of the whole command is not a health result.
     if (!hasCode(error, 'WAIT_TIMED_OUT', 'ETCD_MEMBER_LOST') || ctx.signal.aborted) throw error;
     const last = health ?? (await lookAtAll());
     return last.failed.length === 0 ? last : { ...last, problem: error };
@@ -122,7 +122,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   return health ?? lookAtAll();
 }
 
-/** Nodes try Services only once nothing else fails. `isLate`: also say why pods do not run. */
+/** Services are tested only once nothing else fails. `isLate`: also report why pods do not run. */
 async function judge(
   ctx: Context,
   fleet: Fleet,
@@ -153,7 +153,7 @@ function failing(
   return conditions.filter((one) => isFailed(one) && !(mayMissMachines && isForOwner(spec, one, observed)));
 }
 
-/** The wait also ends when the rest cannot be waited for, such as a machine that is off. That is not `ok: healthy`. */
+/** The wait can end while conditions still fail, such as a stopped machine. That must not be shown as healthy. */
 function truthful(ctx: Context, last: () => Health | undefined): Context {
   const emit: Emit = (code, data) => {
     const failed = last()?.conditions.filter(isFailed) ?? [];
@@ -173,17 +173,17 @@ const isFinal = (error: unknown): boolean => hasCode(error, 'ETCD_MEMBER_LOST');
 const isFailed = ({ state }: CheckedCondition): boolean => state === 'failed';
 
 /**
- * A member that has served must never come back empty under its old identity: it has forgotten votes and entries that
- * the others count on (Raft assumes durable state). Throws ETCD_MEMBER_LOST.
+ * A member must never rejoin empty under its old identity: Raft assumes that its votes and log entries are durable.
+ * Throws ETCD_MEMBER_LOST.
  */
 export function refuseLostMembers(spec: ClusterSpec, observed: Observed): void {
   for (const { name } of etcdMachines(spec)) {
     const { stage, member, facts } = clusterView(spec, observed).machine(name);
     if (stage !== 'lost' || member === undefined) continue;
-    // What is lost is its data, or the whole machine with it.
+    // Without facts, the whole machine is lost, not only its etcd data.
     const verb = facts === undefined ? 'machine replace' : 'etcd member replace';
-    throw new QuorateError('ETCD_MEMBER_LOST', `${name} is a member of etcd (${member.id}), but its data is gone`, {
-      hint: `replace it with a new one: quorate ${verb} ${name}`,
+    throw new QuorateError('ETCD_MEMBER_LOST', `${name} is an etcd member (${member.id}), but its data is gone`, {
+      hint: `replace the member: quorate ${verb} ${name}`,
       data: { machine: name, member: member.id },
     });
   }

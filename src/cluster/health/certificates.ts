@@ -1,6 +1,6 @@
-// The conditions of certificates that will go on working: what `quorate certs check` asks, from a survey of all
-// machines. Pure.
+// The conditions of `quorate certs check`, evaluated on a survey of all machines. Pure.
 
+import { count } from '../../core/terminal/format.ts';
 import type { RenewalState } from '../../node/facts.ts';
 import { leavesOf, localServer } from '../../pki/expected.ts';
 import { trustDigest } from '../../pki/inspect.ts';
@@ -11,21 +11,21 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { KubeconfigFacts } from '../observe/served.ts';
 import { type CheckedCondition, type ConditionResult, expectNone, failed, skipped } from './condition.ts';
 
-/** What was seen on one machine that answers. */
+/** Certificate facts of one reachable machine. */
 export interface SurveyedMachine {
   readonly machine: MachineSpec;
   readonly rows: readonly CertificateRow[];
   readonly missing: readonly MissingCertificate[];
-  /** Every port that presents a certificate, those of certificates in memory too. */
+  /** Every TLS port, including those whose certificate exists only in memory. */
   readonly ports: readonly ServedPort[];
   readonly kubeconfigs: readonly KubeconfigFacts[];
-  /** Programs that read their certificate at their start only: stale ones began before the file was written. */
+  /** Components that load their certificate only at startup. stale: started before the file was written. */
   readonly programs: Readonly<Record<string, 'fresh' | 'stale'>>;
   /** Public certificates by path, PEM. */
   readonly certificates: Readonly<Record<string, string>>;
   /** Hex SHA-256 of files by path. */
   readonly digests: Readonly<Record<string, string>>;
-  /** What its own timer did last. */
+  /** Result of the last run of the machine's renewal timer. */
   readonly renewal?: RenewalState;
 }
 
@@ -51,19 +51,23 @@ type Question = readonly [
 
 const QUESTIONS: readonly Question[] = [
   ['machines', 'all machines answer', machinesAnswer],
-  ['not-ended', 'no certificate has ended', (survey) => problemsOf(survey, ['expired', 'not-yet-valid'], isEnded)],
-  ['not-ending', `none ends within ${RENEW_BELOW_DAYS} days`, (survey) => problemsOf(survey, ['expiring'], isEnding)],
-  ['there', 'every certificate is there', (survey) => problemsOf(survey, ['missing', 'unreadable'])],
+  ['not-ended', 'no certificate has expired', (survey) => problemsOf(survey, ['expired', 'not-yet-valid'], isEnded)],
+  [
+    'not-ending',
+    `no certificate expires within ${RENEW_BELOW_DAYS} days`,
+    (survey) => problemsOf(survey, ['expiring'], isEnding),
+  ],
+  ['there', 'no certificate is missing', (survey) => problemsOf(survey, ['missing', 'unreadable'])],
   [
     'right',
-    'each one is of the right authority, subject and names',
+    'every certificate has the right CA, subject and SANs',
     (survey) => problemsOf(survey, ['wrong-issuer', 'wrong-subject', 'san-missing']),
   ],
-  ['served', 'what is served is what lies on disk', servedIsOnDisk],
-  ['reloaded', 'programs use the certificate that lies on disk', programsAreFresh],
-  ['shared', 'what machines share is the same everywhere', sharedIsEqual],
-  ['kubeconfigs', 'kubeconfigs name the right server and authority', kubeconfigsAreRight],
-  ['renewal', 'the last renewal by a timer did not fail', renewalWorks],
+  ['served', 'every port serves the certificate on disk', servedIsOnDisk],
+  ['reloaded', 'every component has loaded the certificate on disk', programsAreFresh],
+  ['shared', 'shared files are identical on all machines', sharedIsEqual],
+  ['kubeconfigs', 'kubeconfigs have the right server and CA', kubeconfigsAreRight],
+  ['renewal', 'the last automatic renewal did not fail', renewalWorks],
 ];
 
 function machinesAnswer({ machines, silent }: CertificateSurvey): ConditionResult {
@@ -71,10 +75,7 @@ function machinesAnswer({ machines, silent }: CertificateSurvey): ConditionResul
   return expectNone(problems, `${machines.length} of ${machines.length}`);
 }
 
-/**
- * Authorities and what the kubelet renews itself are judged by their dates, the rest by what the cluster file asks
- * for.
- */
+/** CAs and certificates that the kubelet rotates are checked by date only, the others against cluster.yaml. */
 const isJudged = (row: CertificateRow) => row.problems.length > 0;
 const isEnded = (row: CertificateRow) => row.daysLeft < 0 && !isJudged(row);
 const isEnding = (row: CertificateRow) => row.daysLeft >= 0 && row.daysLeft < RENEW_BELOW_DAYS && !isJudged(row);
@@ -92,8 +93,8 @@ function problemsOf(
   const dated = machines
     .flatMap(({ rows }) => rows)
     .filter(isBad)
-    .map(({ machine, name, ends }) => `${name} of ${machine} ends on ${ends.slice(0, 10)}`);
-  return expectNone([...found, ...dated], `${all.length} looked at`);
+    .map(({ machine, name, ends }) => `${name} of ${machine} expires on ${ends.slice(0, 10)}`);
+  return expectNone([...found, ...dated], `${all.length} checked`);
 }
 
 /** `expires in 3 days` is a sentence with the name before it; `not a certificate` needs a verb. */
@@ -106,27 +107,27 @@ function servedIsOnDisk({ machines }: CertificateSurvey): ConditionResult {
   if (ports.length === 0) return skipped('no machine answers');
   const problems = ports.flatMap(({ machine, name, target, path, state }) => {
     if (state === 'silent') return [`${name} of ${machine} does not answer at ${target}`];
-    return state === 'other' ? [`${name} of ${machine} presents another one than ${path}`] : [];
+    return state === 'other' ? [`${name} of ${machine} serves a certificate other than ${path}`] : [];
   });
-  return expectNone(problems, `${ports.length} ports asked`);
+  return expectNone(problems, `${count(ports.length, 'port')} checked`);
 }
 
 function programsAreFresh({ machines }: CertificateSurvey): ConditionResult {
   const all = machines.flatMap(({ machine, programs }) =>
     Object.entries(programs).map(([program, state]) => ({ machine: machine.name, program, state })),
   );
-  if (all.length === 0) return skipped('none runs');
+  if (all.length === 0) return skipped('no component is running');
   const stale = all.filter(({ state }) => state === 'stale');
   return expectNone(
-    stale.map(({ machine, program }) => `${program} of ${machine} began before its kubeconfig was written`),
-    `${all.length} looked at`,
+    stale.map(({ machine, program }) => `${program} of ${machine} started before its kubeconfig was written`),
+    `${all.length} checked`,
   );
 }
 
 function sharedIsEqual({ machines }: CertificateSurvey): ConditionResult {
   const problems = SHARED_PATHS.flatMap((path) => {
     const copies = machines.flatMap(({ machine, digests }) =>
-      // What a worker or load balancer was given is a copy for its own use.
+      // Workers and load balancers get a copy for their own use, which may differ.
       machine.role === 'control-plane' || machine.role === 'etcd'
         ? digests[path] === undefined
           ? []
@@ -148,19 +149,17 @@ function kubeconfigsAreRight({ machines }: CertificateSurvey, spec: ClusterSpec)
       trusted: certificates[certificatePath('ca')],
     })),
   );
-  if (all.length === 0) return skipped('none can be read');
+  if (all.length === 0) return skipped('no kubeconfig can be read');
   const problems = all.flatMap(({ machine, path, server, wanted, authority, trusted }) => [
-    ...(server === wanted ? [] : [`${path} of ${machine} names ${server || 'no server'}, not ${wanted}`]),
+    ...(server === wanted ? [] : [`${path} of ${machine} points to ${server || 'no server'}, not ${wanted}`]),
     ...(authority === '' || trusted === undefined || trustDigest(authority) === trustDigest(trusted)
       ? []
-      : [`${path} of ${machine} trusts another authority than ${certificatePath('ca')}`]),
+      : [`${path} of ${machine} trusts a CA other than ${certificatePath('ca')}`]),
   ]);
-  return expectNone(problems, `${all.length} looked at`);
+  return expectNone(problems, `${all.length} checked`);
 }
 
-/**
- * What talks to the API on behalf of its own machine's control plane asks that machine, everything else the endpoint.
- */
+/** Control plane components use their local API server; every other client uses the endpoint. */
 function serverOf(spec: ClusterSpec, machine: MachineSpec, path: string): string {
   const leaf = leavesOf(spec, machine).find((candidate) => candidate.path === path);
   if (leaf?.server !== undefined) return leaf.server;
@@ -179,7 +178,7 @@ function renewalWorks({ machines }: CertificateSurvey): ConditionResult {
   return expectNone(
     [],
     seen.length === 0
-      ? 'none was due yet'
+      ? 'no renewal was due yet'
       : seen.map(({ name, renewal }) => `${name} ${renewal.lastAttempt}`).join(', '),
   );
 }

@@ -17,9 +17,9 @@ export interface Condition {
   readonly id: string;
   /** Reads after "waiting for": `etcd members agree on the leader`. */
   readonly title: string;
-  /** true: Observed.kube alone can show that it fails, so waiting for it does not need a look at the machines. */
+  /** True if Observed.kube alone can show a failure, so waiting need not inspect the machines. */
   readonly needsKubeOnly?: boolean;
-  /** true: it is about something that has ended. No run can make it hold, so none waits for it. */
+  /** True if the condition is about a past event. No run can fix it, so no run waits for it. */
   readonly isAboutPast?: boolean;
   check(spec: ClusterSpec, observed: Observed): ConditionResult;
 }
@@ -38,7 +38,7 @@ export function silent(error: ErrorData | undefined): ConditionResult {
   return failed(error === undefined ? 'the API does not answer' : (error.message.split('\n')[0] ?? error.message));
 }
 
-/** For a part of the closer look that is absent: a failure if it was tried. */
+/** Result for a missing part of the inspection: failed if the part was tried, otherwise skipped. */
 export function unchecked({ closer }: Observed, part: InspectionPart): ConditionResult {
   const why = closer?.errors?.[part];
   return why === undefined ? skipped('not checked') : failed(`cannot check: ${why}`);
@@ -56,12 +56,12 @@ export function someOf(names: readonly string[]): string {
   return `${names.slice(0, NAMED_MACHINES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-/** What holds on the other machines says nothing about those that were not checked. */
+/** Turns `ok` into `skipped` if some machines were not checked. */
 export function exceptOn(unchecked: readonly string[], result: ConditionResult): ConditionResult {
   return result.state === 'failed' || unchecked.length === 0 ? result : skipped(`not checked on ${someOf(unchecked)}`);
 }
 
-/** For a result from the facts of these machines. The condition `machines` fails for those that are unreachable. */
+/** Skips a result that lacks the facts of a wanted machine. The condition `machines` reports unreachable ones. */
 export function onAllMachines(
   wanted: readonly MachineSpec[],
   { machines }: Observed,

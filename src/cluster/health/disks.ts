@@ -1,4 +1,4 @@
-// Whether every file system that a cluster writes to takes more data.
+// Whether every file system that the cluster writes to has free space.
 import type { Disk, MachineFacts } from '../../node/facts.ts';
 import type { Observed } from '../observe/observed.ts';
 import { type Condition, expectNone, onAllMachines } from './condition.ts';
@@ -22,7 +22,7 @@ export interface FullFileSystem {
   readonly what: string;
 }
 
-/** The file systems of a machine that take no more data, or soon will not. */
+/** The file systems of a machine that are full, nearly full or read-only. */
 export function fullFileSystems({ disks }: MachineFacts): readonly FullFileSystem[] {
   return disks.flatMap((disk): FullFileSystem[] => {
     const { path, otherPaths = [], mountPoint, freeBytes, inodes } = disk;
@@ -65,7 +65,7 @@ export function fullDisks({ machines, kube }: Observed): readonly FullDisk[] {
 
 export const disksHaveRoom: Condition = {
   id: 'disks',
-  title: 'disks have room',
+  title: 'disks have free space',
   check: (spec, observed) => {
     const seen = Object.values(observed.machines).flatMap(({ name, facts }) => (facts ? [{ name, ...facts }] : []));
     const problems = [
@@ -75,6 +75,6 @@ export const disksHaveRoom: Condition = {
     ];
     const least = Math.min(...seen.flatMap(({ disks }) => disks.map(({ freeBytes }) => freeBytes)));
     const room = least < GIB ? `${Math.floor(least / MIB)} MiB` : `${Math.floor(least / GIB)} GiB`;
-    return onAllMachines(spec.machines, observed, expectNone(problems, `${room} at least`));
+    return onAllMachines(spec.machines, observed, expectNone(problems, `at least ${room} free`));
   },
 };

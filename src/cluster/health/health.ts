@@ -1,6 +1,7 @@
-// The conditions of a healthy cluster, from the machines up. The first that fails usually causes those after it.
+// The conditions of a healthy cluster, lowest layer first. The first failure usually causes the later ones.
 
 import { findByName } from '../../core/per-object.ts';
+import { count } from '../../core/terminal/format.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import { driftOn, idleUnitsOn } from '../../node/catalogue.ts';
 import { daysLeftByPath, expiredWords } from '../../pki/inspect.ts';
@@ -45,13 +46,15 @@ export const backupsMade: Condition = {
         failures.map(({ machine, error }) => `${machine}: ${error}`),
         '',
       );
-    // One backup may be missed. The hour covers the delay of each machine and the work itself.
+    // Allows one missed backup. The extra hour covers each machine's delay and the backup itself.
     const limitMs = 2 * cronPeriodMs(spec.etcd.snapshots.schedule) + HOUR_MS;
     const ageMs = newest === undefined ? Number.POSITIVE_INFINITY : takenAtMs - Date.parse(newest.takenAt);
     const seen = (result: ConditionResult) => onAllMachines(controlPlanes(spec), observed, result);
     if (newest !== undefined && ageMs <= limitMs) return seen(ok(`${newest.machine}, ${newest.takenAt}`));
-    if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return seen(skipped('none was due yet'));
-    return failed(newest === undefined ? 'none has ever been made' : `the newest is of ${newest.takenAt}`);
+    if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return seen(skipped('no backup was due yet'));
+    return failed(
+      newest === undefined ? 'no backup has ever been made' : `the newest backup is from ${newest.takenAt}`,
+    );
   },
 };
 
@@ -94,7 +97,7 @@ const unitsRun: Condition = {
     onAllMachines(spec.machines, observed, expectNone(idleUnits(spec, observed), 'on every machine')),
 };
 
-/** `kubelet is failed on w1`: what should run on a machine that answers, and does not, or will not after a reboot. */
+/** Units that should run on a reachable machine but are stopped or disabled: `kubelet is failed on w1`. */
 export function idleUnits(spec: ClusterSpec, { machines }: Observed): readonly string[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
@@ -113,7 +116,7 @@ function describeUnit(machine: string, unit: string, state = 'not installed'): s
 
 const rulesLoaded: Condition = {
   id: 'network-rules',
-  title: 'firewall, Service rules and kernel settings are in force',
+  title: 'firewall, Service rules and kernel settings are applied',
   check: (spec, observed) =>
     onAllMachines(spec.machines, observed, expectNone(notInForce(spec, observed), 'on every machine')),
 };
@@ -144,7 +147,7 @@ const etcdMembers: Condition = {
     if (!observed.etcd) return failed('no etcd member answers');
     const { members, alarms, machine } = clusterView(spec, observed);
     const problems = [
-      ...etcdMachines(spec).flatMap(({ name }) => (machine(name).member ? [] : [`${name} is no member`])),
+      ...etcdMachines(spec).flatMap(({ name }) => (machine(name).member ? [] : [`${name} is not an etcd member`])),
       ...members.flatMap(({ name, isLearner, status }) => [
         ...(status === undefined ? [`${name} does not answer`] : []),
         ...(isLearner ? [`${name} is a learner`] : []),
@@ -152,7 +155,7 @@ const etcdMembers: Condition = {
       ]),
       ...alarms.map(({ alarm, memberId, member }) => `alarm ${alarm} on ${member ?? `member ${memberId}`}`),
     ];
-    return expectNone(problems, `${members.length} members`);
+    return expectNone(problems, count(members.length, 'member'));
   },
 };
 
@@ -162,10 +165,10 @@ const etcdLeader: Condition = {
   check: (spec, observed) => {
     if (!observed.etcd) return failed('no etcd member answers');
     const { members, leader } = clusterView(spec, observed);
-    if (leader === undefined) return failed('no member leads');
+    if (leader === undefined) return failed('etcd has no leader');
     const others = members.filter(({ status, follows }) => status !== undefined && follows !== leader.id);
     const problems = others.map(
-      ({ name, follows }) => `${name} ${follows ? 'follows another one' : 'knows no leader'}`,
+      ({ name, follows }) => `${name} ${follows ? 'follows a different leader' : 'knows no leader'}`,
     );
     return problems.length === 0 ? ok(leader.name) : failed(`${leader.name} leads; ${problems.join(', ')}`);
   },
@@ -188,7 +191,7 @@ const oneVipHolder: Condition = {
   title: 'exactly one machine holds the virtual IP',
   check: (spec, observed) => {
     const [{ endpoint, loadBalancer }, { vipHolders }] = [spec, observed];
-    if (endpoint.vip === undefined || loadBalancer.type === 'external') return skipped('no virtual IP of ours');
+    if (endpoint.vip === undefined || loadBalancer.type === 'external') return skipped('quorate manages no virtual IP');
     if (vipHolders.length === 1)
       return onAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
     return failed(vipHolders.length === 0 ? `no machine holds ${endpoint.vip}` : `${vipHolders.join(' and ')} hold it`);
@@ -208,8 +211,8 @@ const backendsUp: Condition = {
   id: 'backends',
   title: 'every load balancer sees every API server',
   check: (spec, observed) => {
-    if (spec.loadBalancer.type === 'external') return skipped('the load balancer is not ours');
-    if (spec.loadBalancer.type === 'nginx') return skipped('NGINX checks nothing beforehand, so it cannot say');
+    if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');
+    if (spec.loadBalancer.type === 'nginx') return skipped('NGINX has no active health checks');
     const problems = loadBalancers(spec).flatMap(({ name }) => {
       const facts = observed.machines[name]?.facts;
       if (!facts) return [];
@@ -231,7 +234,7 @@ export function freeLeases({ kube, takenAtMs }: Observed): Readonly<Record<strin
   return Object.fromEntries(free);
 }
 
-/** After its holder exits, a lease looks held until it expires, although no program leads. */
+/** After its holder exits, a lease looks held until it expires, although there is no leader. */
 function abandonedLeases({ kube, machines }: Observed): Readonly<Record<string, string>> {
   const abandoned = COMPONENT_LEASES.flatMap((name): [string, string][] => {
     const lease = kube?.leases[name];
@@ -294,7 +297,7 @@ const nodesReady: Condition = {
 const controlPlanePods: Condition = {
   id: 'control-plane-pods',
   needsKubeOnly: true,
-  title: 'the API shows every pod of the control plane as ready',
+  title: 'every control plane pod is ready',
   check: (spec, { kube, kubeError }) => {
     if (!kube) return silent(kubeError);
     // External etcd does not run in pods.
@@ -302,7 +305,7 @@ const controlPlanePods: Condition = {
     const wanted = controlPlanes(spec).flatMap(({ name }) => components.map((component) => `${component}-${name}`));
     const problems = wanted.flatMap((name) => {
       const pod = kube.staticPods[name];
-      if (pod === undefined) return [`${name} is not shown`];
+      if (pod === undefined) return [`${name} is not in the API`];
       return pod.ready ? [] : [`${name} is not ready${pod.waiting === undefined ? '' : ` (${pod.waiting})`}`];
     });
     return expectNone(problems, `${wanted.length} of ${wanted.length}`);
@@ -320,7 +323,7 @@ const certificatesValid: Condition = {
     const all = Object.values(machines).flatMap(({ name, facts }) =>
       daysLeftByPath(facts?.certificates ?? {}, takenAtMs).map(({ path, days }) => ({ name, path, days })),
     );
-    if (all.length === 0) return skipped('none can be read');
+    if (all.length === 0) return skipped('no certificate can be read');
     const soon = all.filter(({ days }) => days < RENEW_BELOW_DAYS).sort((a, b) => a.days - b.days);
     const least = Math.min(...all.map(({ days }) => days));
     const expired = soon.filter(({ days }) => days < 0).length;
@@ -330,10 +333,10 @@ const certificatesValid: Condition = {
         ...(expired === 0 ? [] : [`${expired} of ${all.length} have expired`]),
         ...soon
           .slice(0, SHOWN_CERTIFICATES)
-          .map(({ name, path, days }) => `${path} on ${name}: ${days < 0 ? expiredWords(days) : `${days} days`}`),
+          .map(({ name, path, days }) => `${path} on ${name}: ${days < 0 ? expiredWords(days) : count(days, 'day')}`),
         ...(more > 0 ? [`and ${more} more: quorate certs list`] : []),
       ],
-      `${least} days at least`,
+      `at least ${count(least, 'day')} left`,
     );
     return onAllMachines(spec.machines, observed, result);
   },

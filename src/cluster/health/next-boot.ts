@@ -25,7 +25,7 @@ type Check = (machine: BootingMachine) => readonly BootRisk[];
 
 const commentOut = ({ file, number }: ConfigLine) => ['sed', '-i', '--follow-symlinks', `${number}s/^/#/`, file];
 
-/** Programs read them when they start. */
+/** Components read their files only at startup, so a change takes effect at the next boot. */
 const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = [] } }) => {
   const changed = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine))
     .flatMap(pathsOf)
@@ -37,7 +37,7 @@ const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = 
   );
 };
 
-/** quorate-network.service has the last word at boot, but not when a package upgrade applies all files again. */
+/** quorate-network.service sets sysctls last at boot, but a package upgrade can apply all files again. */
 const overriddenSysctls: Check = ({ spec, machine, boot }) => {
   const last = new Map(
     boot.sysctls.map((line) => {
@@ -98,12 +98,12 @@ const transientMounts: Check = ({ facts, boot }) =>
       ...(isMountedAtBoot(mount, [disk.path], boot) ? [] : [mount]),
     ];
     return lost.map((one) => ({
-      what: `${one.target} is mounted, but not in /etc/fstab: the next boot is without the data of ${data.join(', ')}`,
+      what: `${one.target} is mounted, but not in /etc/fstab: after the next boot, data is missing from ${data.join(', ')}`,
       ...addToFstab(one, originOf(one, boot)),
     }));
   });
 
-/** For a bind mount, the mount that it shows a part of. */
+/** For a bind mount, the mount that contains its source. */
 function originOf(mount: Mount, { mounts }: NextBoot): Mount | undefined {
   const earlier = mounts.slice(0, mounts.indexOf(mount));
   return earlier.find(({ device, root }) => device === mount.device && isWithin(mount.root, root));
@@ -118,7 +118,7 @@ function isMountedAtBoot(mount: Mount, aliases: readonly string[], boot: NextBoo
   return target === '/' || type === 'zfs' || isGiven || [target, ...aliases].some((path) => listed.includes(path));
 }
 
-/** A missing disk does not stop the boot, and one that is there is mounted before services start. */
+/** A missing disk does not stop the boot, and a present disk is mounted before services start. */
 const OPTIONS = 'nofail,x-systemd.before=local-fs.target';
 
 /** Only for disks and bind mounts: others need options that their mount does not show. */
@@ -142,10 +142,10 @@ const pendingMounts: Check = ({ facts, boot }) => {
   return [...boot.fstab.map(({ target }) => target), ...boot.mountUnits]
     .filter((path) => path.startsWith('/') && !isMounted(path) && !isLink(path))
     .filter((path) => data.some((directory) => isWithin(directory, path)))
-    .map((path) => ({ what: `${path} is not mounted, and the next boot mounts it over the data that is there` }));
+    .map((path) => ({ what: `${path} is not mounted, and the next boot mounts it over the existing data` }));
 };
 
-/** Undefined for what is no block device, and for labels that udev escapes. */
+/** Undefined if the source is not a block device, and for labels that udev escapes. */
 function devicePath({ source }: FstabEntry): string | undefined {
   const [, tag, value] = /^(UUID|PARTUUID|LABEL)="?([\w-]+)"?$/.exec(source) ?? [];
   return tag ? `/dev/disk/by-${tag.toLowerCase()}/${value}` : source.startsWith('/dev/') ? source : undefined;
@@ -170,7 +170,7 @@ const stoppedFirewalls: Check = ({ boot }) =>
 
 const RESOLVED = 'systemd-resolved.service';
 
-/** While it runs, the kubelet is configured to read its resolv.conf. */
+/** While systemd-resolved runs, the kubelet is configured to read its resolv.conf. */
 const transientResolver: Check = ({ machine, facts: { units } }) =>
   isNode(machine) && units[RESOLVED]?.active && !units[RESOLVED].enabled
     ? [{ what: `${RESOLVED} is not enabled, and no pod starts without it`, fix: ['systemctl', 'enable', RESOLVED] }]

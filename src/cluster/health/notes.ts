@@ -23,7 +23,7 @@ export function apiNotes({ closer }: Observed): readonly Note[] {
   }));
 }
 
-/** Without its Service, an APIService is what a removed add-on has left. */
+/** An APIService without its Service is a leftover of a removed add-on. */
 function apiFix({ name, reason, service, isOwn }: UnavailableApi): string {
   if (reason === 'ServiceNotFound') return isOwn ? 'quorate up' : `quorate kubectl delete apiservice ${name}`;
   return `quorate kubectl ${service ? `-n ${service.namespace} get pods -o wide` : `describe apiservice ${name}`}`;
@@ -36,7 +36,7 @@ export function bootNotes(spec: ClusterSpec, { machines }: Observed): readonly N
     const { facts, boot } = machines[machine.name] ?? {};
     if (facts?.cluster === undefined || boot === undefined) continue;
     const risks =
-      boot === null ? [{ what: 'cannot check what it will boot with' }] : bootRisks({ spec, machine, facts, boot });
+      boot === null ? [{ what: 'cannot check the boot configuration' }] : bootRisks({ spec, machine, facts, boot });
     for (const risk of risks) {
       const group = found.get(risk.what) ?? { risk, names: [] };
       group.names.push(machine.name);

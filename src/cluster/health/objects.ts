@@ -33,7 +33,7 @@ function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
 /** A deleted DaemonSet, ConfigMap or binding goes unnoticed until it is needed next. */
 export const objectsThere: Condition = {
   id: 'objects',
-  title: 'what quorate applied is in the API',
+  title: 'all objects that quorate applied exist',
   check: (spec, { kube }) => {
     if (kube === undefined) return skipped('not checked');
     const missing = absentFrom(kube, spec);
@@ -47,10 +47,10 @@ export const objectsThere: Condition = {
 /** Webhooks, policies and quotas can reject the pods that the control plane itself needs. */
 export const podsAdmitted: Condition = {
   id: 'admission',
-  title: 'the API lets new pods into kube-system',
+  title: 'the API admits new pods to kube-system',
   check: (_spec, observed) => {
     const { closer } = observed;
     if (closer?.refusal === undefined) return unchecked(observed, 'refusal');
-    return closer.refusal === null ? ok('tried without creating one') : failed(closer.refusal.reason);
+    return closer.refusal === null ? ok('checked with a dry run') : failed(closer.refusal.reason);
   },
 };

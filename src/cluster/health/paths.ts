@@ -1,4 +1,5 @@
-// Whether nodes reach each other. Skipped without a closer look.
+// Whether nodes reach each other. Skipped unless the cluster was inspected (inspectCluster).
+import { count } from '../../core/terminal/format.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { VXLAN_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
@@ -8,7 +9,7 @@ import { type Condition, exceptOn, expectNone, skipped, someOf, unchecked } from
 /** A machine that is cut off, and the connections that failed because of it. */
 export interface CutOff {
   readonly machine: string;
-  /** The only machine that it does not reach: the trouble may be at either end. */
+  /** Set if only one peer is unreachable: the fault may be at either end. */
   readonly other?: string;
   readonly silent: readonly DialledPath[];
 }
@@ -20,8 +21,8 @@ const concerns =
     from === machine || to === machine;
 
 /**
- * The fewest machines that explain all failed connections. Of the two ends it is the one with more failures: a node
- * behind a firewall reaches no other node, while the others still reach each other.
+ * The fewest machines that explain all failed connections. The end with more failures is blamed: a node behind a
+ * firewall reaches no other node, while the others still reach each other.
  */
 export function cutOffMachines(paths: readonly DialledPath[]): readonly CutOff[] {
   const found: CutOff[] = [];
@@ -40,7 +41,7 @@ export function cutOffMachines(paths: readonly DialledPath[]): readonly CutOff[]
   return found;
 }
 
-/** A kubelet or a machine that forwards nothing is at one end for certain. */
+/** Blames a single machine if its kubelet is unreachable or it forwards nothing; otherwise it may be either end. */
 function cutOff(machine: string, silent: readonly DialledPath[]): CutOff {
   const others = othersOf(machine, silent);
   const isBetween = silent.every(({ what }) => what !== 'kubelet') && silent.some(({ answer }) => answer === 'silent');
@@ -61,7 +62,7 @@ export interface Explanation {
   readonly command: string;
 }
 
-/** By the first failure whose cause is known; without one, a firewall is the likely cause. */
+/** Uses the first failure with a known cause. If there is none, a firewall is the likely cause. */
 export function explain(spec: ClusterSpec, { machine, other, silent }: CutOff): Explanation {
   const known = silent.find(({ cause }) => cause !== undefined && cause !== 'blocked');
   const { cause = 'blocked', at = machine } = known ?? {};
@@ -72,31 +73,31 @@ export function explain(spec: ClusterSpec, { machine, other, silent }: CutOff): 
     case 'agent':
       return {
         why: `${cni} does not run on ${at}`,
-        does: 'shows the state of its pod',
+        does: 'shows the state of the network agent pod',
         command: `quorate kubectl get pod ${pods} -o wide`,
       };
     case 'entry':
       return {
-        why: `${cni} has not set up the way to them on ${at}`,
-        does: `restarts ${cni} on ${at}, which sets up the way to all nodes; running pods are not affected`,
+        why: `${cni} has not set up routes to those pods on ${at}`,
+        does: `restarts ${cni} on ${at}, which sets up routes to all nodes; running pods are not affected`,
         command: `quorate kubectl delete pod ${pods}`,
       };
     case 'size':
       return {
         why: 'large packets are lost',
-        does: 'shows the MTU of its network devices, which is larger than the network allows',
+        does: 'shows the MTU of the network interfaces; it is larger than the network allows',
         command: `quorate machine exec ${at} -- ip link show`,
       };
     case 'blocked':
       return {
         why:
           cilium?.routing === 'native'
-            ? "the machines' network does not route packets of pods"
+            ? "the machines' network does not route pod traffic"
             : `UDP port ${VXLAN_PORT} is blocked`,
         does:
           other === undefined
             ? 'shows the firewall of the machine; the runbook has the ports that have to be open'
-            : `shows the firewall of ${machine}; check the one of ${other} as well`,
+            : `shows the firewall of ${machine}; check the firewall of ${other} as well`,
         command: `quorate machine exec ${machine} -- nft list ruleset`,
       };
   }
@@ -112,7 +113,7 @@ function reached(
   kinds: readonly DialledPath['what'][],
   about: Pick<Condition, 'id' | 'title'>,
   say: (found: CutOff, spec: ClusterSpec) => string,
-  count: (paths: readonly DialledPath[]) => string,
+  summarize: (paths: readonly DialledPath[]) => string,
 ): Condition {
   return {
     ...about,
@@ -128,7 +129,7 @@ function reached(
       });
       const ready = new Set(readyNodes(spec, observed));
       const others = spec.machines.flatMap((machine) => (isNode(machine) && !ready.has(machine) ? machine.name : []));
-      return exceptOn(others, expectNone([...problems, ...notTried(dialled)], count(dialled)));
+      return exceptOn(others, expectNone([...problems, ...notTried(dialled)], summarize(dialled)));
     },
   };
 }
@@ -141,9 +142,9 @@ export const kubeletsReached: Condition = reached(
     const others = othersOf(machine, silent).join(', ');
     return silent.every(({ from }) => from === machine)
       ? `${machine} does not reach port 10250 of ${others}`
-      : `port 10250 of ${machine} is silent to ${others}`;
+      : `port 10250 of ${machine} is unreachable from ${others}`;
   },
-  (paths) => `${paths.length} connections`,
+  (paths) => count(paths.length, 'connection'),
 );
 
 /** What Services and DNS need. */
@@ -154,7 +155,7 @@ export const podsReached: Condition = reached(
     const { machine, other, silent } = found;
     const others = othersOf(machine, silent).join(', ');
     if (silent.every(({ answer }) => answer === 'pods-only'))
-      return `${machine} is cut off from pods on ${others} (its pods are, the machine itself is not)`;
+      return `${machine} is cut off from pods on ${others} (only its pods are affected, not the machine itself)`;
     const what =
       other === undefined
         ? `${machine} is cut off from pods on ${others}`
@@ -169,9 +170,9 @@ export const podsReached: Condition = reached(
 /** `10 pairs of nodes`, `612 of 4950 pairs of nodes, others each time`. */
 function countPairs(paths: readonly DialledPath[]): string {
   const tunnels = paths.filter(({ what }) => what === 'tunnel');
-  if (tunnels.length === 0) return `${paths.length} connections`;
+  if (tunnels.length === 0) return count(paths.length, 'connection');
   const nodes = new Set(tunnels.flatMap(({ from, to }) => [from, to])).size;
   const tried = new Set(tunnels.map(({ from, to }) => [from, to].sort().join(' '))).size;
   const all = (nodes * (nodes - 1)) / 2;
-  return tried === all ? `all ${all} pairs of nodes` : `${tried} of ${all} pairs of nodes, others each time`;
+  return tried === all ? `all ${count(all, 'pair')} of nodes` : `${tried} of ${all} pairs of nodes, sampled at random`;
 }

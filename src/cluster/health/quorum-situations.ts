@@ -7,7 +7,7 @@ import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView, standInHolder } from '../view.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
-/** Gives up a side only if that side provably has none of the cluster's data. */
+/** Suggests discarding a side only if that side provably has none of the cluster's data. */
 export const splitEtcd: SituationRule = (_spec, observed) => {
   const sides = splitOf(observed);
   if (sides === undefined) return [];
@@ -15,7 +15,7 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
   const does =
     empty === undefined
       ? 'stops the side that you name and moves its data aside; both sides may have writes that the other lacks, so compare them first'
-      : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is only not mounted, mount it and reboot instead`;
+      : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is just not mounted, mount it and reboot instead`;
   const command = `quorate recover split --discard ${empty?.join(',') ?? 'MACHINES'}`;
   return [{ id: 'etcd-split', title: splitTitle(sides), found: sides.map(describeSide), does, command }];
 };
@@ -31,15 +31,15 @@ export const unfinishedRecovery: SituationRule = (spec, observed) => {
   return [
     {
       id: 'quorum-recovery-unfinished',
-      title: 'a recovery of the quorum was ended half-way',
-      found: [`${name} has stand-ins of etcd members in ${STAND_IN_DIR}`],
-      does: 'continues where it ended',
+      title: 'a quorum recovery was interrupted',
+      found: [`${name} has stand-in etcd members in ${STAND_IN_DIR}`],
+      does: 'resumes the recovery',
       command: `quorate recover quorum --survivor ${name} --lost ${lost.join(',')}`,
     },
   ];
 };
 
-/** No member leads: are machines off, is their data gone, or do too few have any? */
+/** etcd has no leader: machines are off, their data is gone, or too few of them have data. */
 export const lostQuorum: SituationRule = (spec, observed) => {
   const carriers = etcdMachines(spec);
   const needed = quorum(carriers.length);
@@ -66,7 +66,7 @@ export const lostQuorum: SituationRule = (spec, observed) => {
       id: 'etcd-silent',
       title: 'etcd does not answer, although its machines have data',
       found,
-      does: 'starts what does not run, and says what keeps it from running',
+      does: 'starts stopped services, and reports why any of them fails',
       command: 'quorate up',
     },
   ];
@@ -81,7 +81,7 @@ function someOff(names: readonly string[], found: readonly string[]): Situation 
     id: 'quorum-lost-machines-down',
     title: `the quorum is lost because ${names.length === 1 ? 'a machine is' : 'machines are'} switched off`,
     found,
-    does: 'boots them; etcd goes on by itself as soon as a majority is back, and nothing is lost',
+    does: 'boots the machines; etcd recovers as soon as a majority is back, and no data is lost',
     command: `quorate machine start ${names.join(' ')}`,
   };
 }
@@ -108,7 +108,7 @@ function allOff(found: readonly string[]): Situation {
     id: 'quorum-lost-machines-down',
     title: 'all machines are switched off',
     found,
-    does: 'boots all of them, with the data that they had',
+    does: 'boots all machines with their existing data',
     command: 'quorate machine start',
   };
 }
@@ -122,12 +122,12 @@ function forGood(
   const wait =
     silent.length === 0
       ? ''
-      : ` As long as ${silent.map(({ name }) => name).join(' or ')} may come back with its data, bring it back instead: then nothing has to be done.`;
+      : ` As long as ${silent.map(({ name }) => name).join(' or ')} may come back with its data, bring it back instead: then no recovery is needed.`;
   return {
     id: 'quorum-lost-for-good',
-    title: 'the quorum is lost, and what is left is no majority',
+    title: 'the quorum is lost, and the remaining members are not a majority',
     found,
-    does: `ONLY if ${lost.join(' and ')} will never come back with data: ends what is left of them, makes the survivor a cluster of its own with every write on its disk, and lets new members join.${wait}`,
+    does: `ONLY if ${lost.join(' and ')} will never come back with data: stops what is left of the lost members, makes the survivor a single-member cluster with every write on its disk, and joins new members.${wait}`,
     command: `quorate recover quorum --survivor ${survivor} --lost ${lost.join(',')}`,
   };
 }
@@ -136,9 +136,9 @@ function forGood(
 export function totalLoss(found: readonly string[]): Situation {
   return {
     id: 'all-control-planes-lost',
-    title: 'no machine has any data of etcd left',
+    title: 'no machine has any etcd data left',
     found,
-    does: 'restores the newest backup on the machines of cluster.yaml, new or old; what was written after it is gone. If a disk for /var/lib/etcd is only not mounted, mount it instead',
+    does: 'restores the newest backup on the machines of cluster.yaml, new or old; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead',
     command: 'quorate restore latest',
   };
 }
@@ -148,6 +148,6 @@ function stateOf(observed: Observed, { name }: MachineSpec, answering: readonly 
   if (seen?.state === 'absent') return 'does not exist';
   if (seen?.state === 'stopped') return 'is switched off';
   if (seen?.facts === undefined) return 'is unreachable';
-  if (!seen.facts.hasEtcdData) return 'has no data of etcd';
+  if (!seen.facts.hasEtcdData) return 'has no etcd data';
   return answering.includes(name) ? 'its member answers, without a leader' : 'has data; its member does not answer';
 }

@@ -5,13 +5,13 @@ import { hasWorked, type NodeAccess, type ServiceAttempt } from '../observe/serv
 import type { PolicyReach } from '../policies/reach.ts';
 import { type Condition, exceptOn, expectNone, someOf, unchecked } from './condition.ts';
 
-/** undecided: the node has no origin from which a failure would mean anything. */
+/** undecided: the node has no source (pod or machine) from which a failure would be conclusive. */
 type Verdict =
   | { readonly state: 'ok'; readonly origin: ServiceAttempt['origin'] }
   | { readonly state: 'undecided' }
   | { readonly state: 'failed'; readonly attempt?: ServiceAttempt; readonly isPodsOnly?: boolean };
 
-/** Pods decide where a node has some: a machine that forwards nothing for them still reaches Services itself. */
+/** Pods decide if the node has any: a machine that does not forward pod traffic still reaches Services itself. */
 function judge({ attempts }: NodeAccess, policies: PolicyReach | undefined): Verdict {
   if (attempts.length === 0) return { state: 'failed' };
   // A machine without a default route, or a pod whose network is being set up.
@@ -31,7 +31,7 @@ function verdictsOf({ closer }: Observed): readonly (NodeAccess & { readonly ver
   return nodes.map((node) => ({ ...node, verdict: judge(node, policies) }));
 }
 
-/** What fails, and the next command for the first of the nodes where it does. */
+/** What fails, and the next command to run for the first affected node. */
 function explain(
   { networking }: ClusterSpec,
   attempt: ServiceAttempt,

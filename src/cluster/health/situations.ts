@@ -30,11 +30,11 @@ export interface Situation {
   readonly does: string;
   /** With the names of this cluster. */
   readonly command: string;
-  /** The one machine that it is about. */
+  /** Set if the situation concerns a single machine. */
   readonly machine?: string;
 }
 
-/** Every situation there is, the gravest first. */
+/** All situations, the most serious first. */
 export type SituationId =
   | 'quorum-recovery-unfinished'
   | 'etcd-split'
@@ -63,8 +63,8 @@ export type SituationId =
 export type SituationRule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
 
 /**
- * Everything that has happened and has a fix, the gravest first. `known`: causes that other checks have found. A cause
- * on a machine hides its symptoms there, whose fixes would not help.
+ * All current situations, the most serious first. `known`: causes that other checks have found. A cause on a machine
+ * hides its symptoms there, whose fixes would not help.
  */
 export function situationsOf(
   spec: ClusterSpec,
@@ -79,7 +79,7 @@ export function situationsOf(
   const causes = [...apply([changedAddresses, expiredCertificates, fullMachines]), ...known];
   if (leader === undefined) {
     const lost = lostQuorum(spec, observed);
-    // Starting members does not help when the reason for their silence is known.
+    // Starting members does not help if a known cause keeps them down.
     return causes.length > 0 && lost.every(({ id }) => id === 'etcd-silent') ? causes : [...lost, ...causes];
   }
   const rules = [
@@ -116,13 +116,13 @@ const lostMembers: SituationRule = (spec, observed) =>
     const isStopped =
       idleUnitsOn(spec, machine, facts).length > 0 ||
       (machine.role === 'control-plane' && facts.files[ETCD_MANIFEST] === undefined);
-    // `up` starts it with the data that it has, or for the first time.
+    // `up` starts the member, with its existing data or for the first time.
     if (!isCorrupt && !isEmpty && (isStopped || !facts.hasEtcdData)) return [stoppedMember(machine.name)];
     const sinceMs =
       facts.units[machine.role === 'etcd' ? 'quorate-network.service' : 'kubelet.service']?.activeSinceMs ?? 0;
     if (!isCorrupt && !isEmpty && observed.takenAtMs - sinceMs < scaled(START_MS)) return [];
     const why = isCorrupt
-      ? 'has other data than the others (alarm CORRUPT)'
+      ? 'has data that differs from the other members (alarm CORRUPT)'
       : isEmpty
         ? 'has lost its data'
         : 'does not answer, although its machine does';
@@ -131,7 +131,7 @@ const lostMembers: SituationRule = (spec, observed) =>
         id: 'etcd-member-lost',
         title: `the etcd member of ${machine.name} is lost`,
         found: [`member ${member.id} of ${machine.name} ${why}`],
-        does: `takes it out of etcd if the others keep their quorum, and lets a new one join on the same machine${isEmpty ? '. If its disk is only not mounted, mount it instead' : ''}`,
+        does: `removes the member if the others keep their quorum, and joins a new member on the same machine${isEmpty ? '. If its disk is just not mounted, mount it instead' : ''}`,
         command: `quorate etcd member replace ${machine.name}`,
         machine: machine.name,
       },
@@ -142,8 +142,8 @@ function stoppedMember(name: string): Situation {
   return {
     id: 'etcd-member-lost',
     title: `the etcd member of ${name} is stopped`,
-    found: [`nothing on ${name} starts it`],
-    does: 'starts it',
+    found: [`nothing on ${name} starts etcd`],
+    does: 'starts the member',
     command: 'quorate up',
     machine: name,
   };
@@ -157,9 +157,9 @@ const removedMembers: SituationRule = (spec, observed) =>
     return [
       {
         id: 'etcd-member-lost',
-        title: `${machine.name} is not a member of etcd`,
-        found: [`${machine.name} has data of etcd, and the members do not know it: it was removed`],
-        does: 'sets its old data aside and lets it join as a new member',
+        title: `${machine.name} is not an etcd member`,
+        found: [`${machine.name} has etcd data, but was removed from the member list`],
+        does: 'moves the old data aside and joins the machine as a new member',
         command: 'quorate up',
       },
     ];
@@ -173,10 +173,10 @@ const stuckLearners: SituationRule = (spec, observed) =>
       return {
         id: 'etcd-stuck-learner',
         title: `${who} is a learner that has not been promoted`,
-        found: [`member ${member.id} (${member.peerURLs.join(', ')}) takes part and has no vote`],
+        found: [`member ${member.id} (${member.peerURLs.join(', ')}) replicates data but has no vote`],
         does: machine
-          ? 'takes it out and lets a new one join on the same machine; a run that is under way promotes it by itself'
-          : 'takes it out: no machine of cluster.yaml is behind it',
+          ? 'removes the learner and joins a new member on the same machine; a run in progress promotes the learner by itself'
+          : 'removes the learner: it belongs to no machine in cluster.yaml',
         command: machine ? `quorate etcd member replace ${machine.name}` : `quorate etcd member remove ${member.id}`,
       };
     });
@@ -189,7 +189,7 @@ const noSpace: SituationRule = (spec, observed) => {
       id: 'etcd-nospace',
       title: 'etcd has run out of space and refuses writes',
       found: full.map(({ memberId, member }) => `alarm NOSPACE on ${member ?? memberId}`),
-      does: 'compacts, defragments one member at a time, takes the alarm back and tries a write',
+      does: 'compacts, defragments one member at a time, disarms the alarm and tests a write',
       command: 'quorate etcd alarms clear',
     },
   ];
@@ -211,11 +211,11 @@ const lostPlanes: SituationRule = (spec, observed) =>
     return [
       {
         id: 'control-plane-lost',
-        title: `${role === 'etcd' ? 'the etcd machine' : 'control plane'} ${name} is down; the others serve`,
+        title: `${role === 'etcd' ? 'the etcd machine' : 'control plane'} ${name} is down; the others are serving`,
         found,
         does: isOff
-          ? `boots it; should its disk be lost: quorate machine replace ${name}`
-          : `takes it out of the cluster and makes a new one under its name; ${UNLESS}`,
+          ? `boots the machine; if its disk is lost: quorate machine replace ${name}`
+          : `removes the machine from the cluster and creates a new one with the same name; ${UNLESS}`,
         command: isOff ? `quorate machine start ${name}` : `quorate machine replace ${name}`,
       },
     ];
@@ -235,11 +235,16 @@ const lostOthers: SituationRule = (spec, observed) => {
       } as const;
       if (state === 'stopped')
         return [
-          { ...about, found: [`${name} is switched off`], does: 'boots it', command: `quorate machine start ${name}` },
+          {
+            ...about,
+            found: [`${name} is switched off`],
+            does: 'boots the machine',
+            command: `quorate machine start ${name}`,
+          },
         ];
       if (state === 'absent')
-        return [{ ...about, found: [`${name} does not exist`], does: 'makes it again', command: 'quorate up' }];
-      const does = `makes a new one under its name; ${UNLESS}`;
+        return [{ ...about, found: [`${name} does not exist`], does: 'recreates the machine', command: 'quorate up' }];
+      const does = `creates a new machine with the same name; ${UNLESS}`;
       return [{ ...about, found: [`${name} does not answer`], does, command: `quorate machine replace ${name}` }];
     });
 };

@@ -24,7 +24,7 @@ import type { Situation } from './situations.ts';
 
 type Rule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
 
-/** Authorities are replaced, not renewed. */
+/** CAs are replaced, not renewed. */
 const AUTHORITY = /(^|\/)(front-proxy-)?ca\.crt$/;
 /** Files to name for each machine; the rest are counted. */
 const SHOWN = 3;
@@ -40,11 +40,11 @@ export const expiredCertificates: Rule = (_spec, { machines, takenAtMs }) => {
   return [
     {
       id: 'certificates-expired',
-      title: isAuthority ? 'a certificate authority has expired' : 'certificates have expired',
+      title: isAuthority ? 'a CA certificate has expired' : 'certificates have expired',
       found: expired.map(({ name, paths }) => `${name}: ${paths.slice(0, SHOWN).join(', ')}${more(paths.length)}`),
       does: isAuthority
-        ? 'replaces the authorities, and with them everything that they have issued'
-        : 'issues them again, machine after machine, kubelets included',
+        ? 'replaces the CAs and every certificate that they issued'
+        : 'renews the certificates one machine at a time, including those of kubelets',
       command: isAuthority ? 'quorate certs rotate-ca' : 'quorate certs renew',
     },
   ];
@@ -58,7 +58,7 @@ export const fullMachines: Rule = (_spec, observed) =>
   fullDisks(observed).map(({ machine, cause, found, directory }) => {
     const [about, exec] = [{ id: 'disk-nearly-full', found, machine } as const, `quorate machine exec ${machine} --`];
     if (cause === 'read-only') {
-      const does = "shows the disk's errors; the runbook says how to go on";
+      const does = "shows the disk's errors; the runbook has the next steps";
       return {
         ...about,
         title: `a disk of ${machine} is read-only`,
@@ -69,14 +69,14 @@ export const fullMachines: Rule = (_spec, observed) =>
     return {
       ...about,
       title: `the disk of ${machine} is full`,
-      does: 'shows what takes the space; the runbook says what may go',
+      does: 'shows what uses the space; the runbook lists what is safe to delete',
       command: `${exec} du ${cause === 'inodes' ? '-x --inodes' : '-xh'} --max-depth=3 ${shellQuote(directory)}`,
     };
   });
 
 /**
- * Without the binding system:public-info-viewer, load balancers may not ask /readyz. An API server makes
- * its default bindings again when it starts (k8s.io/kubernetes pkg/registry/rbac/rest/storage_rbac.go).
+ * Without the binding system:public-info-viewer, load balancers may not read /readyz. An API server recreates its
+ * default bindings at startup (k8s.io/kubernetes pkg/registry/rbac/rest/storage_rbac.go).
  */
 export const closedProbes: Rule = (_spec, { apiServers }) => {
   const [first] = apiServers;
@@ -84,15 +84,15 @@ export const closedProbes: Rule = (_spec, { apiServers }) => {
   return [
     {
       id: 'api-server-trouble',
-      title: 'API servers do not say whether they are ready',
-      found: ['they forbid it: the binding system:public-info-viewer was changed or deleted'],
-      does: 'restarts one API server, which makes its default bindings again',
+      title: 'API servers reject readiness checks',
+      found: ['/readyz returns HTTP 403: the ClusterRoleBinding system:public-info-viewer was changed or deleted'],
+      does: 'restarts one API server, which recreates the default bindings',
       command: `quorate machine exec ${first.machine} -- pkill -x kube-apiserver`,
     },
   ];
 };
 
-/** A component that crashes, or whose rights were removed. */
+/** A component that crashes, or whose RBAC permissions were removed. */
 export const idleComponents: Rule = (_spec, observed) => {
   const [first] = observed.kube === undefined ? [] : Object.entries(freeLeases(observed));
   const server = observed.apiServers.find(({ ready }) => ready);
@@ -101,9 +101,9 @@ export const idleComponents: Rule = (_spec, observed) => {
   return [
     {
       id: 'no-leader-elected',
-      title: `no ${component} leads`,
+      title: `${component} has no leader`,
       found: [found],
-      does: 'shows what keeps it from leading; rights that were deleted come back when an API server restarts',
+      does: 'shows why leader election fails; deleted RBAC permissions are restored when an API server restarts',
       command: `quorate machine logs ${server.machine} --component ${component}`,
     },
   ];
@@ -149,7 +149,7 @@ function newGuests(spec: ClusterSpec, observed: Observed): readonly string[] {
 }
 
 /** For people who removed the taints on purpose. */
-const KEEP_OPEN = '; to let workloads stay there, write allowSchedulingOnControlPlanes: true into cluster.yaml';
+const KEEP_OPEN = '; to keep workloads on control planes, write allowSchedulingOnControlPlanes: true into cluster.yaml';
 
 /** What `quorate up` restores. Not checked while the cluster is being built. */
 export const drift: Rule = (spec, observed) => {
@@ -172,20 +172,20 @@ export const drift: Rule = (spec, observed) => {
   const situations: readonly (readonly [title: string, found: readonly string[], does: string])[] = [
     [
       'nodes are missing in Kubernetes',
-      gone.map(({ name }) => `${name} runs, and its node was deleted`),
-      'registers them again, and replaces pods that lost their addresses',
+      gone.map(({ name }) => `${name} is running, but its Node was deleted`),
+      'registers the nodes again, and replaces pods that lost their addresses',
     ],
     [
       'services do not run',
       idleUnits(spec, observed),
-      'enables and starts them, and says what keeps them from running',
+      'enables and starts the services, and reports why any of them fails',
     ],
-    ['network rules or kernel settings are not in force', notInForce(spec, observed), 'loads them again'],
+    ['network rules or kernel settings are not applied', notInForce(spec, observed), 'loads them again'],
     ['objects of the cluster were deleted', missingObjects(spec, observed), 'applies them again'],
     [
       'nodes do not have the labels or taints of their role',
       marks,
-      `sets them right; pods that do not tolerate a taint move elsewhere first${isOpened ? KEEP_OPEN : ''}`,
+      `restores the labels and taints; pods that do not tolerate a taint are evicted first${isOpened ? KEEP_OPEN : ''}`,
     ],
     [
       'nodes joined by hand',
@@ -195,7 +195,7 @@ export const drift: Rule = (spec, observed) => {
     [
       'a change was interrupted',
       cordoned.map((name) => `${name} is still cordoned`),
-      'goes on with it, and lets pods onto the node again',
+      'resumes the change and uncordons the node',
     ],
   ];
   return situations
@@ -203,7 +203,7 @@ export const drift: Rule = (spec, observed) => {
     .map(([title, found, does]) => ({ id: 'changed-by-hand', title, found, does, command: 'quorate up' }));
 };
 
-/** With cni none, until its owner has installed one. */
+/** Applies with `cni: none` until the owner installs a pod network. */
 export const noPodNetwork: Rule = (spec, { kube }) => {
   const nodes = nodesWithoutNetwork(spec, kube?.nodes);
   if (nodes.length === 0) return [];
@@ -249,19 +249,17 @@ export const brokenAddons: Rule = (spec, observed) => {
         {
           ...about,
           found: [...about.found, `${edited} was changed by hand`],
-          does: `goes back to what quorate ships; to keep your own version, correct it: ${own}`,
+          does: `restores the version that quorate ships; to keep your own version, correct it: ${own}`,
           command: `quorate kubectl -n ${namespace} delete ${edited} && quorate up`,
         },
       ];
     }
     if (trouble.reason.includes('were unschedulable') && cordoned.length > 0)
-      return [
-        { ...about, does: 'lets pods onto these nodes again', command: `quorate node uncordon ${cordoned.join(' ')}` },
-      ];
+      return [{ ...about, does: 'uncordons these nodes', command: `quorate node uncordon ${cordoned.join(' ')}` }];
     return [
       {
         ...about,
-        does: 'shows what its pods have been through',
+        does: 'shows the status and events of the workload',
         command: `quorate kubectl -n ${namespace} describe ${kind.toLowerCase()} ${name}`,
       },
     ];

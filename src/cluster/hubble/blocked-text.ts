@@ -1,20 +1,20 @@
-// Blocked connections for people. The dashboard's page uses this file too, so it imports nothing.
+// Describes blocked connections. The dashboard's page uses this file too, so it imports nothing.
 
 export type FlowSide = 'ingress' | 'egress';
 
-/** A connection that does not come about, however often it is tried. Only what people need to find the cause. */
+/** A connection that is blocked on every attempt, with the details needed to find the cause. */
 export interface Blocked {
   /** `shop/web`, a DNS name, an address, or `host`. */
   readonly from: string;
   readonly to: string;
   /** `8080/TCP` */
   readonly port: string;
-  /** Where a policy stops it: as it leaves its pod, or as it reaches the other one. Absent for other reasons. */
+  /** Where a policy drops the packet: at the source pod or the destination pod. Absent for other drops. */
   readonly side?: FlowSide;
-  /** denied: these policies forbid it. closed: these policies allow others only. dropped: it has another reason. */
+  /** denied: `policies` deny it. closed: `policies` allow only other traffic. dropped: see `reason`. */
   readonly why: 'denied' | 'closed' | 'dropped';
   readonly policies: readonly string[];
-  /** Cilium's words for another reason. */
+  /** Cilium's drop reason, if no policy is the cause. */
   readonly reason?: string;
   readonly nodes: readonly string[];
   /** Packets in each of the last minutes, the newest last. */
@@ -32,5 +32,5 @@ export function whyBlocked({ why, side, policies, reason, from, to }: Blocked): 
   if (why === 'dropped') return reason || 'no reason is known';
   if (why === 'denied') return `denied by ${names}`;
   if (policies.length > 0) return `not allowed by ${names}`;
-  return side === 'ingress' ? `no policy lets it into ${to}` : `no policy lets it out of ${from}`;
+  return side === 'ingress' ? `no policy allows ingress to ${to}` : `no policy allows egress from ${from}`;
 }

@@ -6,8 +6,8 @@ import { type FlowEndpoint, type FlowPolicy, type FlowRecord, parseRecord } from
 import type { ClosingPolicy } from './isolation.ts';
 
 /**
- * Filters of `hubble observe`. A policy that stops a packet gives two events: the verdict, which names the policy, and
- * the drop, which does not. Every pod asks for IPv6 routers, which clusters do not have.
+ * Filters of `hubble observe`. A policy drop gives two events: the verdict, which names the policy, and the drop, which
+ * does not. Also hides the IPv6 router solicitations that every pod sends.
  */
 export const BLOCKED_FILTERS: readonly string[] = [
   ...['--verdict', 'DROPPED'],
@@ -41,7 +41,7 @@ export const BLOCKED_FIELDS: readonly string[] = [
 
 export const MINUTES = 10;
 const MINUTE_MS = 60_000;
-/** A scan of all ports would fill the memory. The oldest ones make room. */
+/** A port scan would fill the memory, so the oldest rows are evicted. */
 const MAX_ROWS = 500;
 
 interface Row {
@@ -53,7 +53,7 @@ interface Row {
 }
 
 export class BlockedConnections {
-  /** Those with the newest packets last. */
+  /** Ordered by latest packet, the newest last. */
   #rows = new Map<string, Row>();
 
   /** `line`: as `hubble observe -o json` prints it. */
@@ -96,7 +96,7 @@ function endsOf({ flow }: FlowRecord): readonly [from: string, to: string] {
   ];
 }
 
-/** Pods by their workload, because names of pods change. */
+/** Names pods by their workload, because pod names change. */
 function nameOf(endpoint: FlowEndpoint = {}, names: readonly string[] = [], address = ''): string {
   const { namespace, pod_name: pod, workloads = [], labels = [] } = endpoint;
   if (namespace !== undefined && pod !== undefined) return `${namespace}/${workloads[0]?.name ?? pod}`;
@@ -116,7 +116,7 @@ function causeOf(
   { flow }: FlowRecord,
   policies: readonly ClosingPolicy[],
 ): Pick<Blocked, 'side' | 'why' | 'policies' | 'reason'> {
-  if (flow?.Type === 'L7') return { why: 'dropped', policies: [], reason: 'refused by a rule about HTTP or DNS' };
+  if (flow?.Type === 'L7') return { why: 'dropped', policies: [], reason: 'denied by an HTTP or DNS rule' };
   const reason = flow?.drop_reason_desc ?? '';
   const side = SIDES[flow?.traffic_direction ?? ''];
   if (side === undefined || !reason.startsWith('POLICY_DEN')) {

@@ -48,9 +48,9 @@ export interface Flow {
   /** As the agent wrote it: RFC 3339, with up to nine digits after the point. */
   readonly time: string;
   readonly atMs: number;
-  /** Its order among all flows. */
+  /** Sort key among all flows. */
   readonly order: string;
-  /** The same for every node that sees the packet. Absent for requests and events that are no packets. */
+  /** Identical on every node that sees the packet. Absent for L7 requests and events that are not packets. */
   readonly packet?: string;
   /** sent: on its way to another node. arrived: at its pod or its node, or dropped there. */
   readonly seen?: 'sent' | 'arrived';
@@ -65,13 +65,13 @@ const SEEN: Readonly<Record<string, Flow['seen']>> = {
   TO_HOST: 'arrived',
 };
 
-/** Undefined for a line that is no flow or event. */
+/** Undefined for a line that is not a flow or event. */
 export function parseFlow(line: string): Flow | undefined {
   const record = parseRecord(line);
   if (record?.time === undefined) return undefined;
   const { time, node_name: node = '', flow } = record;
   const { IP: ip, l4, verdict, trace_observation_point: point = '' } = flow ?? {};
-  // The node that drops a packet has got it.
+  // A node that drops a packet has received it.
   const seen = verdict === 'DROPPED' ? 'arrived' : SEEN[point];
   const isPacket = seen !== undefined && ip !== undefined && l4 !== undefined;
   return {
@@ -92,7 +92,7 @@ export function parseRecord(line: string): FlowRecord | undefined {
   }
 }
 
-/** Times have no, three, six or nine digits after the point. */
+/** Pads the fraction, because timestamps have 0, 3, 6 or 9 decimal places. */
 function orderOf(time: string): string {
   const [, seconds = '', fraction = ''] = /^([^.Z]+)(?:\.(\d+))?Z$/.exec(time) ?? [undefined, time];
   return `${seconds}.${fraction.padEnd(9, '0')}`;

@@ -18,9 +18,9 @@ const CONTAINER = 'cilium-agent';
 /** The agent of a node. */
 export interface Agent {
   readonly node: string;
-  /** Empty where there is none. */
+  /** Empty if the node has no agent pod. */
   readonly pod: string;
-  /** Why it cannot be asked. */
+  /** Why the agent cannot be queried. */
   readonly trouble?: string;
 }
 
@@ -28,7 +28,7 @@ export interface HubbleRun {
   readonly onOutput: (chunk: Buffer) => void;
   readonly stdin?: Readable;
   readonly onStart?: () => void;
-  /** Milliseconds. Absent: as long as the program runs. */
+  /** Timeout in milliseconds. Absent: no timeout. */
   readonly patienceMs?: number;
 }
 
@@ -37,18 +37,15 @@ export interface Hubble {
   client(): Promise<KubeClient>;
   /** One for each node, by name. Throws HUBBLE_OFF, API_UNREACHABLE, KUBE_FAILED. */
   agents(): Promise<readonly Agent[]>;
-  /**
-   * Runs `hubble` with these arguments. Throws COMMAND_FAILED with what it said, API_UNREACHABLE, KUBE_FAILED,
-   * ABORTED.
-   */
+  /** Runs `hubble`. Throws COMMAND_FAILED with its stderr, API_UNREACHABLE, KUBE_FAILED, ABORTED. */
   run(ctx: Context, agent: Agent, words: readonly string[], run: HubbleRun): Promise<void>;
 }
 
-/** Throws HUBBLE_OFF for a cluster that records nothing. One with a network of its owner may have Cilium. */
+/** Throws HUBBLE_OFF if the cluster records no flows. With `cni: none`, the owner may have installed Cilium. */
 export function requireHubble({ networking: { cni, cilium } }: ClusterSpec): void {
   if (cni === 'flannel') {
     throw new QuorateError('HUBBLE_OFF', 'this cluster has flannel as its pod network, which records no connections', {
-      hint: 'Cilium does: see docs/guides/pod-networks.md',
+      hint: 'Cilium records connections: see docs/guides/pod-networks.md',
     });
   }
   if (cilium?.hubble === false) {
@@ -58,19 +55,19 @@ export function requireHubble({ networking: { cni, cilium } }: ClusterSpec): voi
   }
 }
 
-/** Contacts nothing yet. Connects again, perhaps to another API server, after a connection broke. */
+/** Connects lazily. Reconnects after a broken connection, perhaps to another API server. */
 export function openHubble(ctx: Context, fleet: Fleet): Hubble {
   const nodes = fleet.spec.machines.filter(isNode).map(({ name }) => name);
   return hubbleOf(nodes, () => connectKube(ctx, fleet));
 }
 
-/** `nodes`: those that should have an agent. */
+/** `nodes`: the nodes that should have an agent. */
 export function hubbleOf(nodes: readonly string[], connect: () => Promise<KubeClient>): Hubble {
   let client: Promise<KubeClient> | undefined;
   const connected = async (): Promise<KubeClient> => {
     const before = client;
     const kube = await before?.catch(() => undefined);
-    // Of several that find it broken, one connects.
+    // If several callers find the client broken, only the first reconnects.
     if ((kube === undefined || kube.isBroken()) && client === before) client = connect();
     return client as Promise<KubeClient>;
   };
@@ -100,7 +97,7 @@ async function readPods(kube: KubeClient): Promise<readonly V1Pod[]> {
 
 function agentsOf(nodes: readonly string[], pods: readonly V1Pod[]): readonly Agent[] {
   if (pods.length === 0) {
-    throw new QuorateError('HUBBLE_OFF', 'no agent of Cilium runs in this cluster', {
+    throw new QuorateError('HUBBLE_OFF', 'no Cilium agent runs in this cluster', {
       hint: 'run: quorate health',
     });
   }

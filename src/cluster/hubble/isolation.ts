@@ -1,5 +1,4 @@
-// Policies that close pods. A packet that no rule allows is dropped without naming one, so people have to know which
-// policies they could change.
+// Policies that isolate pods. Cilium names no policy when no rule allows a packet, so quorate finds the candidates.
 import type { KubernetesObject, V1LabelSelector } from '@kubernetes/client-node';
 import { NAMESPACE_LABEL } from '../../node/addons/cilium/default-deny.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -7,7 +6,7 @@ import { listKind } from '../kube/list.ts';
 import type { FlowSide } from './blocked-text.ts';
 
 export interface ClosingPolicy {
-  /** `shop/web`; without a namespace for one of the whole cluster. */
+  /** `shop/web`; no namespace for a cluster-wide policy. */
   readonly name: string;
   readonly closes: readonly FlowSide[];
   selects(namespace: string, labels: Readonly<Record<string, string>>): boolean;
@@ -61,7 +60,7 @@ export function closingPolicies({ metadata, spec, specs = [] }: PolicyObject): r
   return rules.map((rule) => one(sidesOf(rule), rule.endpointSelector));
 }
 
-/** True if the namespace has a policy of its own, or one for the whole cluster closes its pods. */
+/** True if the namespace has its own policy, or a cluster-wide policy isolates its pods. */
 export function hasPolicy(policies: readonly ClosingPolicy[], namespace: string): boolean {
   return policies.some(
     ({ name, closes, selects }) => name.startsWith(`${namespace}/`) || (closes.length > 0 && selects(namespace, {})),

@@ -1,10 +1,7 @@
-// One list of the flows of all nodes, in the order of time.
+// Merges the flows of all nodes in time order.
 import type { Flow } from './flow.ts';
 
-/**
- * Agents report the packets of an open connection only every five seconds (monitor-aggregation-interval), and not the
- * same ones.
- */
+/** Agents sample an open connection every five seconds (monitor-aggregation-interval), each at its own time. */
 const SAME_MS = 5_000;
 
 interface Arrival {
@@ -12,13 +9,10 @@ interface Arrival {
   readonly atMs: number;
 }
 
-/**
- * Both nodes see a packet between them. Once it has arrived, only that is listed, so that a packet which was sent and
- * never arrived stands out.
- */
+/** Both nodes report a packet between them. Only the arrival is listed, so a packet that never arrived stands out. */
 export class FlowMerger {
   #waiting: Flow[] = [];
-  /** How many of them were there at the last call of `settled`. */
+  /** Length of #waiting at the last call of `settled`. */
   #before = 0;
   #arrivals = new Map<string, Arrival[]>();
 
@@ -31,7 +25,7 @@ export class FlowMerger {
     this.#arrivals.set(packet, arrivals);
   }
 
-  /** While more flows come: those that have waited since the last call, and everything older. */
+  /** While streaming: returns the flows that have waited since the last call, and all older flows. */
   settled(): readonly Flow[] {
     const orders = this.#waiting.slice(0, this.#before).map(({ order }) => order);
     const latest = orders.sort().at(-1) ?? '';
@@ -43,7 +37,7 @@ export class FlowMerger {
     return merged;
   }
 
-  /** All that are left. */
+  /** Returns all remaining flows. */
   rest(): readonly Flow[] {
     const due = this.#waiting;
     this.#waiting = [];

@@ -6,13 +6,13 @@ import { type Flow, parseFlow } from './flow.ts';
 import type { Agent, Hubble } from './hubble.ts';
 import { FlowMerger } from './merge.ts';
 
-/** Time for an agent to answer, milliseconds. */
+/** Timeout for an agent's response, in milliseconds. */
 export const PATIENCE_MS = 15_000;
 
 export interface FlowQuery {
   /** Flags of `hubble observe` that say which flows are wanted. */
   readonly filters: readonly string[];
-  /** Of all nodes together. */
+  /** Total for all nodes. */
   readonly limit?: { readonly end: 'first' | 'last'; readonly flows: number };
 }
 
@@ -32,7 +32,7 @@ export async function readFlows(
   { filters, limit }: FlowQuery,
 ): Promise<{ readonly flows: readonly Flow[]; readonly silent: readonly UnreachableNode[] }> {
   const merger = new FlowMerger();
-  // The merger leaves out up to half of them.
+  // The merger drops up to half of the flows as duplicates.
   const count = limit === undefined ? [] : [`--${limit.end}=${2 * limit.flows}`];
   const words = ['observe', ...filters, ...count, '--output=json'];
   const silent = await askAll(await hubble.agents(), (agent) =>
@@ -50,7 +50,7 @@ export async function readFlows(
   return { flows: limit.end === 'first' ? flows.slice(0, limit.flows) : flows.slice(-limit.flows), silent };
 }
 
-/** Asks every agent. Returns those that did not answer; throws when none did. */
+/** Queries every agent. Returns the nodes that did not respond; throws if none did. */
 export async function askAll(
   agents: readonly Agent[],
   ask: (agent: Agent) => Promise<void>,
@@ -86,21 +86,21 @@ export function linesOf(onLine: (line: string) => void): (chunk: Buffer) => void
 
 /** Flows of different nodes may come half a second apart. */
 const SETTLE_MS = 500;
-/** How often agents are looked for: those of new nodes, and lost ones. */
+/** Interval for finding new agents and reconnecting to lost ones. */
 const LOOK_MS = 5_000;
-/** An agent or an API server that is replaced is back by then. */
+/** A replaced agent or API server is back within this time. */
 const SILENT_MS = 8_000;
 
 export interface Follower {
-  /** By time. */
+  /** Receives flows in time order. */
   readonly onFlows: (flows: readonly Flow[]) => void;
-  /** All nodes whose flows are missing, whenever that changes. A short break loses nothing, and is not told. */
+  /** Called when the set of nodes with missing flows changes. A short break loses nothing, and is not reported. */
   readonly onSilent: (silent: readonly UnreachableNode[]) => void;
 }
 
 /**
- * Goes on until `ctx` aborts, also while agents are replaced and API servers fail: what was recorded meanwhile is read
- * afterwards. Throws as readFlows when it cannot begin.
+ * Streams until `ctx` aborts. Survives agent and API server restarts, and catches up afterwards. Throws the errors of
+ * readFlows if it cannot start.
  */
 export async function followFlows(ctx: Context, hubble: Hubble, query: FlowQuery, follower: Follower): Promise<void> {
   const agents = await hubble.agents();
@@ -119,7 +119,7 @@ export async function followFlows(ctx: Context, hubble: Hubble, query: FlowQuery
   following.end();
 }
 
-/** A wrong flag would look like nodes that fail again and again. */
+/** Without this check, a wrong flag would look like nodes that keep failing. */
 async function checkFilters(ctx: Context, hubble: Hubble, query: FlowQuery, agents: readonly Agent[]): Promise<void> {
   const agent = agents.find(({ trouble }) => trouble === undefined);
   if (agent === undefined) return;
@@ -170,7 +170,7 @@ class Following {
     this.#hand(this.#merger.rest());
   }
 
-  /** Reads those that are not read yet. `sinceMs`: since when the others are in trouble. */
+  /** Starts following agents that are not followed yet. `sinceMs`: when the unavailable agents began to fail. */
   read(agents: readonly Agent[], sinceMs = Date.now()): void {
     for (const agent of agents) {
       if (agent.trouble !== undefined) this.#fail(agent.node, agent.trouble, sinceMs);
@@ -182,7 +182,7 @@ class Following {
   async lookAgain(): Promise<void> {
     const steady = [...this.#open.values()].filter(({ sinceMs }) => Date.now() - (sinceMs ?? Number.NaN) >= LOOK_MS);
     for (const { node } of steady) this.#failing.delete(node);
-    // Without an API server, the connections say what is wrong.
+    // If no API server responds, the failing connections report the reason.
     this.read(await this.#hubble.agents().catch(() => []));
   }
 
@@ -193,7 +193,7 @@ class Following {
     const words = ['observe', ...this.#query.filters, ...from, '--follow', '--output=json'];
     const onLine = (line: string) => {
       const flow = parseFlow(line);
-      // After a break, the last one comes again.
+      // After a reconnect, the last flow is sent again.
       if (flow === undefined || (last !== undefined && flow.order <= last.order)) return;
       this.#merger.add(flow);
       this.#newest.set(node, flow);
@@ -214,7 +214,7 @@ class Following {
     if (flows.length > 0) this.#follower.onFlows(flows);
   }
 
-  /** The first reason is the one that counts. */
+  /** Keeps the first reason. */
   #fail(node: string, reason: string, sinceMs = Date.now()): void {
     if (!this.#failing.has(node)) this.#failing.set(node, { node, reason, sinceMs });
   }
@@ -231,7 +231,7 @@ class Following {
   }
 }
 
-/** Without the names of node and pod. */
+/** The error message without the node and pod names. */
 function reasonOf(error: unknown): string {
   if (hasCode(error, 'API_UNREACHABLE')) return 'the connection broke';
   if (hasCode(error, 'KUBE_FAILED') && typeof error.data.reason === 'string') return error.data.reason;

@@ -1,4 +1,4 @@
-// Flows as upstream prints them. A `hubble` in one of the pods reads them from its standard input.
+// Formats flows as upstream does, by piping them to `hubble` in an agent pod.
 import { PassThrough } from 'node:stream';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
@@ -6,7 +6,7 @@ import { sleep } from '../../core/wait.ts';
 import type { Flow } from './flow.ts';
 import type { Agent, Hubble } from './hubble.ts';
 
-/** In a row, each with another agent. An API server takes some seconds to replace another one. */
+/** Consecutive attempts, each with another agent. An API server failover takes a few seconds. */
 const ATTEMPTS = 8;
 const PAUSE_MS = 1_000;
 
@@ -17,7 +17,7 @@ export interface FlowPrinter {
   readonly done: Promise<void>;
 }
 
-/** `flags`: those of `hubble observe` about its output. */
+/** `flags`: the output flags of `hubble observe`. */
 export function openPrinter(
   ctx: Context,
   hubble: Hubble,
@@ -26,7 +26,7 @@ export function openPrinter(
 ): FlowPrinter {
   const words = ['observe', '--input-file=-', ...flags];
   let input = new PassThrough();
-  /** Goes to the next agent too if this one fails. */
+  /** The last batch, which is sent again to the next agent after a failure. */
   let last = '';
   let isOver = false;
   let failures = 0;
@@ -67,6 +67,6 @@ export function openPrinter(
 function pick(agents: readonly Agent[], turn: number): Agent {
   const able = agents.filter(({ trouble }) => trouble === undefined);
   const agent = able[turn % able.length];
-  if (agent === undefined) throw new QuorateError('API_UNREACHABLE', 'no agent of Cilium is ready');
+  if (agent === undefined) throw new QuorateError('API_UNREACHABLE', 'no Cilium agent is ready');
   return agent;
 }

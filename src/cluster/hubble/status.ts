@@ -6,7 +6,7 @@ import { askAll, PATIENCE_MS } from './observe.ts';
 
 export interface NodeRecording {
   readonly node: string;
-  /** Why it does not answer; then the rest is absent. */
+  /** Why the agent does not respond. If set, the fields below are absent. */
   readonly problem?: string;
   /** Flows that can still be read, and how many fit. */
   readonly recorded?: number;
@@ -26,7 +26,7 @@ interface ServerStatus {
   readonly version?: string;
 }
 
-/** By node. Throws as readFlows. */
+/** One entry for each node. Throws the errors of readFlows. */
 export async function readRecordings(ctx: Context, hubble: Hubble): Promise<readonly NodeRecording[]> {
   const found: NodeRecording[] = [];
   const silent = await askAll(await hubble.agents(), async (agent) => {

@@ -1,7 +1,6 @@
-// Access for people: client certificates that expire soon, and the role bindings that give them their rights.
-//
-// Kubernetes cannot revoke a certificate. So each one is the only member of a group, and its bindings name the group.
-// Without them it has no rights, and a later certificate of the same person does not bring them back.
+// User access: short-lived client certificates, and the role bindings that give them permissions. Kubernetes cannot
+// revoke a certificate, so each one gets its own group, and its bindings name that group. Deleting the bindings removes
+// the permissions, and a later certificate of the same user does not restore them.
 import { randomBytes } from 'node:crypto';
 import type { V1ClusterRoleBinding, V1RoleBinding } from '@kubernetes/client-node';
 import { z } from 'zod';
@@ -15,20 +14,20 @@ import { didYouMean } from '../../spec/suggest.ts';
 import { applyObject, httpStatus, type KubeClient } from './client.ts';
 import { newClientCertificate } from './client-certificate.ts';
 
-/** On every binding of an access: for whom and until when, as JSON. */
+/** Annotation on every binding of a grant: the user and the expiry, as JSON. */
 const RECORD_ANNOTATION = 'quorate/access';
 /** The group of one certificate, and the name of its bindings: quorate:access:alice-3f9a12bc. */
 export const GROUP_PREFIX = 'quorate:access:';
-/** Everyone who signs in has this role, so it adds nothing. */
+/** Every authenticated user has this role, so it grants nothing extra. */
 const NO_ROLE = 'system:basic-user';
 
 export interface AccessRequest {
   readonly user: string;
-  /** Their bindings count for the person too. */
+  /** The user also gets the permissions of these groups. */
   readonly groups: readonly string[];
   /** A ClusterRole. Absent: only what `groups` may do. */
   readonly role?: string;
-  /** Where the role counts; none: everywhere. */
+  /** Namespaces in which the role applies. Empty: cluster-wide. */
   readonly namespaces: readonly string[];
   readonly ttlMs: number;
 }
@@ -40,7 +39,7 @@ export interface Access extends Omit<AccessRequest, 'ttlMs'> {
   readonly expiresMs: number;
 }
 
-/** Rights that last until their binding is deleted. */
+/** Permissions that last until their binding is deleted. */
 export interface ActiveAccess {
   readonly kind: 'User' | 'Group';
   readonly name: string;
@@ -53,7 +52,7 @@ export interface ActiveAccess {
 export interface AccessReport {
   /** The next to expire first. */
   readonly access: readonly Access[];
-  /** Of people and groups; those of Kubernetes itself (system:…) are left out. */
+  /** Bindings of users and groups, without those of Kubernetes itself (system:…). */
   readonly standing: readonly ActiveAccess[];
 }
 
@@ -75,7 +74,7 @@ export async function grantAccess(
   const access = { id, ...request, expiresMs: inspectCertificate(pair.certificate).notAfter.getTime() };
   const signer = authoritiesOf(kube).find((authority) => isIssuedBy(pair.certificate, authority));
   if (signer === undefined) {
-    const text = 'the controller manager signed with an authority that the kubeconfigs of the cluster do not have';
+    const text = 'the controller manager signed with a CA that the kubeconfigs of the cluster do not trust';
     throw new QuorateError('PKI_INVALID', text, { hint: 'run: quorate certs check' });
   }
   for (const binding of bindingsOf(access, signer)) await applyObject(kube, binding);
@@ -100,7 +99,7 @@ export async function revokeAccess(kube: KubeClient, who: readonly string[]): Pr
   const access = accessIn(bindings);
   const unknown = who.filter((word) => !access.some((one) => isMeant(one, word)));
   if (unknown.length > 0) {
-    const text = `there is no valid certificate of ${unknown.join(', ')}`;
+    const text = `there is no valid certificate for ${unknown.join(', ')}`;
     throw new QuorateError('ACCESS_NOT_FOUND', text, { data: { unknown } });
   }
   const ended = access.filter((one) => who.some((word) => isMeant(one, word)));
@@ -131,7 +130,7 @@ async function refuseUnknown(kube: KubeClient, { role, namespaces }: Pick<Access
   if (namespaces.length > 0) requireKnown('namespace', namespaces, await listNamespaces(kube));
 }
 
-/** A binding may name what does not exist, and then gives nothing. */
+/** Kubernetes accepts a binding to a role that does not exist, and the binding then grants nothing. */
 function requireKnown(what: string, names: readonly string[], known: readonly string[]): void {
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return;
@@ -141,18 +140,18 @@ function requireKnown(what: string, names: readonly string[], known: readonly st
   throw new QuorateError('USAGE', `the cluster has no ${what} "${unknown}"`, { hint });
 }
 
-/** Users, groups and roles of Kubernetes' own parts. */
+/** True for users, groups and roles of Kubernetes' own components. */
 export function isInternal(name: string): boolean {
   return name.startsWith('system:');
 }
 
-/** Begins like the user, for people who read bindings. X.509 allows groups of 64 characters. */
+/** Starts with the user name, to keep bindings readable. X.509 limits a group name to 64 characters. */
 function newId(user: string): string {
   const words = user.toLowerCase().match(/[a-z0-9]+/g) ?? ['user'];
   return `${words.join('-').slice(0, 30)}-${randomBytes(4).toString('hex')}`;
 }
 
-/** `signer`: PEM of the authority that signed the certificate. */
+/** `signer`: the CA certificate that signed the client certificate, as PEM. */
 function bindingsOf(access: Access, signer: string): readonly KubeObject[] {
   const { id, user, groups, role = NO_ROLE, namespaces, expiresMs } = access;
   const name = GROUP_PREFIX + id;
@@ -163,7 +162,7 @@ function bindingsOf(access: Access, signer: string): readonly KubeObject[] {
   return namespaces.map((namespace) => ({ ...everywhere, kind: 'RoleBinding', metadata: { ...metadata, namespace } }));
 }
 
-/** The certificates of the authorities that API servers trust: two during a rotation. */
+/** The CA certificates that API servers trust: two during a rotation. */
 function authoritiesOf(kube: KubeClient): readonly string[] {
   return certificatesIn(Buffer.from(kube.config.getCurrentCluster()?.caData ?? '', 'base64').toString());
 }
@@ -179,7 +178,7 @@ interface FoundBinding {
   readonly binding: V1ClusterRoleBinding | V1RoleBinding;
   /** Absent for bindings that others made, and for a damaged record: both are listed as standing. */
   readonly record?: z.output<typeof recordSchema>;
-  /** Its certificate has expired, or is of an authority that has been replaced. */
+  /** The certificate has expired, or its CA has been replaced. */
   readonly isOver: boolean;
 }
 

@@ -7,7 +7,7 @@ import { type Kind, listKind } from './list.ts';
 
 /** Kubernetes' recommended label for "who manages this object". */
 export const MANAGED_BY = { 'app.kubernetes.io/managed-by': 'quorate' } as const;
-/** The same as a label selector. */
+/** MANAGED_BY as a label selector. */
 export const MANAGED_SELECTOR = 'app.kubernetes.io/managed-by=quorate';
 /** Hex SHA-256 of the object as quorate rendered it. */
 export const DIGEST_ANNOTATION = 'quorate/digest';

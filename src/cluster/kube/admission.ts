@@ -1,5 +1,5 @@
-// Whether the API lets a new pod into kube-system. The kubelet shows each static pod there by creating one, so where
-// it may not, no change of a control plane can be seen to have worked.
+// Whether the API admits a new pod to kube-system. The kubelet creates a mirror pod there for each static pod. If that
+// is rejected, no control plane change can be verified.
 import type { V1Pod } from '@kubernetes/client-node';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -17,7 +17,7 @@ export interface PodRefusal {
   readonly by?: Refuser;
 }
 
-/** An object that keeps pods out, as kubectl names it. */
+/** An object that rejects pods, as kubectl names it. */
 export interface Refuser {
   /** `validatingwebhookconfiguration`, `resourcequota` … */
   readonly resource: string;
@@ -25,30 +25,29 @@ export interface Refuser {
   readonly namespace?: string;
 }
 
-/** The command that lets pods in again, and what it does. */
+/** The command that lets the API admit pods again, and what it does. */
 export function wayPast({ by }: PodRefusal): { readonly command: string; readonly does: string } {
   if (by === undefined) {
     return {
       command: `quorate kubectl -n ${NAMESPACE} get events --field-selector type=Warning`,
-      does: 'shows what was refused; changes of the cluster wait until pods are let in again',
+      does: 'shows what was rejected; cluster changes wait until pods are admitted again',
     };
   }
   const where = by.namespace === undefined ? '' : `-n ${by.namespace} `;
   return {
     command: `quorate kubectl ${where}delete ${by.resource} ${by.name}`,
-    does: `takes away what refuses them; to keep it, correct it instead: quorate kubectl ${where}edit ${by.resource} ${by.name}`,
+    does: `deletes the object that rejects the pods; to keep it, correct it instead: quorate kubectl ${where}edit ${by.resource} ${by.name}`,
   };
 }
 
-/** Why the API refuses new pods, if it is known to. Throws as tryPod. */
+/** Why the API rejects new pods; undefined if it admits them or the result is unknown. Throws like tryPod. */
 export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefined> {
   return (await tryPod(kube)) ?? undefined;
 }
 
 /**
- * Asks the API to create a static pod's twin as its kubelet would, without keeping it. Returns why it refuses;
- * null when it does not, and undefined when that cannot be told (a webhook without dry runs). Throws
- * API_UNREACHABLE when the API cannot be read either, ABORTED.
+ * Creates a copy of a mirror pod in a dry run, as its kubelet. Returns the refusal; null if the pod is admitted;
+ * undefined if a webhook does not support dry runs. Throws API_UNREACHABLE if reads fail too, ABORTED.
  */
 export async function tryPod(kube: KubeClient): Promise<PodRefusal | null | undefined> {
   const core = kube.api(kube.library.CoreV1Api);
@@ -58,12 +57,12 @@ export async function tryPod(kube: KubeClient): Promise<PodRefusal | null | unde
   const shown = planes.items.find(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined);
   const body = shown === undefined ? plainPod() : twinOf(shown);
   try {
-    await kube.request('create a pod on trial', () =>
+    await kube.request('create a pod (dry run)', () =>
       core.createNamespacedPod({ namespace: NAMESPACE, body, dryRun: 'All' }, asKubelet(kube, shown?.spec?.nodeName)),
     );
     return null;
   } catch (error) {
-    // Admission comes before the name is looked at: a pod that is there already was let in.
+    // Admission runs before the name conflict is detected, so a conflict means that the pod was admitted.
     if (httpStatus(error) === CONFLICT) return null;
     if (hasCode(error, 'API_UNREACHABLE'))
       return { reason: 'the API does not answer when a pod is created: a webhook may be holding it up' };
@@ -73,7 +72,7 @@ export async function tryPod(kube: KubeClient): Promise<PodRefusal | null | unde
 }
 
 /**
- * The kubelet's own rights count, and webhooks may leave its requests out (kubernetes.io, "Dynamic Admission
+ * Impersonates the kubelet: its permissions apply, and webhooks may exempt it (kubernetes.io, "Dynamic Admission
  * Control", matchConditions).
  */
 function asKubelet({ library }: KubeClient, node: string | undefined) {
@@ -98,7 +97,7 @@ function twinOf({ metadata, spec }: V1Pod): V1Pod {
   };
 }
 
-/** Where no static pod is shown, because none has been let in for a while. */
+/** Fallback for when no mirror pod exists, because none has been admitted for a while. */
 function plainPod(): V1Pod {
   return {
     apiVersion: 'v1',
@@ -166,7 +165,7 @@ const UNITS: Readonly<Record<string, number>> = {
   Ti: 2 ** 40,
 };
 
-/** The configuration that a webhook is written in: what people can change. */
+/** The webhook configuration that defines a webhook, which is the object that users can edit. */
 async function webhookObject(kube: KubeClient, webhook: string): Promise<{ readonly by?: Refuser }> {
   const api = kube.api(kube.library.AdmissionregistrationV1Api);
   const [validating, mutating] = await kube.request('list webhooks', () =>

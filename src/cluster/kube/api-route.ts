@@ -1,5 +1,4 @@
-// How this host reaches the API: directly, or over SSH where port 6443 is closed to it, as from outside a VPC. Every
-// client of the API asks here where to connect.
+// Decides how API clients connect: directly, or over SSH if port 6443 is closed to this host, as from outside a VPC.
 import type { Context } from '../../core/context.ts';
 import { perObject } from '../../core/per-object.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
@@ -24,7 +23,7 @@ const SERVER_NAME = 'kubernetes';
 const DIRECT_MS = 1_500;
 /** With time for a login through a jump host. */
 const OVER_SSH_MS = 10_000;
-/** While no API server answers anywhere, nothing is known. */
+/** If no API server responds anywhere, the route is unknown and is probed again after this time. */
 const ASK_AGAIN_MS = 5_000;
 
 interface Known {
@@ -34,7 +33,7 @@ interface Known {
 
 const knownOf = perObject<Fleet, Known>(() => ({ ways: new Map() }));
 
-/** The address itself unless only machines of the cluster reach it. */
+/** Returns the address itself, or an SSH tunnel if only the cluster's machines can reach it. */
 export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Address): Promise<ApiRoute> {
   if (!(await isOutside(ctx, fleet))) return { host, port };
   const { ways } = knownOf(fleet);

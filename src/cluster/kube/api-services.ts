@@ -5,7 +5,7 @@ import type { KubeClient } from './client.ts';
 export interface UnavailableApi {
   /** v1beta1.metrics.k8s.io */
   readonly name: string;
-  /** Of its condition Available: ServiceNotFound, MissingEndpoints, FailedDiscoveryCheck. */
+  /** Reason of the Available condition: ServiceNotFound, MissingEndpoints, FailedDiscoveryCheck. */
   readonly reason: string;
   readonly service?: { readonly namespace: string };
   /** Whether quorate applied it. */

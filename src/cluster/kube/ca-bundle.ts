@@ -1,5 +1,4 @@
-// What pods trust: the ConfigMap kube-root-ca.crt of every namespace, which the controller-manager keeps, and who
-// read it before it changed.
+// The CA bundle that pods trust (ConfigMap kube-root-ca.crt in every namespace), and which pods predate a change to it.
 import type { V1OwnerReference, V1Pod } from '@kubernetes/client-node';
 import { trustDigest } from '../../pki/inspect.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
@@ -7,10 +6,7 @@ import type { KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
 
 const CONFIG_MAP = 'kube-root-ca.crt';
-/**
- * On the template of pods: which authorities they were last started for. A restart that is asked for twice happens
- * once.
- */
+/** Pod template annotation: the CA bundle that the pods were last restarted for. It makes the restart idempotent. */
 export const TRUST_ANNOTATION = 'quorate/trusts';
 
 /** Kinds of workloads that can be restarted as a whole. */
@@ -23,7 +19,7 @@ export interface Workload {
   readonly name: string;
 }
 
-/** Namespaces whose pods are not given these authorities (PEM) yet. Throws API_UNREACHABLE, KUBE_FAILED. */
+/** Namespaces that do not have this CA bundle (PEM) yet. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function namespacesBehind(kube: KubeClient, authority: string): Promise<readonly string[]> {
   const core = kube.api(kube.library.CoreV1Api);
   const [namespaces, maps] = await Promise.all([
@@ -44,7 +40,7 @@ export async function namespacesBehind(kube: KubeClient, authority: string): Pro
     .filter((name) => !right.has(name));
 }
 
-/** Workloads of quorate's own that have not been started for these authorities. Throws as above. */
+/** Add-ons that have not been restarted for this CA bundle. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function addonsBehind(kube: KubeClient, authority: string): Promise<readonly Workload[]> {
   const apps = kube.api(kube.library.AppsV1Api);
   const selector = { labelSelector: MANAGED_SELECTOR };
@@ -61,10 +57,7 @@ export async function addonsBehind(kube: KubeClient, authority: string): Promise
     .map(({ kind, item }) => ({ kind, namespace: item.metadata?.namespace ?? '', name: item.metadata?.name ?? '' }));
 }
 
-/**
- * What reads the authorities and was started before they changed: workloads that can be restarted, and pods that
- * are not restarted.
- */
+/** Users of the CA bundle that started before it changed: restartable workloads, and pods that are not restarted. */
 export interface BehindWorkloads {
   readonly workloads: readonly Workload[];
   /** `namespace/name`. */
@@ -72,9 +65,8 @@ export interface BehindWorkloads {
 }
 
 /**
- * Others' workloads whose pods are older than the authorities in their namespace. Programs that use a recent
- * client-go read them again by themselves (feature ClientsAllowCARotation, 1.36); it is not visible from outside which
- * do. Throws as above.
+ * User workloads whose pods are older than the CA bundle in their namespace. A recent client-go reloads the bundle
+ * (ClientsAllowCARotation, 1.36), but that cannot be detected from outside. Throws API_UNREACHABLE, KUBE_FAILED.
  */
 export async function workloadsBehind(kube: KubeClient): Promise<BehindWorkloads> {
   const core = kube.api(kube.library.CoreV1Api);
@@ -136,16 +128,13 @@ function workloadOf({ metadata }: V1Pod): Workload | undefined {
   return kind === undefined || owner === undefined ? undefined : { kind, namespace, name: owner.name };
 }
 
-/** A Deployment's ReplicaSet has its name and the hash of the template behind it. */
+/** A ReplicaSet is named after its Deployment, followed by the pod template hash. */
 function ofReplicaSet({ name }: V1OwnerReference, namespace: string, hash: string | undefined): Workload | undefined {
   if (hash === undefined || !name.endsWith(`-${hash}`)) return undefined;
   return { kind: 'Deployment', namespace, name: name.slice(0, -hash.length - 1) };
 }
 
-/**
- * Restarts the pods of a workload, as its own strategy says, unless that has been done for these authorities.
- * Throws as above.
- */
+/** Starts a rolling restart, unless one was already done for this CA bundle. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function restartFor(kube: KubeClient, { kind, namespace, name }: Workload, authority: string) {
   const annotations = { [TRUST_ANNOTATION]: mark(authority) };
   const object = {
@@ -160,20 +149,21 @@ export async function restartFor(kube: KubeClient, { kind, namespace, name }: Wo
   );
 }
 
-/** Why a workload is not wholly what its template says; undefined when it is. Throws as above. */
+/** Why a rollout is incomplete; undefined once it is complete. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function rolloutProblem(kube: KubeClient, workload: Workload): Promise<string | undefined> {
   const { kind, namespace, name } = workload;
   const read = { apiVersion: 'apps/v1', kind, metadata: { namespace, name } };
   const { metadata, spec, status } = (await kube.request(`read ${keyOf(workload)}`, () =>
     kube.objects.read(read),
   )) as RolledOut;
-  if ((status?.observedGeneration ?? 0) < (metadata?.generation ?? 0)) return 'its controller has not seen it yet';
+  if ((status?.observedGeneration ?? 0) < (metadata?.generation ?? 0))
+    return 'its controller has not observed the change yet';
   const wanted = kind === 'DaemonSet' ? (status?.desiredNumberScheduled ?? 0) : (spec?.replicas ?? 1);
   const updated = (kind === 'DaemonSet' ? status?.updatedNumberScheduled : status?.updatedReplicas) ?? 0;
   const ready = (kind === 'DaemonSet' ? status?.numberAvailable : status?.availableReplicas) ?? 0;
   const total = kind === 'DaemonSet' ? wanted : (status?.replicas ?? 0);
   if (updated >= wanted && ready >= wanted && total <= wanted) return undefined;
-  return `${updated} of ${wanted} are new, ${ready} available`;
+  return `${updated} of ${wanted} updated, ${ready} available`;
 }
 
 interface RolledOut {

@@ -7,17 +7,16 @@ import { certificateRequest, type KeyPair, type LeafRequest, newPrivateKey } fro
 import type { KubeClient } from './client.ts';
 
 const SIGNER = 'kubernetes.io/kube-apiserver-client';
-/** The API refuses less (pkg/apis/certificates/validation). */
+/** The API rejects a shorter TTL (pkg/apis/certificates/validation). */
 export const SHORTEST_TTL_MS = 10 * 60_000;
-/** From this time on, the signer takes the backdated minutes off the end (authority/policies.go: Short, Backdate). */
+/** From this TTL on, the signer subtracts the backdate from the expiry (authority/policies.go: Short, Backdate). */
 const LONG_TTL_MS = 8 * 3_600_000;
 const BACKDATE_MS = 5 * 60_000;
 const DEADLINE_MS = 60_000;
 
 /**
- * A new key with a certificate for it. `name` is that of the request, which is deleted afterwards. No certificate is
- * valid for longer than the --cluster-signing-duration of the cluster. Throws KUBE_FAILED, API_UNREACHABLE,
- * WAIT_TIMED_OUT.
+ * Creates a key and has it signed. `name` names the CSR, which is deleted afterwards. The cluster's
+ * --cluster-signing-duration caps the TTL. Throws KUBE_FAILED, API_UNREACHABLE, WAIT_TIMED_OUT.
  */
 export async function newClientCertificate(
   ctx: Context,
@@ -80,7 +79,7 @@ async function signed(ctx: Context, kube: KubeClient, name: string): Promise<str
       throw new QuorateError('KUBE_FAILED', `the cluster did not sign the certificate: ${refusal.message}`);
     }
     certificate = Buffer.from(status?.certificate ?? '', 'base64').toString();
-    return certificate === '' ? 'it is approved, and not signed yet' : true;
+    return certificate === '' ? 'the request is approved, but not signed yet' : true;
   });
   return certificate;
 }

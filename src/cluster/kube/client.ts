@@ -1,5 +1,4 @@
-// The Kubernetes API through @kubernetes/client-node, with what quorate adds to every request: a
-// deadline, the run's abort signal, and errors from our table.
+// Wraps @kubernetes/client-node. Adds a timeout, the run's abort signal and quorate's error codes to every request.
 import https from 'node:https';
 import tls from 'node:tls';
 import type { KubeConfig, KubernetesObject, KubernetesObjectApi } from '@kubernetes/client-node';
@@ -17,14 +16,13 @@ type Configuration = ReturnType<Library['createConfiguration']>;
 /** quorate's name in managedFields, so that server-side apply knows whose fields are whose. */
 export const FIELD_MANAGER = 'quorate';
 /**
- * Longer than an API server takes to find out that an etcd of machines of its own has lost its power: 10 s
- * (keepaliveTimeout in apiserver's storagebackend/factory/etcd3.go), once for every kind of object. Then it asks
- * another member and answers; a client that gives up at 10 s never sees that.
+ * Must exceed the 10 s that an API server needs, per resource kind, to notice a dead external etcd member and fail over
+ * (keepaliveTimeout in apiserver's storagebackend/factory/etcd3.go).
  */
 const REQUEST_TIMEOUT_MS = 15_000;
 /**
- * Over SSH each connection is a command on a machine, and sshd allows ten at once. An agent with a limit would use its
- * connections again, and node-fetch takes that for broken ones.
+ * Over SSH each connection is a session, and sshd allows ten at once. A limit on the HTTP agent would reuse
+ * connections, which node-fetch treats as broken.
  */
 const REQUESTS_OVER_SSH = 4;
 
@@ -43,7 +41,7 @@ export interface KubeClient {
   request<T>(what: string, work: () => Promise<T>): Promise<T>;
 }
 
-/** A client from a kubeconfig's text, talking to `server` instead of the file's own. `way`: how to reach it. */
+/** Creates a client from kubeconfig text, overriding its server with `server`. `way`: the route to that server. */
 export async function createKubeClient(
   ctx: Context,
   kubeconfig: string,
@@ -96,8 +94,8 @@ export async function createKubeClient(
 }
 
 /**
- * The library makes an agent for every request. One for all of them reads the certificates once and resumes TLS
- * sessions; connections are still replaced, so none is left from before a failover.
+ * The library creates an agent per request. A shared agent parses the certificates once and resumes TLS sessions.
+ * Connections are still not reused, so none survives a failover.
  */
 function withIdentity(agent: https.Agent): https.Agent {
   if (agent instanceof https.Agent) agent.options.secureContext = tls.createSecureContext(agent.options);
@@ -106,10 +104,10 @@ function withIdentity(agent: https.Agent): https.Agent {
 
 /** As often as client-go (k8s.io/client-go rest/request.go, maxRetries). */
 const RETRIES = 10;
-/** Longer pauses are the caller's own affair. */
+/** Cap on Retry-After. Longer waits are up to the caller. */
 const LONGEST_PAUSE_MS = 30_000;
 
-/** Runs `work` again as long as the server asks for it: while it fills its caches, and when it has too much to do. */
+/** Retries `work` while the server sends Retry-After, as it does while filling its caches or when overloaded. */
 async function whenAsked<T>(ctx: Context, work: () => Promise<T>): Promise<T> {
   for (let attempt = 0; ; attempt++) {
     try {
@@ -122,9 +120,7 @@ async function whenAsked<T>(ctx: Context, work: () => Promise<T>): Promise<T> {
   }
 }
 
-/**
- * When the server wants to be asked again; undefined when it does not. RFC 9110, 10.2.3: API servers send seconds.
- */
+/** The Retry-After delay; undefined if there is none. API servers send it in seconds (RFC 9110, 10.2.3). */
 function retryAfterMs(error: unknown): number | undefined {
   const status = httpStatus(error);
   if (status !== 429 && (status === undefined || status < 500)) return undefined;
@@ -161,7 +157,7 @@ export function httpStatus(error: unknown): number | undefined {
 /** The parts of a Status object that quorate reads (k8s.io/apimachinery, meta/v1 Status). */
 interface ApiStatus {
   readonly message?: string;
-  /** Of a list whose later pages have expired: where a newer one goes on. */
+  /** For an expired list: the token that continues from a newer snapshot. */
   readonly metadata?: { readonly continue?: string };
   readonly details?: { readonly causes?: readonly { readonly message?: string }[] };
 }
@@ -186,7 +182,7 @@ function tryParse(text: string): unknown {
   }
 }
 
-/** Creates or updates an object by server-side apply, taking over fields that others set. Throws as `request`. */
+/** Creates or updates an object by server-side apply, forcing conflicts. Throws the errors of KubeClient.request. */
 export async function applyObject(kube: KubeClient, object: KubeObject): Promise<void> {
   const name = `${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`;
   const strategy = kube.library.PatchStrategy.ServerSideApply;

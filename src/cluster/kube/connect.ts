@@ -14,8 +14,8 @@ import { type ApiProbe, probeApiServer } from './probe.ts';
 const OPERATOR_KUBECONFIG = '/etc/kubernetes/super-admin.conf';
 
 /**
- * The operator's credentials, read from any control plane that answers and whose copy has not expired: each machine
- * renews its own. Throws API_UNREACHABLE with each one's reason.
+ * Reads the admin kubeconfig from the first reachable control plane whose copy has not expired; each machine renews its
+ * own. Throws API_UNREACHABLE with each machine's reason.
  */
 export async function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path = OPERATOR_KUBECONFIG): Promise<string> {
   const reasons: string[] = [];
@@ -32,15 +32,12 @@ export async function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path = 
   }
   throw new QuorateError(
     'API_UNREACHABLE',
-    `no control plane of ${fleet.spec.name} could give ${path}\n${reasons.map((reason) => `  ${reason}`).join('\n')}`,
+    `no control plane of ${fleet.spec.name} has a usable ${path}\n${reasons.map((reason) => `  ${reason}`).join('\n')}`,
     reasons.some((reason) => reason.includes(' expired ')) ? { hint: 'run: quorate certs renew' } : {},
   );
 }
 
-/**
- * Whole days that the certificate in a kubeconfig has left; one without a certificate has a token, which says
- * nothing.
- */
+/** Whole days until the kubeconfig's client certificate expires; 0 for a kubeconfig with a token. */
 function clientDaysLeft(kubeconfig: string): number {
   const data = /client-certificate-data:\s*(\S+)/.exec(kubeconfig)?.[1];
   if (data === undefined) return 0;
@@ -49,16 +46,16 @@ function clientDaysLeft(kubeconfig: string): number {
 }
 
 /**
- * A client on the first address that is ready: the endpoint, then each control plane itself, so that a broken load
- * balancer does not blind the operator. Throws API_UNREACHABLE with each one's reason.
+ * Connects to the first ready address: the endpoint, then each control plane, in case the load balancer is broken.
+ * Throws API_UNREACHABLE with the reason for each address.
  */
 export async function connectKube(ctx: Context, fleet: Fleet): Promise<KubeClient> {
   return connectWith(ctx, fleet, await readOperatorKubeconfig(ctx, fleet));
 }
 
 /**
- * The same, waiting until one is ready, or with `starting` until one takes requests: the operator's credentials need
- * none of the default roles, which an API server writes for some seconds first. Throws WAIT_TIMED_OUT.
+ * Like connectKube, but waits until an API server is ready. With `starting`, accepting requests is enough: the admin
+ * credentials need none of the default roles that an API server creates first. Throws WAIT_TIMED_OUT.
  */
 export async function awaitKube(
   ctx: Context,
@@ -67,7 +64,7 @@ export async function awaitKube(
   state: 'ready' | 'starting' = 'ready',
 ): Promise<KubeClient> {
   const kubeconfig = await readOperatorKubeconfig(ctx, fleet);
-  const condition = state === 'ready' ? 'an API server is ready' : 'an API server takes requests';
+  const condition = state === 'ready' ? 'an API server is ready' : 'an API server accepts requests';
   let client: KubeClient | undefined;
   await waitFor(ctx, { condition, deadlineMs, intervalMs: 200 }, async () => {
     client = await connectWith(ctx, fleet, kubeconfig, state);
@@ -103,13 +100,13 @@ async function connectWith(
   throw new QuorateError('API_UNREACHABLE', `no API server is ready\n${reasons.join('\n')}`);
 }
 
-/** Index of the first one in their order that is ready; -1 when none is. Those behind it are not waited for. */
+/** Index of the first ready probe in list order, or -1. Later probes are not awaited. */
 async function firstReady(probes: readonly Promise<ApiProbe>[]): Promise<number> {
   for (const [index, probe] of probes.entries()) if ((await probe).ready) return index;
   return -1;
 }
 
-/** Index of the one that answers soonest that it takes requests; -1 when none does. */
+/** Index of the fastest probe whose server accepts requests, or -1. */
 async function soonestStarted(probes: readonly Promise<ApiProbe>[]): Promise<number> {
   const started = probes.map(async (probe, index) => {
     const { ready, starting, detail } = await probe;

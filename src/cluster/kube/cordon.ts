@@ -11,7 +11,7 @@ export async function cordonNode(kube: KubeClient, node: string, mark?: string):
   await setSchedulable(kube, `cordon node ${node}`, node, true, mark);
 }
 
-/** Callers decide whether a node that its owner cordoned may be uncordoned. Throws as cordonNode. */
+/** Callers decide whether a node that its owner cordoned may be uncordoned. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function uncordonNode(kube: KubeClient, node: string): Promise<void> {
   await setSchedulable(kube, `uncordon node ${node}`, node, null);
 }

@@ -10,7 +10,7 @@ const GONE_DEADLINE_MS = 120_000;
 /** Waits until they are gone. `keys`: see addonKey. Throws KUBE_FAILED, API_UNREACHABLE, WAIT_TIMED_OUT. */
 export async function deleteAddons(ctx: Context, kube: KubeClient, keys: readonly string[]): Promise<void> {
   for (const key of keys) await deleteOne(kube, key);
-  const condition = 'what quorate has deleted is gone';
+  const condition = 'the deleted objects are gone';
   await waitFor(ctx, { condition, deadlineMs: GONE_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const left = await readAddons(kube);
     const still = keys.filter((key) => key in left);

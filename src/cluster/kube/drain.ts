@@ -1,4 +1,4 @@
-// Emptying a Node, as `kubectl drain --ignore-daemonsets --delete-emptydir-data` does it.
+// Drains a node, like `kubectl drain --ignore-daemonsets --delete-emptydir-data`.
 import type { V1Node, V1Pod } from '@kubernetes/client-node';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -9,28 +9,25 @@ import type { KubeClient } from './client.ts';
 import { cordonNode } from './cordon.ts';
 import { evictPod, fateOf, podName, podsOnNode } from './pods.ts';
 
-/**
- * Default time for a drain, milliseconds: pods get their own grace period, 30 s by default, and PodDisruptionBudgets
- * their time.
- */
+/** Default drain timeout. Leaves time for grace periods (30 s by default) and PodDisruptionBudgets. */
 export const DRAIN_DEADLINE_MS = 600_000;
 
-/** kubectl asks again after 5 s while a budget holds a pod up, and once a second whether pods are gone. */
+/** kubectl retries a blocked eviction after 5 s, and polls for deleted pods every second. */
 const PAUSE_MS = 2_000;
-/** Evictions that are under way at once; the pods of one node are some dozen (kubelet's default limit: 110). */
+/** Concurrent evictions. A node has a few dozen pods (the kubelet's default limit is 110). */
 const PARALLEL = 8;
-/** Pods that a line of progress names; the error names them all. */
+/** Most pods shown in a progress line. The error lists all of them. */
 const SHOWN = 3;
 
 /** How a node is drained. */
 export interface DrainOptions {
-  /** How long all of it may take, milliseconds. */
+  /** Timeout for the whole drain, in milliseconds. */
   readonly deadlineMs: Timeout;
-  /** Also ends pods without a controller: nothing makes them again. */
+  /** Also evicts pods without a controller, which are not recreated. */
   readonly force?: boolean;
-  /** Returns once every eviction is agreed to, without waiting until the pods are gone. */
+  /** Returns once every eviction is accepted, without waiting until the pods are gone. */
   readonly skipWait?: boolean;
-  /** Pause between two looks, milliseconds. Default 2000. */
+  /** Poll interval in milliseconds. Default 2000. */
   readonly pauseMs?: number;
   /** Which pods have to go. Default: all that a drain moves. */
   readonly only?: (pod: V1Pod) => boolean;
@@ -43,26 +40,25 @@ export interface DrainReport {
   readonly left: readonly string[];
 }
 
-/** What one drain knows, from look to look. */
+/** State of one drain between polls. */
 interface Drain {
   readonly kube: KubeClient;
   readonly node: string;
   readonly force: boolean;
-  /** What was evicted counts as done. */
+  /** An evicted pod counts as gone. */
   readonly skipWait: boolean;
   readonly only: (pod: V1Pod) => boolean;
-  /** Names of the pods whose eviction was agreed to, by uid. */
+  /** Names of the pods whose eviction was accepted, by UID. */
   readonly evicted: Map<string, string>;
-  /** Why pods are still there, by name; of the last look. */
+  /** Why each pod was still on the node at the last poll, by pod name. */
   held: Map<string, string>;
 }
 
 /**
- * Moves the pods of a node elsewhere through the eviction API, honouring PodDisruptionBudgets, and waits until they
- * are gone; cordons the node first where it is not. Mirror pods, finished pods and those of DaemonSets stay. The pods
- * of a node that does not answer cannot end: they are evicted and not waited for. Throws DRAIN_BLOCKED (naming the
- * pods and what holds them up) when a pod has no controller (before anything is evicted) or at the deadline;
- * KUBE_FAILED, API_UNREACHABLE, ABORTED.
+ * Cordons a node, evicts its pods within their PodDisruptionBudgets, and waits until they are gone. Mirror pods,
+ * finished pods and DaemonSet pods stay. Pods of an unreachable node are evicted but not awaited. Throws DRAIN_BLOCKED
+ * with the blocking pods at the deadline, or before any eviction if a pod has no controller. Also throws KUBE_FAILED,
+ * API_UNREACHABLE, ABORTED.
  */
 export async function drainNode(
   ctx: Context,
@@ -79,14 +75,14 @@ export async function drainNode(
       look(ctx, drain),
     );
   } catch (error) {
-    // The deadline of the whole command has the same code; either way the pods are what the user has to know.
+    // The timeout of the whole command has the same code. In both cases the user needs the list of pods.
     if (!hasCode(error, 'WAIT_TIMED_OUT') || drain.held.size === 0) throw error;
     throw blocked(drain, `after ${formatDuration(Date.now() - start)}`, error);
   }
   return { evicted: [...drain.evicted.values()], left: [...drain.held.keys()] };
 }
 
-/** Refuses what must not be begun, and cordons. */
+/** Refuses pods without a controller unless forced, then cordons the node. */
 async function prepare({ kube, node, force, only }: Drain): Promise<void> {
   const { spec } = await readNode(kube, node);
   const pods = (await podsOnNode(kube, node)).filter(only);
@@ -94,9 +90,9 @@ async function prepare({ kube, node, force, only }: Drain): Promise<void> {
   if (unmanaged.length > 0 && !force) {
     throw new QuorateError(
       'DRAIN_BLOCKED',
-      `node ${node} has pods without a controller, which nothing would make again: ${unmanaged.join(', ')}`,
+      `node ${node} has pods without a controller, which would not be recreated: ${unmanaged.join(', ')}`,
       {
-        hint: `move or delete them, or end them with: quorate node drain ${node} --force`,
+        hint: `move or delete them, or evict them with: quorate node drain ${node} --force`,
         data: { node, pods: unmanaged },
       },
     );
@@ -108,7 +104,7 @@ function readNode(kube: KubeClient, name: string): Promise<V1Node> {
   return kube.request(`read node ${name}`, () => kube.api(kube.library.CoreV1Api).readNode({ name }));
 }
 
-/** Whether pods of the node can end; says so when they cannot. It may stop answering while it is drained. */
+/** Whether the node can terminate pods; warns if not. A node may become unreachable during the drain. */
 async function canEnd(ctx: Context, { kube, node }: Drain): Promise<boolean> {
   const { status } = await readNode(kube, node);
   if (status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True')) return true;
@@ -118,7 +114,7 @@ async function canEnd(ctx: Context, { kube, node }: Drain): Promise<boolean> {
   return false;
 }
 
-/** One look at the node: evicts what can be evicted. True when there is nothing left to do, else what it waits for. */
+/** One poll: evicts what can be evicted. Returns true when done, or else what the drain is waiting for. */
 async function look(ctx: Context, drain: Drain): Promise<true | string> {
   const { kube, node, skipWait, evicted, only } = drain;
   const pods = (await podsOnNode(kube, node)).filter((pod) => fateOf(pod) !== 'skip' && only(pod));
@@ -128,7 +124,7 @@ async function look(ctx: Context, drain: Drain): Promise<true | string> {
     const reason = isEnding(pod, evicted) ? undefined : await evict(drain, pod);
     if (reason === undefined) evicted.set(pod.metadata?.uid ?? podName(pod), podName(pod));
     else refused += 1;
-    held.set(podName(pod), reason ?? 'has not ended yet');
+    held.set(podName(pod), reason ?? 'is still terminating');
   });
   drain.held = held;
   if (held.size === 0) return true;
@@ -136,10 +132,7 @@ async function look(ctx: Context, drain: Drain): Promise<true | string> {
   return describe(held);
 }
 
-/**
- * Asks for one eviction; the reason when it was not agreed to. A pod without a controller may have come since the
- * start.
- */
+/** Requests one eviction, and returns the reason if refused. A pod without a controller may have appeared since. */
 async function evict({ kube, force }: Drain, pod: V1Pod): Promise<string | undefined> {
   if (fateOf(pod) === 'unmanaged' && !force) return 'it has no controller';
   return evictPod(kube, pod);

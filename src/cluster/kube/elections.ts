@@ -1,13 +1,13 @@
-// Programs that elect a leader, and their leases in kube-system. Imports nothing: pages use it too.
+// Components that elect a leader, and their Leases in kube-system. Imports nothing, because the dashboard uses it.
 
-/** By lease. */
+/** Component names by Lease name. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   'kube-controller-manager': 'kube-controller-manager',
   'kube-scheduler': 'kube-scheduler',
   'cilium-operator-resource-lock': 'cilium-operator',
 };
 
-/** undefined: a lease of something else. */
+/** Undefined for any other Lease. */
 export function programOfLease(name = ''): string | undefined {
   return PROGRAMS[name];
 }

@@ -17,7 +17,7 @@ export interface ExecStreams {
   readonly stdin?: Readable;
   /** The program has been started. */
   readonly onStart?: () => void;
-  /** For the whole run, milliseconds. Absent: as long as the program runs. */
+  /** Timeout for the whole run, in milliseconds. Absent: no timeout. */
   readonly patienceMs?: number;
 }
 
@@ -34,10 +34,7 @@ interface Socket {
   terminate(): void;
 }
 
-/**
- * The kubelet leaves a program running whose client has gone, unless it reads its standard input. This shell does that
- * for it.
- */
+/** The kubelet does not kill a program when the client disconnects. This wrapper kills it when stdin closes. */
 export const WHILE_CONNECTED = `exec 3<&0
 "$@" </dev/null & program=$!
 { read -r _ <&3; kill $program; } >/dev/null 2>&1 & reader=$!
@@ -105,7 +102,7 @@ function sink(onChunk: (chunk: Buffer) => void): Writable {
   });
 }
 
-/** Ends the connection with the signal, and notices one that has gone silent. */
+/** Closes the connection on abort, and detects a dead connection with pings. */
 function guard(socket: Socket, signal: AbortSignal, onBroken: (error: Error) => void): void {
   const end = () => socket.terminate();
   let missed = 0;
@@ -120,7 +117,7 @@ function guard(socket: Socket, signal: AbortSignal, onBroken: (error: Error) => 
   const onClose = () => {
     clearInterval(timer);
     signal.removeEventListener('abort', end);
-    // After the status of the program this comes too late to count.
+    // Has no effect if the exit status has already arrived.
     onBroken(new Error('the connection broke'));
   };
   socket.on('pong', alive);
@@ -131,7 +128,7 @@ function guard(socket: Socket, signal: AbortSignal, onBroken: (error: Error) => 
   if (socket.readyState === CLOSED) onClose();
 }
 
-/** With a status of its own: the API server has answered, so its client stays in use. */
+/** Has an HTTP status so that the client is not marked as broken: the API server did respond. */
 function tooLate(patienceMs = 0): Error {
   const message = `no answer within ${scaled(patienceMs) / 1000} s`;
   return Object.assign(new Error(message), { code: 504, body: { message } });
@@ -142,8 +139,8 @@ function connectionError(event: unknown): Error {
   const { message = 'the connection was refused' } = (event ?? {}) as { readonly message?: string };
   const code = Number(/server response: (\d+)/.exec(message)?.[1]);
   if (Number.isNaN(code)) return new Error(message);
-  // With 500 and above, the API server did not get through to the kubelet. The library drops its words.
-  const said = code < 500 ? `HTTP ${code}` : `the API server does not reach the node (HTTP ${code})`;
+  // A 5xx status means that the API server could not reach the kubelet. The library drops the response body.
+  const said = code < 500 ? `HTTP ${code}` : `the API server cannot reach the node (HTTP ${code})`;
   return Object.assign(new Error(said), { code, body: { message: said } });
 }
 

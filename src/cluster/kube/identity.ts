@@ -3,8 +3,8 @@ import { parse } from 'yaml';
 import { QuorateError } from '../../core/errors.ts';
 
 /**
- * Who a kubeconfig is and whom it trusts, read once: parsing certificates for every connection would cost more than
- * the handshakes. Throws KUBE_FAILED for one that names no cluster or no user.
+ * Builds a kubeconfig's TLS context once: parsing certificates per connection would cost more than the handshakes.
+ * Throws KUBE_FAILED if the kubeconfig has no cluster or no user.
  */
 export function apiIdentity(kubeconfig: string): tls.SecureContext {
   const { clusters, users } = parse(kubeconfig) as {

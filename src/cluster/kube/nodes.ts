@@ -4,16 +4,16 @@ import { httpStatus, type KubeClient } from './client.ts';
 import type { ObservedNode } from './types.ts';
 
 const CONFLICT = 409;
-/** Kubelets and controllers write to a fresh node all the time; each attempt starts from what they wrote. */
+/** Kubelets and controllers update a new node constantly, so conflicts are retried from a fresh read. */
 const ATTEMPTS = 10;
 
 /** What is to change on a node. */
 export interface NodeMarks {
-  /** null takes a label away. */
+  /** null removes a label. */
   readonly labels?: Readonly<Record<string, string | null>>;
   /** Taints to set; one of the same key and effect is replaced. */
   readonly taints?: readonly Taint[];
-  /** Taints to take away, by key and effect. */
+  /** Taints to remove, by key and effect. */
   readonly withoutTaints?: readonly Pick<Taint, 'key' | 'effect'>[];
   /** Set once. The API refuses to change it. */
   readonly providerID?: string;
@@ -33,8 +33,8 @@ export async function patchNode(kube: KubeClient, name: string, marks: NodeMarks
 async function patchOnce(kube: KubeClient, name: string, marks: NodeMarks): Promise<void> {
   const { library } = kube;
   const { labels = {}, taints = [], withoutTaints = [] } = marks;
-  // A strategic merge keys taints by their key alone and would drop one of two effects, so the list is merged here,
-  // and the version it was read at makes a concurrent change a conflict instead of a loss.
+  // A strategic merge keys taints by key alone and would drop one of two effects, so the list is merged here. The
+  // resourceVersion turns a concurrent change into a conflict instead of a lost update.
   const core = kube.api(library.CoreV1Api);
   const node = await kube.request(`read node ${name}`, () => core.readNode({ name }));
   const replaced = [...taints, ...withoutTaints];

@@ -7,15 +7,15 @@ interface Page<T> {
   readonly metadata?: { readonly _continue?: string };
 }
 
-/** Asks for the page behind a token; for the first one without. */
+/** Requests the page after a continue token, or the first page if there is no token. */
 type AskPage<T> = (kube: KubeClient, after: string | undefined) => Promise<Page<T>>;
 
 const GONE = 410;
 
 /**
- * The pages of a list. A server forgets the state that a list is of after some minutes, and then says where a newer
- * one goes on (kubernetes.io, "Retrieving large results sets in chunks"): what was changed meanwhile may be missing
- * or come twice. `connect` is asked before each page. Throws API_UNREACHABLE, KUBE_FAILED.
+ * Yields the pages of a list. If the continue token expires, the list continues from a newer snapshot, so changed
+ * objects may be missing or repeated (kubernetes.io, "Retrieving large results sets in chunks"). `connect` is called
+ * before each page. Throws API_UNREACHABLE, KUBE_FAILED.
  */
 export async function* pagesOf<T>(
   connect: () => Promise<KubeClient>,

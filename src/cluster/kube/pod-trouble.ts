@@ -1,4 +1,4 @@
-// Why the pods of a workload do not run: the scheduler's word, the kubelet's, or the program's own last one.
+// Why the pods of a workload do not run, according to the scheduler, the kubelet or the container's log.
 import type { CoreV1Event, V1ContainerStatus, V1Pod } from '@kubernetes/client-node';
 import { hasCode } from '../../core/errors.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
@@ -8,24 +8,21 @@ import type { KubeState } from './types.ts';
 
 type Workload = KubeState['workloads'][number];
 
-/** A workload that is not whole. */
+/** A workload with missing or unready pods. */
 export interface WorkloadTrouble {
   /** One line. */
   readonly reason: string;
-  /**
-   * The objects of it that were changed since quorate applied them, as kubectl names them:
-   * `configmap/coredns`.
-   */
+  /** The workload's objects that were edited since quorate applied them, such as `configmap/coredns`. */
   readonly edited: readonly string[];
 }
 
-/** Longer ones are cut: it stands in a list. */
+/** Longer reasons are truncated, because they are shown in a list. */
 const LONGEST = 300;
 const LOG_LINES = 20;
-/** Lines of a program that runs and is not ready which say more than its last one. */
+/** Log lines that explain an unready container better than its last line. */
 const TELLING = /\b(fatal|error|forbidden|failed|refused|denied)\b/i;
 
-/** True when a copy is missing or not ready. */
+/** True if a replica is missing or not ready. */
 export function isShort({ ready, desired }: Workload): boolean {
   return ready < desired || desired === 0;
 }
@@ -35,7 +32,7 @@ export function workloadKey({ kind, namespace, name }: Pick<Workload, 'kind' | '
   return `${kind} ${namespace}/${name}`;
 }
 
-/** What keeps each workload that is short from being whole, by its key. Throws API_UNREACHABLE, KUBE_FAILED. */
+/** Why each workload lacks ready pods, by workloadKey. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function workloadTroubles(
   kube: KubeClient,
   workloads: readonly Workload[],
@@ -53,7 +50,7 @@ export async function workloadTroubles(
   return Object.fromEntries(entries);
 }
 
-/** The parts of a Deployment or DaemonSet that are looked at here. */
+/** The fields of a Deployment or DaemonSet that are read here. */
 interface WorkloadObject {
   readonly metadata?: Managed;
   readonly spec?: {
@@ -83,7 +80,7 @@ async function readObject(kube: KubeClient, { kind, namespace, name }: Workload)
 
 async function workloadReason(kube: KubeClient, workload: Workload, object: WorkloadObject): Promise<string> {
   const { namespace, kind, name, desired } = workload;
-  if (desired === 0) return kind === 'Deployment' ? 'it is scaled to 0' : 'no node is to run it';
+  if (desired === 0) return kind === 'Deployment' ? 'it is scaled to 0' : 'it matches no node';
   const labels = Object.entries(object.spec?.selector?.matchLabels ?? {});
   const pods = await kube.request(`list the pods of ${name}`, () =>
     kube.api(kube.library.CoreV1Api).listNamespacedPod({
@@ -93,24 +90,24 @@ async function workloadReason(kube: KubeClient, workload: Workload, object: Work
   );
   const [pod] = pods.items.filter((candidate) => !isReady(candidate)).sort((a, b) => restartsOf(b) - restartsOf(a));
   if (pod !== undefined) return podReason(kube, pod);
-  // Its controller may not create them: the Deployment says so itself, a DaemonSet only in events.
+  // Pod creation may be failing. A Deployment reports that in a condition, a DaemonSet only in events.
   const failure = object.status?.conditions?.find(({ type, status }) => type === 'ReplicaFailure' && status === 'True');
   return failure?.message ?? (await lastWarning(kube, namespace, name)) ?? 'its pods have not been created yet';
 }
 
-/** Why one pod is not ready, in one line. Throws as workloadTroubles. */
+/** Why a pod is not ready, in one line. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function podReason(kube: KubeClient, pod: V1Pod): Promise<string> {
   const { status, metadata } = pod;
   const unscheduled = status?.conditions?.find(({ type, status: is }) => type === 'PodScheduled' && is === 'False');
-  if (unscheduled !== undefined) return `no node takes it: ${unscheduled.message ?? 'the scheduler does not say why'}`;
-  if (metadata?.deletionTimestamp !== undefined) return `${podName(pod)} is ending`;
+  if (unscheduled !== undefined) return `unschedulable: ${unscheduled.message ?? 'the scheduler gave no reason'}`;
+  if (metadata?.deletionTimestamp !== undefined) return `${podName(pod)} is terminating`;
   const container = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].find(
     ({ ready, state }) => !ready && state?.terminated?.exitCode !== 0,
   );
   const waiting = container?.state?.waiting;
   if (container !== undefined && hasRun(container)) {
     const said = await lastWords(kube, pod, container);
-    const how = waiting?.reason ?? (container.state?.running ? 'not ready' : 'ended');
+    const how = waiting?.reason ?? (container.state?.running ? 'not ready' : 'terminated');
     return said === undefined ? `${how}${exitOf(container)}` : `${how}: ${said}`;
   }
   if (waiting?.message) return `${waiting.reason}: ${waiting.message}`;
@@ -129,7 +126,7 @@ function exitOf({ state, lastState }: V1ContainerStatus): string {
   return `, exit code ${end.exitCode}${end.reason && end.reason !== 'Error' ? `, ${end.reason}` : ''}`;
 }
 
-/** What its program said last; undefined when the kubelet cannot be asked. */
+/** The container's last relevant log line; undefined if the kubelet is unreachable. */
 async function lastWords(kube: KubeClient, { metadata }: V1Pod, container: V1ContainerStatus) {
   const { name = '', namespace = '' } = metadata ?? {};
   try {
@@ -160,10 +157,7 @@ function timeOf({ lastTimestamp, eventTime, metadata }: CoreV1Event): number {
   return new Date(lastTimestamp ?? eventTime ?? metadata.creationTimestamp ?? 0).getTime();
 }
 
-/**
- * Who writes into quorate's objects without being asked to: controllers. Everybody else is a person, or works for
- * one.
- */
+/** Field managers that update quorate's objects automatically. Any other manager counts as a manual edit. */
 const CONTROLLERS = ['quorate', 'kube-controller-manager', 'kube-apiserver', 'kubelet'];
 
 /**

@@ -1,16 +1,12 @@
-// What may become of a pod when its node is drained: the rules of `kubectl drain --ignore-daemonsets
-// --delete-emptydir-data`.
+// Which pods a drain evicts, by the rules of `kubectl drain --ignore-daemonsets --delete-emptydir-data`.
 import type { V1Pod } from '@kubernetes/client-node';
 import { httpStatus, type KubeClient, statusOf } from './client.ts';
 
-/**
- * On the API's copy of a static pod; the pod itself ends with its manifest only (kubernetes.io, "Well-Known
- * Annotations").
- */
+/** Marks a mirror pod. The static pod stops only when its manifest is removed. */
 export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
 const NOT_FOUND = 404;
 
-/** `skip`: stays on the node. `unmanaged`: nothing would make it again, so it needs its owner's consent. */
+/** `skip`: stays on the node. `unmanaged`: would not be recreated, so evicting it needs the owner's consent. */
 export type PodFate = 'skip' | 'evict' | 'unmanaged';
 
 /** Decides about one pod: mirror pods, finished ones and those of DaemonSets stay. */
@@ -19,11 +15,11 @@ export function fateOf({ metadata, status }: V1Pod): PodFate {
   if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return 'skip';
   const controller = metadata?.ownerReferences?.find((owner) => owner.controller);
   if (controller === undefined) return 'unmanaged';
-  // Its controller would put it back at once: DaemonSets ignore that a node is cordoned.
+  // DaemonSets ignore cordons, so the pod would be recreated at once.
   return controller.kind === 'DaemonSet' ? 'skip' : 'evict';
 }
 
-/** True for a pod that its DaemonSet keeps on this node as long as the node takes it. */
+/** True if a DaemonSet controls the pod. */
 export function isOfDaemonSet({ metadata }: V1Pod): boolean {
   return metadata?.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') ?? false;
 }
@@ -33,7 +29,7 @@ export function podName({ metadata }: V1Pod): string {
   return `${metadata?.namespace ?? ''}/${metadata?.name ?? ''}`;
 }
 
-/** True for a pod that says so of itself: all of its containers serve. */
+/** True if the pod's Ready condition is true. */
 export function isReady({ status }: V1Pod): boolean {
   return status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') ?? false;
 }
@@ -44,7 +40,7 @@ export function hasAddress({ spec, status }: V1Pod): boolean {
   return spec?.hostNetwork !== true && status?.podIP !== undefined && !hasEnded;
 }
 
-/** Without asking disruption budgets. One that is already gone is fine. Throws KUBE_FAILED, API_UNREACHABLE. */
+/** Ignores PodDisruptionBudgets. A pod that is already gone is fine. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function deletePod(kube: KubeClient, { metadata }: V1Pod): Promise<void> {
   const { name = '', namespace = '' } = metadata ?? {};
   const core = kube.api(kube.library.CoreV1Api);
@@ -55,7 +51,7 @@ export async function deletePod(kube: KubeClient, { metadata }: V1Pod): Promise<
   }
 }
 
-/** The pods that are bound to a node, those that are ending included. Throws KUBE_FAILED, API_UNREACHABLE. */
+/** The pods that are bound to a node, including terminating pods. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function podsOnNode(kube: KubeClient, node: string): Promise<V1Pod[]> {
   const core = kube.api(kube.library.CoreV1Api);
   const pods = await kube.request(`list the pods of node ${node}`, () =>
@@ -65,12 +61,12 @@ export async function podsOnNode(kube: KubeClient, node: string): Promise<V1Pod[
 }
 
 /**
- * Asks the eviction API to end a pod in its own grace period. Returns undefined once that was agreed to (or the pod is
- * gone), else why not: the PodDisruptionBudgets that hold it up. Throws API_UNREACHABLE, ABORTED.
+ * Evicts a pod with its own grace period. Returns undefined if the eviction is accepted or the pod is gone; otherwise
+ * the reason, such as a PodDisruptionBudget. Throws API_UNREACHABLE, ABORTED.
  */
 export async function evictPod(kube: KubeClient, pod: V1Pod): Promise<string | undefined> {
   const { name = '', namespace = '', uid } = pod.metadata ?? {};
-  // The uid: a pod of the same name that was made meanwhile is another one.
+  // The UID precondition protects a new pod with the same name.
   const body = {
     apiVersion: 'policy/v1',
     kind: 'Eviction',

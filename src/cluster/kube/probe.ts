@@ -10,7 +10,7 @@ import type { Address } from './connects.ts';
 /** Whether an API server says that it can serve: /readyz answered with 200. */
 export interface ApiProbe {
   readonly ready: boolean;
-  /** It takes requests, but is still doing its work after a start, such as writing the default roles. */
+  /** The server accepts requests, but is still running post-start hooks, such as creating the default roles. */
   readonly starting?: true;
   /** Why not: the failed checks, the HTTP status or the connection's error. */
   readonly detail?: string;
@@ -18,12 +18,12 @@ export interface ApiProbe {
 
 /** Twice HAProxy's own check time-out leaves room for a busy machine; longer would hold up `status`. */
 const PROBE_TIMEOUT_MS = 2_000;
-/** A command on a machine comes first. */
+/** Longer, because an SSH command has to start first. */
 const OVER_SSH_TIMEOUT_MS = 6_000;
 
 /**
- * Asks `https://host:port/readyz?verbose` with the cluster CA, as any client may (the role
- * system:public-info-viewer). Never throws: what goes wrong is the answer.
+ * Requests `/readyz?verbose` anonymously (role system:public-info-viewer), trusting the cluster CA. Never throws: an
+ * error is returned in `detail`.
  */
 export async function probeApiServer(ctx: Context, fleet: Fleet, address: Address, ca: string): Promise<ApiProbe> {
   try {
@@ -66,7 +66,7 @@ function ask(ctx: Context, { host, port, servername, failure }: ApiRoute, ca: st
   return answer.finally(limit.end);
 }
 
-/** By authority, PEM: an agent reads it once and resumes TLS sessions. It keeps no connection. */
+/** Agents by CA certificate (PEM). An agent parses the CA once and resumes TLS sessions, but keeps no connection. */
 const agents = new Map<string, https.Agent>();
 
 function agentFor(ca: string): https.Agent {
@@ -78,7 +78,7 @@ function agentFor(ca: string): https.Agent {
 function readAnswer(status: number, body: string): ApiProbe {
   if (status === 200) return { ready: true };
   const failed = body.split('\n').flatMap((line) => /^\[-\](\S+)/.exec(line)?.[1] ?? []);
-  // Without the default roles a stranger may not ask for /readyz yet.
+  // Until the default roles exist, an anonymous client may not read /readyz.
   const isStarting = failed.length > 0 ? failed.every((name) => name.startsWith('poststarthook/')) : status === 403;
   const detail = failed.length > 0 ? `not ready: ${failed.join(', ')}` : `HTTP ${status}`;
   return { ready: false, ...(isStarting ? { starting: true } : {}), detail };

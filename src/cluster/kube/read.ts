@@ -30,7 +30,7 @@ export async function readKube(kube: KubeClient): Promise<ObservedKube> {
   };
 }
 
-/** What changes by itself: a handful of requests, for a wait that asks again and again. Throws as readKube. */
+/** Reads only the state that changes by itself: cheap enough to poll. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readKubeState(kube: KubeClient): Promise<KubeState> {
   const { library } = kube;
   const [version, nodes, leases, workloads, dnsPods, planePods] = await Promise.all([
@@ -55,13 +55,13 @@ export async function readKubeState(kube: KubeClient): Promise<KubeState> {
   };
 }
 
-/** Every Node object. Throws as readKube. */
+/** Every Node object. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readNodes(kube: KubeClient): Promise<ObservedNode[]> {
   const nodes = await kube.request('list nodes', () => kube.api(kube.library.CoreV1Api).listNode());
   return nodes.items.map(toNode);
 }
 
-/** Who leads, by the name of the program. Throws as readKube. */
+/** The leader of each component, by component name. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readLeases(kube: KubeClient): Promise<KubeState['leases']> {
   const coordination = kube.api(kube.library.CoordinationV1Api);
   const leases = await kube.request('list leases', () =>
@@ -78,10 +78,7 @@ export async function readLeases(kube: KubeClient): Promise<KubeState['leases']>
   );
 }
 
-/**
- * When a node's kubelet last renewed its lease, by the node's own clock, milliseconds since the Unix epoch. Throws as
- * readKube.
- */
+/** When the kubelet last renewed its Lease, in epoch ms by the node's clock. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readNodeHeartbeat(kube: KubeClient, node: string): Promise<number> {
   const coordination = kube.api(kube.library.CoordinationV1Api);
   const lease = await kube.request(`read the lease of ${node}`, () =>
@@ -130,7 +127,7 @@ const DNS_LABEL = 'k8s-app=kube-dns';
 /** On the static pods of control planes (node/static-pod.ts), as kubeadm labels them. */
 const CONTROL_PLANE_LABEL = 'tier=control-plane';
 
-/** Some only: kube-system also has pods of DaemonSets, one or more for every node. */
+/** Takes a selector because kube-system also has DaemonSet pods, one or more for every node. */
 async function readSystemPods(kube: KubeClient, labelSelector: string): Promise<V1Pod[]> {
   const core = kube.api(kube.library.CoreV1Api);
   const pods = await kube.request(`list system pods with ${labelSelector}`, () =>

@@ -1,19 +1,12 @@
-// What has to agree with each other after the cluster's state has been replaced: API servers and their endpoints,
-// nodes and their pods.
+// What must match again after a restore: API servers and their endpoints, nodes and their pods.
 import type { V1Pod } from '@kubernetes/client-node';
 import { httpStatus, type KubeClient } from './client.ts';
 import { podsOnNode } from './pods.ts';
 
-/**
- * On a static pod's copy in the API: the uid that its kubelet knows it by (k8s.io/kubernetes pkg/kubelet/types,
- * ConfigHashAnnotationKey).
- */
+/** Mirror pod annotation with the kubelet's UID for the pod (pkg/kubelet/types, ConfigHashAnnotationKey). */
 const STATIC_UID_ANNOTATION = 'kubernetes.io/config.hash';
 
-/**
- * The revision that an API server answers from: resourceVersion of a list, which is etcd's. Throws KUBE_FAILED,
- * API_UNREACHABLE.
- */
+/** The etcd revision that an API server serves: a list's resourceVersion. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readRevision(kube: KubeClient): Promise<number> {
   const list = await kube.request('read the revision', () =>
     kube.api(kube.library.CoreV1Api).listNamespace({ limit: 1 }),
@@ -21,7 +14,7 @@ export async function readRevision(kube: KubeClient): Promise<number> {
   return Number(list.metadata?.resourceVersion ?? 0);
 }
 
-/** Addresses behind the Service `kubernetes`: where pods reach the API. Throws as readRevision. */
+/** Addresses behind the Service `kubernetes`, where pods reach the API. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readApiEndpoints(kube: KubeClient): Promise<readonly string[]> {
   const discovery = kube.api(kube.library.DiscoveryV1Api);
   const labelSelector = 'kubernetes.io/service-name=kubernetes';
@@ -38,11 +31,11 @@ export interface PodIdentity {
   /** namespace/name */
   readonly name: string;
   readonly node: string;
-  /** It has begun and neither ended nor been told to. */
+  /** In phase Running, and not terminating. */
   readonly isRunning: boolean;
 }
 
-/** Every pod that is bound to a node. Throws as readRevision. */
+/** Every pod that is bound to a node. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readPodIdentities(kube: KubeClient): Promise<readonly PodIdentity[]> {
   const pods = await kube.request('list pods', () => kube.api(kube.library.CoreV1Api).listPodForAllNamespaces());
   return pods.items.flatMap((pod) => (pod.spec?.nodeName ? [identityOf(pod, pod.spec.nodeName)] : []));
@@ -57,10 +50,7 @@ function identityOf({ metadata, status }: V1Pod, node: string): PodIdentity {
   };
 }
 
-/**
- * Ends the pods of a node that will never answer again, so that their controllers make others at once. Throws as
- * readRevision.
- */
+/** Force-deletes the pods of a lost node, so that they are recreated at once. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function forgetPodsOf(kube: KubeClient, node: string): Promise<void> {
   const core = kube.api(kube.library.CoreV1Api);
   for (const { metadata } of await podsOnNode(kube, node)) {

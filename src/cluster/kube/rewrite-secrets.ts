@@ -8,7 +8,7 @@ import { pagesOf } from './pages.ts';
 
 /** A Secret can be as large as a mebibyte, and a page is one JSON text in memory. */
 const PAGE = 50;
-/** Enough requests at once to keep etcd busy, few next to the cluster's own. */
+/** Enough to keep etcd busy, but few compared with the cluster's own requests. */
 const CONCURRENCY = 4;
 /** A conflict means that another client wrote it, with the new key. The next attempt settles it. */
 const ATTEMPTS = 5;
@@ -41,9 +41,7 @@ async function rewrite(kube: KubeClient, seen: V1Secret): Promise<void> {
   let body = seen;
   for (let attempt = 1; ; attempt++) {
     try {
-      await kube.request(`write Secret ${namespace}/${name} again`, () =>
-        core.replaceNamespacedSecret({ ...about, body }),
-      );
+      await kube.request(`rewrite Secret ${namespace}/${name}`, () => core.replaceNamespacedSecret({ ...about, body }));
       return;
     } catch (error) {
       if (httpStatus(error) === NOT_FOUND) return;

@@ -24,8 +24,8 @@ export interface TokenInfo {
 }
 
 /**
- * Makes a token that lets nodes join for `ttlMs` milliseconds. Its secret is known to the redactor: only the caller
- * can show it. Throws KUBE_FAILED, API_UNREACHABLE.
+ * Creates a token that lets nodes join for `ttlMs`. Its secret is redacted, so only the caller can show it. Throws
+ * KUBE_FAILED, API_UNREACHABLE.
  */
 export async function createToken(
   ctx: Context,
@@ -39,7 +39,7 @@ export async function createToken(
   return { token, expiresMs };
 }
 
-/** All bootstrap tokens, the first to expire first. Throws as createToken. */
+/** All bootstrap tokens, sorted by expiry. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function listTokens(kube: KubeClient): Promise<readonly TokenInfo[]> {
   const core = kube.api(kube.library.CoreV1Api);
   const secrets = await kube.request('list bootstrap tokens', () =>

@@ -1,5 +1,5 @@
-// A port on this host's loopback interface whose connections continue from a machine of the cluster. A port, because
-// kubectl connects to nothing else. socat, because hardened SSH servers forbid forwarding.
+// Forwards a local port through a machine of the cluster. It is a TCP port because kubectl supports nothing else, and
+// uses socat because hardened SSH servers forbid forwarding.
 import net, { type AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Context } from '../../core/context.ts';
@@ -18,7 +18,7 @@ export interface Tunnel {
  * Each connection is a command on the first of the machines that answers. The tunnel does not keep quorate running.
  */
 export async function openTunnel(ctx: Context, machines: readonly Machine[], target: Address): Promise<Tunnel> {
-  // Steps have signals of their own, and the tunnel serves later ones too. Clients end their connections.
+  // The tunnel outlives the current step, so it must not use that step's signal. Clients close their connections.
   const own: Context = { ...ctx, signal: new AbortController().signal };
   const argv = ['socat', '-', `TCP:${target.host}:${target.port},nodelay,connect-timeout=${scaled(5)}`];
   let order = machines;

@@ -29,7 +29,7 @@ export interface ObservedApiServer {
 
 export interface ObservedStaticPod {
   readonly ready: boolean;
-  /** Of the input of its manifest (node/static-pod.ts); empty when quorate did not write it. */
+  /** Digest of the manifest's input (node/static-pod.ts); empty if quorate did not write the manifest. */
   readonly digest: string;
   readonly restarts: number;
   /** Why its container does not run: CrashLoopBackOff, ImagePullBackOff. */
@@ -38,10 +38,10 @@ export interface ObservedStaticPod {
 
 /** What changes without a run of quorate. */
 export interface KubeState {
-  /** Of the API server that answered. */
+  /** Version of the API server that responded. */
   readonly version: string;
   readonly nodes: readonly ObservedNode[];
-  /** By the name of the program that elects its leader. `holder`: the machine of the leader. */
+  /** By component name. `holder`: the leader's machine. */
   readonly leases: Readonly<
     Record<string, { readonly holder: string; readonly renewedMs: number; readonly transitions: number }>
   >;

@@ -14,12 +14,12 @@ export function awaitsNetwork({ networking }: ClusterSpec, node: ObservedNode): 
   return networking.cni === 'none' && lacksNetwork(node);
 }
 
-/** Names of such nodes. */
+/** Names of the nodes that are waiting for the owner's pod network. */
 export function nodesWithoutNetwork(spec: ClusterSpec, nodes: readonly ObservedNode[] = []): readonly string[] {
   return nodes.filter((node) => awaitsNetwork(spec, node)).map(({ name }) => name);
 }
 
-/** `one such as Cilium …`: what people have to install. */
+/** Describes what the owner has to install, to follow the word "install". */
 export function networkToInstall({ networking }: ClusterSpec): string {
-  return `one such as Cilium or Calico, with pod addresses of ${networking.podSubnet}`;
+  return `a CNI plugin such as Cilium or Calico, with the pod CIDR ${networking.podSubnet}`;
 }

@@ -9,7 +9,7 @@ import { hiddenEdge, withoutComments, yamlProblem } from '../../core/yaml-charac
 /** The file as it is passed on to Alertmanager. */
 export interface AlertmanagerFile {
   readonly text: string;
-  /** Of the text as it is stored, in hex. */
+  /** Hex SHA-256 of the text as it is stored. */
   readonly sha256: string;
   /** Why Alertmanager cannot read it. */
   readonly problem?: string;

@@ -25,10 +25,10 @@ export interface FailedBackup {
 
 /** Machines that do not answer are left out. */
 export interface ClusterBackups {
-  /** The newest of all control planes. */
+  /** The newest backup of any control plane. */
   readonly newest?: MadeBackup;
   readonly failures: readonly FailedBackup[];
-  /** Control planes that are making one now. */
+  /** Control planes with a backup in progress. */
   readonly running: readonly string[];
   /** When the first backup could have been made, milliseconds since the Unix epoch. */
   readonly sinceMs?: number;
@@ -77,9 +77,9 @@ function madeBy(machine: string, state: BackupState | undefined): MadeBackup[] {
 function failureOf(machine: string, { backup, units }: MachineFacts, nowMs: number): FailedBackup[] {
   const unit = units[BACKUP_SERVICE]?.state ?? 'inactive';
   const at = backup === undefined ? {} : { at: backup.lastAttempt };
-  if (backup?.outcome === 'failed') return [{ machine, ...at, error: backup.error ?? 'it did not say why' }];
-  if (unit === 'failed') return [{ machine, ...at, error: `${BACKUP_SERVICE} failed before it could say why` }];
+  if (backup?.outcome === 'failed') return [{ machine, ...at, error: backup.error ?? 'no reason was recorded' }];
+  if (unit === 'failed') return [{ machine, ...at, error: `${BACKUP_SERVICE} failed without recording a reason` }];
   const isOver = backup?.outcome === 'running' && ['inactive', 'unknown'].includes(unit);
   if (!isOver || nowMs - Date.parse(backup.lastAttempt) < RACE_MS) return [];
-  return [{ machine, ...at, error: 'it was cut off: the machine lost power, or was killed' }];
+  return [{ machine, ...at, error: 'the backup was interrupted: the machine lost power, or was killed' }];
 }

@@ -1,5 +1,4 @@
-// The operator's files for a bucket: credentials in any of the common forms, and the certificate of a private
-// authority.
+// Reads the operator's files for a bucket: credentials in any common format, and a private CA certificate.
 
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -31,15 +30,15 @@ export function parseProfiles(text: string): ReadonlyMap<string, Values> {
 }
 
 /**
- * The credentials in the form of AWS's programs, with one profile, `default`. A context redacts them in all output.
- * Throws CREDENTIALS_UNREADABLE, which says what the file lacks.
+ * Returns the credentials as an AWS credentials file with the single profile `default`. With `ctx`, they are redacted
+ * in all output. Throws CREDENTIALS_UNREADABLE, which says what the file lacks.
  */
 export async function readCredentials(
   { credentialsFile: path, profile }: S3Spec,
   ctx?: Pick<Context, 'redactor'>,
 ): Promise<string> {
   const text = await readText(path);
-  // Without any keys rclone uses the role that a machine has in its cloud.
+  // Without keys, rclone uses the machine's cloud role.
   if (text.trim() === '') return '';
   const profiles = parseProfiles(text);
   const found = findProfile(profiles, profile);
@@ -72,7 +71,7 @@ function unreadable(path: string, error: unknown, field: 'credentialsFile' | 'ca
   const why = code === 'ENOENT' ? 'there is no such file' : message;
   const hint = inShell
     ? 'credentials in the environment are not used, because control planes need them too: write them to that file'
-    : `put the file there, readable for you, or change etcd.snapshots.s3.${field}`;
+    : `create the file and make it readable, or change etcd.snapshots.s3.${field}`;
   return new QuorateError('CREDENTIALS_UNREADABLE', `cannot read ${path}: ${why}`, {
     hint,
     data: { file: path },
@@ -83,28 +82,25 @@ function unreadable(path: string, error: unknown, field: 'credentialsFile' | 'ca
 function otherProfile(path: string, wanted: string, names: readonly string[]): QuorateError {
   const what = names.length === 0 ? 'it has none' : `it has ${names.join(', ')}`;
   return new QuorateError('CREDENTIALS_UNREADABLE', `${path} has no profile ${wanted}: ${what}`, {
-    hint: 'name the profile in etcd.snapshots.s3.profile',
+    hint: 'set the profile in etcd.snapshots.s3.profile',
     data: { file: path, profiles: names },
   });
 }
 
-/** Ways in which AWS's programs get keys that are not in the file. */
+/** Profile settings with which AWS tools get keys from outside the file. */
 const ELSEWHERE = ['credential_process', 'sso_session', 'sso_start_url', 'role_arn', 'login_session'];
 
 function withoutKeys(path: string, found: Values): QuorateError {
   const source = ELSEWHERE.find((name) => found[name] !== undefined);
   const lacking = ['aws_access_key_id', 'aws_secret_access_key'].filter((name) => !found[name]);
-  const why = source === undefined ? '' : `: its profile takes them from ${source}, which control planes cannot`;
+  const why = source === undefined ? '' : `: the profile gets its keys from ${source}, which control planes cannot use`;
   return new QuorateError('CREDENTIALS_UNREADABLE', `${path} has no ${lacking.join(' and no ')}${why}`, {
     hint: 'write both as NAME = VALUE, each on a line of its own, as in ~/.aws/credentials',
     data: { file: path },
   });
 }
 
-/**
- * The certificates of the store's authority as PEM; undefined where cluster.yaml names none. Throws
- * CREDENTIALS_UNREADABLE.
- */
+/** The store's CA bundle as PEM; undefined if cluster.yaml sets no caFile. Throws CREDENTIALS_UNREADABLE. */
 export async function readCa({ caFile: path }: S3Spec): Promise<string | undefined> {
   if (path === undefined) return undefined;
   const bytes = await readFile(expandHome(path)).catch((error: unknown) => {
@@ -113,8 +109,8 @@ export async function readCa({ caFile: path }: S3Spec): Promise<string | undefin
   try {
     return readCertificates(bytes);
   } catch (cause) {
-    throw new QuorateError('CREDENTIALS_UNREADABLE', `${path} holds no certificate`, {
-      hint: "name the certificate of the authority that signed the store's own, in PEM form",
+    throw new QuorateError('CREDENTIALS_UNREADABLE', `${path} contains no certificate`, {
+      hint: "set caFile to the store's CA certificate, in PEM format",
       data: { file: path },
       cause,
     });

@@ -1,4 +1,4 @@
-// Cilium: every agent has a health endpoint, which answers as a pod would, and checks those of all others itself.
+// Cilium: every agent has a health endpoint in the pod network, and probes the endpoints of all other agents.
 
 import { renderScript } from '../../node/script.ts';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
@@ -14,23 +14,20 @@ interface CiliumNode {
   };
 }
 
-/** Nodes that an agent may name in one look: if it reaches no other node, a few names show it. */
+/** Most suspects that an agent reports per check. A few are enough to show that it reaches no other node. */
 const SUSPECTS_EACH = 8;
 
-/**
- * Prints the nodes whose health endpoints the agent did not reach. Its results are up to some minutes old, so they
- * only say whom to try.
- */
+/** Prints the nodes that the agent could not reach. Its results can be minutes old, so they only pick what to probe. */
 const ASK_AGENT =
   renderScript(`curl -s --max-time $((3 * TIME_FACTOR)) --unix-socket /var/run/cilium/health.sock http://localhost/v1beta/status |
   jq -r '.nodes[]? | select((."health-endpoint"."primary-address".http.status // "") != "") | "suspect\\t\\(.name)"' |
   shuf -n ${SUSPECTS_EACH}`);
 
-/** Throws as KubeClient.request. */
+/** Throws the errors of KubeClient.request. */
 export async function ciliumChecks(kube: KubeClient): Promise<ChecksFrom> {
   const custom = kube.api(kube.library.CustomObjectsApi);
   const about = { group: 'cilium.io', version: 'v2', plural: 'ciliumnodes' };
-  const { items } = (await kube.request('list the nodes of Cilium', () => custom.listClusterCustomObject(about))) as {
+  const { items } = (await kube.request('list CiliumNodes', () => custom.listClusterCustomObject(about))) as {
     readonly items: readonly CiliumNode[];
   };
   const targets = new Map(items.map((node) => [node.metadata.name, targetsOf(node)]));
@@ -51,8 +48,8 @@ export async function ciliumChecks(kube: KubeClient): Promise<ChecksFrom> {
 }
 
 /**
- * The health endpoint ends with its agent, and starts some time after it. The node's own address in the pod network is
- * always there, but a firewall may protect it.
+ * The health endpoint stops with its agent, and starts some time after it. The node's own address in the pod network
+ * always exists, but a firewall may protect it.
  */
 function targetsOf({ spec }: CiliumNode): readonly string[] {
   const health = spec?.health?.ipv4;
@@ -60,7 +57,7 @@ function targetsOf({ spec }: CiliumNode): readonly string[] {
   return [...(health ? [`${health}/${CILIUM_HEALTH_PORT}`] : []), ...(internal ? [`${internal}/${KUBELET_PORT}`] : [])];
 }
 
-/** A port that refuses has answered. */
+/** A refused connection proves that the host is reachable. */
 function answers(records: TunnelRecords, target: string): boolean {
   return records.some(([answer, , to]) => to === target && (answer === 'reached' || answer === 'refused'));
 }

@@ -17,7 +17,7 @@ export interface DnsPod {
   readonly isReady: boolean;
 }
 
-/** What a node tries. */
+/** The connections that one node probes. */
 export interface Errand {
   readonly from: string;
   readonly kubelets: readonly MachineSpec[];
@@ -30,14 +30,14 @@ export interface Errand {
 export interface Answers {
   readonly from: string;
   readonly paths: readonly DialledPath[];
-  /** Nodes that it may not reach, by the word of its own agent. */
+  /** Nodes that this node's network agent reports as unreachable. */
   readonly suspects: readonly string[];
 }
 
 export const DIAL_SCRIPT = renderScript(dialScript);
 const DNS_PORT = 53;
 
-/** Every connection of the errand is among the paths, if only as unchecked. Throws ABORTED. */
+/** Returns a path for every connection of the errand, `unchecked` if it was not probed. Throws ABORTED. */
 export async function dial(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers> {
   const { from, kubelets, pods, peers = [] } = errand;
   const answers = await run(ctx, fleet, errand);
@@ -66,7 +66,7 @@ async function run(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers>
   if (kubelets.length + pods.length + targets.length === 0 && command === undefined) return nothing;
   // Plain HTTP to a TLS port: the connection is all that counts, and a handshake would cost both ends.
   const stdin = kubelets.map((machine) => `url = "${urlOf(machine)}"\noutput = "/dev/null"\n`).join('');
-  // Where policies of the network apply to pods, only the machine itself is sure to be let through.
+  // Where network policies apply to pods, only traffic from the machine itself is sure to be allowed.
   const origin = fleet.spec.networking.cni === 'flannel' ? 'pods' : 'machine';
   const addresses = [...pods.map(addressOf), ...targets];
   const commands = [['sh', '-c', DIAL_SCRIPT, 'dial', origin, ...addresses], ...(command ? [command] : [])];
@@ -74,7 +74,7 @@ async function run(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers>
   try {
     const { stdout } = await fleet.machine(from).exec(ctx, ['sh', '-c', together], { stdin, timeoutMs: 20_000 });
     const records = stdout.split('\n').map((line) => line.split('\t'));
-    // Without a word of its own it has not dialled anybody.
+    // Without a `from` record, the script did not probe anything.
     if (!records.some(([kind]) => kind === 'from')) return nothing;
     return {
       from,

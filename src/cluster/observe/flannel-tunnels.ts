@@ -1,4 +1,4 @@
-// flannel's tunnels: a VXLAN device on each node, and entries of the kernel that say where the pods of others are.
+// flannel's tunnels: a VXLAN device on each node, and kernel entries that locate the pods of other nodes.
 import { createHash } from 'node:crypto';
 import type { V1Node } from '@kubernetes/client-node';
 import { parseJson } from '../../core/text.ts';
@@ -9,14 +9,14 @@ import type { KubeClient } from '../kube/client.ts';
 import type { DialledPath } from './network.ts';
 import type { ChecksFrom, TunnelRecords } from './tunnels.ts';
 
-/** What a node says of its end of the tunnels, and all others have to know. */
+/** A node's tunnel endpoint, which every other node has to know. */
 interface TunnelEnd {
   readonly node: string;
-  /** Of its pods: 10.42.1.0/24 */
+  /** The node's pod CIDR: 10.42.1.0/24 */
   readonly subnet: string;
-  /** Of its VXLAN device. */
+  /** MAC address of the VXLAN device. */
   readonly mac: string;
-  /** Of the machine. */
+  /** The machine's IP address. */
   readonly address: string;
 }
 
@@ -25,8 +25,8 @@ const ANNOTATION = 'flannel.alpha.coreos.com';
 const SCRIPT = renderScript(tunnelsScript, { ASK_BY_ARP: askByArp });
 
 /**
- * The entries of every pair are compared, at the cost of one command for each node: all nodes know the same, so a node
- * prints its entries only if their digest is wrong. Throws as KubeClient.request.
+ * Compares the entries of every pair with one command per node. All nodes should have identical entries, so a node
+ * prints them only if their digest is wrong. Throws the errors of KubeClient.request.
  */
 export async function flannelChecks(kube: KubeClient): Promise<ChecksFrom> {
   const nodes = await kube.request('list nodes', () => kube.api(kube.library.CoreV1Api).listNode());
@@ -80,7 +80,7 @@ function readAnswers(
   const known = records.flatMap(([kind, ...fields]) => (kind === 'entry' ? [fields.join(' ')] : []));
   const isListed = known.length > 0;
   const isMissing = (end: TunnelEnd) => isListed && !known.includes(lineOf(end));
-  // The others send to the address that the node gave them, so with another one it receives nothing.
+  // Other nodes send to the address that this node published. If its own entry differs, it receives nothing.
   const missing = ends.filter((end) => end !== own && (isMissing(own) || isMissing(end)));
   const answers = asked
     .filter((end) => !missing.includes(end))

@@ -1,4 +1,4 @@
-// Which pod network a cluster still has besides the one of cluster.yaml, while its nodes change from one to the other.
+// Finds the previous pod network while the nodes migrate to the one in cluster.yaml.
 import { perObject } from '../../core/per-object.ts';
 import { AGENTS } from '../../node/cni.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
@@ -8,12 +8,12 @@ import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
 import type { Observed } from './observed.ts';
 
-/** The specification with `networking.former` as the API shows it. Unchanged while the API is silent. */
+/** The spec with `networking.former` as the API shows it. Unchanged while the API is unreachable. */
 export function withFormerNetwork(spec: ClusterSpec, { kube }: Pick<Observed, 'kube'>): ClusterSpec {
   return kube === undefined ? spec : inCluster(kube)(spec);
 }
 
-/** Views of a cluster are kept for each specification, so there must not be a new one each time. */
+/** Cluster views are cached per spec object, so the same input must return the same object. */
 const inCluster = perObject((kube: ObservedKube) => perObject((spec: ClusterSpec) => find(spec, kube)));
 
 const OTHER: Readonly<Record<OwnNetwork, OwnNetwork>> = { flannel: 'cilium', cilium: 'flannel' };
@@ -37,7 +37,7 @@ function find(spec: ClusterSpec, kube: ObservedKube): ClusterSpec {
   };
 }
 
-/** Agents with another port would not reach each other, so a cluster keeps the one that it began with. */
+/** Agents on different ports cannot reach each other, so a cluster keeps its original tunnel port. */
 function onItsPort(
   { tunnelPort: _planned, ...settings }: CiliumSettings,
   { record }: ObservedKube,
@@ -48,7 +48,7 @@ function onItsPort(
   return { ...settings, ...(tunnelPort === undefined ? {} : { tunnelPort }) };
 }
 
-/** As it is once the last node has changed. */
+/** The spec after the last node has migrated. */
 export const withoutFormerNetwork = perObject((spec: ClusterSpec): ClusterSpec => {
   const { former, cilium, ...networking } = spec.networking;
   if (former === undefined) return spec;

@@ -1,5 +1,5 @@
-// Why pods do not run, whether the API admits new ones, and whether nodes reach each other. This costs requests and a
-// command on every node, so it is for people who ask how the cluster is, not for runs that build one.
+// Why pods do not run, whether the API admits new pods, and whether nodes reach each other. This costs requests and a
+// command on every node, so it is for status commands, not for runs that build a cluster.
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -19,9 +19,9 @@ import { type ServiceAccess, useServicesOnNodes } from './service-access.ts';
 
 /** A part is absent when it could not be found out. */
 export interface ClusterInspection {
-  /** By workloadKey: why a workload of quorate's is not whole. */
+  /** By workloadKey: why an add-on lacks ready pods. */
   readonly workloads?: Readonly<Record<string, WorkloadTrouble>>;
-  /** Why the API refuses new pods in kube-system; null: it lets them in. */
+  /** Why the API rejects new pods in kube-system; null if it admits them. */
   readonly refusal?: PodRefusal | null;
   /** Connections between nodes. */
   readonly network?: readonly DialledPath[];
@@ -36,8 +36,8 @@ export interface ClusterInspection {
 export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
 
 /**
- * Looks at everything there is to see, for people who ask how the cluster is. Without a quorum, `etcd` has the members
- * that still answer, and none of them leads. Throws only ABORTED.
+ * Observes and inspects everything, for status commands. Without a quorum, `etcd` lists the members that still respond,
+ * and has no leader. Throws only ABORTED.
  */
 export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
   const observed = await inspectCluster(ctx, fleet, await observe(ctx, fleet, { nextBoot: true }));
@@ -59,7 +59,7 @@ const PARTS: readonly InspectionPart[] = [
   'unenforcedPolicies',
 ];
 
-/** Adds these parts of the closer look, if the API can be read. Throws only ABORTED. */
+/** Adds these parts of the inspection, if the API can be read. Throws only ABORTED. */
 export async function inspectCluster(
   ctx: Context,
   fleet: Fleet,

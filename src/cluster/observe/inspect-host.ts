@@ -1,11 +1,11 @@
-// Facts for people, not for plans: what a host reaches, what uses its ports, how fast its disk is. Read in the same
-// round trip as its other facts, when a command asks for them.
+// Diagnostic facts that plans do not use: what a host reaches, what uses its ports, how fast its disk is. Collected on
+// request, in the same round trip as the other facts.
 import look from '../../node/scripts/look.pl';
 import tryBpf from '../../node/scripts/try-bpf.pl';
 
 /** What to find out on one machine. */
 export interface InspectionRequest {
-  /** true: only when the machine has no mark of a cluster yet. */
+  /** True: inspect the machine only if it is not part of a cluster yet. */
   readonly onlyNew: boolean;
   /** `6443/tcp` */
   readonly ports: readonly string[];
@@ -15,7 +15,7 @@ export interface InspectionRequest {
   readonly diskMs: number;
   /** Kernel modules that it must be able to load. */
   readonly modules?: readonly string[];
-  /** Whether to try what Cilium needs of the kernel. */
+  /** Whether to test the kernel features that Cilium needs. */
   readonly bpf?: boolean;
 }
 
@@ -25,7 +25,7 @@ export type ConnectFailure = (typeof SILENCES)[number];
 
 /** A part that could not be read is absent or empty. */
 export interface HostInspection {
-  /** Name servers by the file that lists them. */
+  /** DNS servers, by the file that lists them. */
   readonly nameServers: Readonly<Record<string, readonly string[]>>;
   /** Firewalls that are switched on: ufw, firewalld. */
   readonly firewalls: readonly string[];

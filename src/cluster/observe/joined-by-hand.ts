@@ -5,8 +5,8 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Observed } from './observed.ts';
 
 /**
- * Nodes that neither cluster.yaml nor the cluster's record names, as workers. Their kubelets report the addresses, so
- * one that belongs to the cluster is not believed.
+ * Nodes that are in neither cluster.yaml nor the cluster record, as workers. Kubelets report their own addresses, so a
+ * node that claims an address of the cluster is ignored.
  */
 export function joinedByHand(spec: ClusterSpec, observed: Membership): readonly MachineSpec[] {
   return guestsOf(observed)(spec);
@@ -14,7 +14,7 @@ export function joinedByHand(spec: ClusterSpec, observed: Membership): readonly 
 
 type Membership = Pick<Observed, 'kube' | 'leaving'>;
 
-/** Every machine's files depend on them. */
+/** Cached, because every machine's files depend on these nodes. */
 const guestsOf = perObject((observed: Membership) => perObject((spec: ClusterSpec) => findGuests(spec, observed)));
 
 function findGuests(spec: ClusterSpec, { kube, leaving }: Membership): readonly MachineSpec[] {

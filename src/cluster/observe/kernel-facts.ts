@@ -1,11 +1,11 @@
-// What facts.sh says of the running kernel: file systems, nftables, sysctls and modules.
+// Parses the kernel facts of facts.sh: file systems, nftables, sysctls and modules.
 import type { Disk, MachineFacts } from '../../node/facts.ts';
 import { AUDIT_LOG_DIR, ETCD_DATA_DIR } from '../../node/paths.ts';
 
 /** The fields of the records of one kind. */
 export type RecordsOf = (kind: string) => readonly (readonly string[])[];
 
-/** Any of them can have a file system of its own. So can the directory for backups, which cluster.yaml names. */
+/** Each directory can be a separate file system. So can the backup directory that cluster.yaml names. */
 export const DATA_DIRECTORIES: readonly string[] = [
   ...['/var/lib', ETCD_DATA_DIR, '/var/lib/containerd', '/var/lib/kubelet'],
   ...['/var/log', '/var/log/pods', AUDIT_LOG_DIR],

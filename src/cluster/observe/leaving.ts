@@ -5,8 +5,8 @@ import { peerAddress } from '../etcd/members.ts';
 import type { Observed } from './observed.ts';
 
 /**
- * Machines to remove, by the cluster's own record. Clusters from before that record: members of etcd that
- * cluster.yaml does not name. Nodes that people joined by hand are left alone.
+ * Machines to remove, according to the cluster record. Without a record: etcd members that are not in cluster.yaml.
+ * Nodes that were joined by hand are left alone.
  */
 export function leavingMachines(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
   const named = new Set(spec.machines.map(({ name }) => name));
@@ -20,14 +20,14 @@ export function leavingMachines(spec: ClusterSpec, observed: Observed): readonly
   return strangers.map(({ name, address }) => strayMachine(spec, name, address));
 }
 
-/** Those that may be removed now. Without the record it is unknown whether an unnamed member is quorate's. */
+/** The leaving machines that may be removed now. Without the record, an unnamed member may not be quorate's. */
 export function retiring({ leaving, kube }: Pick<Observed, 'leaving' | 'kube'>): readonly MachineSpec[] {
   if (kube === undefined) return [];
   const recorded = kube.record?.machines.map(({ name }) => name);
   return recorded === undefined ? leaving : leaving.filter(({ name }) => recorded.includes(name));
 }
 
-/** A machine that is only known by its member. */
+/** A machine that is known only from its etcd member. */
 function strayMachine(spec: ClusterSpec, name: string, address: string): MachineSpec {
   const driver = spec.machines[0]?.driver ?? 'local';
   return {

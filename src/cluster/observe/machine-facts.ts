@@ -54,7 +54,7 @@ const rehearsalState: z.ZodType<RehearsalState> = z.object({
 const CAP_SYS_RESOURCE = 24n;
 /** The unit of times in /proc/PID/stat (USER_HZ is 100 on amd64 and arm64). */
 const TICK_MS = 10;
-/** uname -m in Go's words. */
+/** Maps `uname -m` to GOARCH. */
 const GO_ARCH: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' };
 
 /** Reads the facts in one command. Throws MACHINE_UNREACHABLE and what exec throws. */
@@ -83,10 +83,10 @@ export async function inspectMachine(
     ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
   };
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env });
-  // What is not listed counts as absent, so half of the facts would be wrong facts.
+  // Anything not listed counts as absent, so truncated output would give wrong facts.
   if (!stdout.includes('fact\tcomplete\tyes'))
-    throw new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${machine.name}: its output ends early`);
-  // Not the command's own duration: the login before it can take a second.
+    throw new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${machine.name}: the output is truncated`);
+  // Uses the whole interval, not the command's own duration: the SSH login can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
   const look = request === undefined ? undefined : parseInspection(stdout);
   return {
@@ -96,7 +96,7 @@ export async function inspectMachine(
   };
 }
 
-/** When the machine read its clock, by this host's: somewhere between the two, milliseconds since the Unix epoch. */
+/** The interval in which the machine read its clock, in epoch milliseconds by this host's clock. */
 export interface ReadingTime {
   readonly fromMs: number;
   readonly toMs: number;
@@ -150,7 +150,7 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
   };
 }
 
-/** A program that was deleted goes on running, and is installed again like one that never was. */
+/** A deleted binary may still be running. It is reported as not installed, so that it gets reinstalled. */
 function parseBinaries(stamp: string, deleted: readonly string[]): Pick<MachineFacts, 'binaries' | 'deletedBinaries'> {
   const binaries = JSON.parse(fromBase64(stamp) || '{}') as MachineFacts['binaries'];
   if (deleted.length === 0) return { binaries };
@@ -255,14 +255,14 @@ function parseUnits(lines: readonly string[]): Record<string, UnitState> {
 }
 
 /**
- * The property that says when a unit last read its configuration. Units that can be reloaded do so without leaving
- * their state. ExecReload would be exact, but systemd forgets its times at each daemon-reload.
+ * The property that says when a unit last read its configuration. A reload does not change ActiveEnterTimestamp.
+ * ExecReload would be exact, but systemd forgets its times at each daemon-reload.
  */
 function readingTime({ CanReload }: Readonly<Record<string, string>>): string {
   return CanReload === 'yes' ? 'StateChangeTimestamp' : 'ActiveEnterTimestamp';
 }
 
-// What HAProxy says of the API servers behind it.
+// HAProxy's view of the API servers.
 
 /** HAProxy checks the servers of this backend only. */
 const CHECKED = 'kube-apiserver';

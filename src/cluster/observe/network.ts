@@ -1,5 +1,5 @@
-// Whether nodes reach each other as pods and API servers do. Every pair of nodes is looked at, at the cost of a few
-// connections for each node. A port that refuses has answered: only silence counts.
+// Whether nodes reach each other as pods and API servers do, with a few connections per node. A refused connection
+// proves that the host is reachable: only no response counts as a failure.
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -20,27 +20,27 @@ export type TunnelCause = 'agent' | 'entry' | 'size' | 'blocked';
 
 /** One connection that was tried. */
 export interface DialledPath {
-  /** Machines. */
+  /** Machine names. */
   readonly from: string;
   readonly to: string;
-  /** kubelet: at its port. pod: a pod of DNS. tunnel: the other node's own address in the pod network. */
+  /** kubelet: the kubelet's port. pod: a CoreDNS pod. tunnel: the other node's own address in the pod network. */
   readonly what: 'kubelet' | 'pod' | 'tunnel';
   /** pods-only: the machine itself gets through, and its pods do not. unchecked: `from` could not try. */
   readonly answer: 'reached' | 'silent' | 'pods-only' | 'unchecked';
-  /** Of a silent tunnel. */
+  /** Set for a tunnel that does not respond. */
   readonly cause?: TunnelCause;
   /** The machine where the cause is, if known. */
   readonly at?: string;
 }
 
 export const MACHINES_AT_ONCE = 64;
-/** Pods that a node dials: with one, it would be unclear which end is cut off. */
+/** Pods that each node probes. With only one, it would be unclear which end is cut off. */
 const PODS_EACH = 2;
 
 /**
- * Every control plane dials every kubelet, as its API server does for logs. Nodes try each other's end of the pod
- * network, and pods dial DNS on other nodes, because a machine may forward nothing for them. Only nodes that are Ready
- * and whose machines answer: others are missed by other checks. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED.
+ * Every control plane dials every kubelet, as its API server does for logs. Nodes probe each other's tunnel ends, and
+ * pods dial DNS on other nodes, because a machine may not forward pod traffic. Covers only Ready, reachable nodes;
+ * other checks report the rest. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED.
  */
 export async function inspectNetwork(
   ctx: Context,
@@ -51,7 +51,7 @@ export async function inspectNetwork(
   const { spec } = fleet;
   const nodes = readyNodes(spec, observed);
   const names = new Set(nodes.map(({ name }) => name));
-  // Policies of Cilium may keep machines out of the pods of DNS.
+  // Cilium policies may block traffic from machines to CoreDNS pods.
   const [dns, checksFrom] = await Promise.all([
     spec.networking.cni === 'cilium' ? [] : readDnsPods(kube),
     tunnelChecks(spec, kube),
@@ -83,15 +83,15 @@ export async function inspectNetwork(
   );
 }
 
-/** Those that are Ready and reachable. */
+/** The nodes that are Ready and reachable. */
 export function readyNodes(spec: ClusterSpec, { kube, machines }: Observed): readonly MachineSpec[] {
   const ready = new Set(kube?.nodes.flatMap(({ name, ready: is }) => (is ? [name] : [])));
   return spec.machines.filter((one) => isNode(one) && ready.has(one.name) && machines[one.name]?.facts !== undefined);
 }
 
-/** The pods of CoreDNS, ready or not: one that crashes has a network all the same. */
+/** CoreDNS pods, ready or not: a crashing pod still has a network. */
 async function readDnsPods(kube: KubeClient): Promise<readonly DnsPod[]> {
-  const pods = await kube.request('list the pods of DNS', () =>
+  const pods = await kube.request('list CoreDNS pods', () =>
     kube.api(kube.library.CoreV1Api).listNamespacedPod({ namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' }),
   );
   return pods.items.flatMap((pod) => {
@@ -104,8 +104,8 @@ async function readDnsPods(kube: KubeClient): Promise<readonly DnsPod[]> {
 }
 
 /**
- * Names the pod network's own pod as the cause where it does not run. flannel's tunnels work without it, but it has to
- * write their entries.
+ * Blames the network agent on nodes where it does not run. flannel's tunnels work without the agent, but the agent has
+ * to write their entries.
  */
 async function blameAgents(
   { spec }: Fleet,

@@ -1,4 +1,4 @@
-// Looks at the whole cluster. What does not answer becomes a value, never an exception.
+// Observes the whole cluster. Anything unreachable is reported as data, never thrown.
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
@@ -36,14 +36,14 @@ const ETCD_PAUSE_MS = 1_500;
 /** One broken request does not mean that the API cannot be read. */
 const KUBE_ATTEMPTS = 2;
 const KUBE_PAUSE_MS = 1_000;
-/** Each machine that is asked takes a process (nsenter, ssh) of some 5 MB on this host. */
+/** Each machine being inspected costs a process (nsenter, ssh) of about 5 MB on this host. */
 const MACHINES_AT_ONCE = 64;
 
-/** What can be looked at besides the machines. */
+/** What can be observed besides the machines. */
 export type ObservedPart = 'etcd' | 'kube';
 
 export interface ObserveOptions {
-  /** Default: all. Phases name what they plan from, because looking takes time while a cluster starts. */
+  /** Default: all. Phases name only the parts they need, because observing is slow while a cluster starts. */
   readonly parts?: readonly ObservedPart[];
   /** What to find out on machines besides their facts, by name. */
   readonly looks?: Readonly<Record<string, InspectionRequest>>;
@@ -96,7 +96,7 @@ async function observeApi(ctx: Context, fleet: Fleet, machines: Record<string, O
   return { apiServers, ...(endpoint ? { endpoint } : {}), ...kube };
 }
 
-/** Before the first API server is installed, asking its silent address would take seconds. */
+/** Before the first API server is installed, probing its address would wait seconds for a timeout. */
 function isInstalled(fleet: Fleet, machines: Record<string, ObservedMachine>): boolean {
   return fleet.controlPlanes.some(({ name }) => machines[name]?.facts?.files[API_SERVER_MANIFEST] !== undefined);
 }
@@ -173,9 +173,8 @@ async function observeMachines(
 }
 
 /**
- * The facts without those of another cluster, whose etcd and certificates must not be taken for ours. A host that
- * belongs to another quorate cluster keeps them until its owner gives them up: the file may be meant for that
- * cluster.
+ * Removes the facts of another cluster, whose etcd and certificates must not be mistaken for ours. A host of another
+ * quorate cluster keeps them unless --wipe-foreign names it: cluster.yaml may be meant for that cluster.
  */
 function ownFacts(fleet: Fleet, name: string, facts: MachineFacts): MachineFacts {
   // Machines that quorate creates never belong to another cluster.
@@ -201,7 +200,7 @@ async function observeEtcd(
   const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
   for (let attempt = 1; ; attempt++) {
     const etcd = await unlessAborted(readEtcd(ctx, carriers).then((first) => withSplit(ctx, first, holders)));
-    // Its processes run, so it may be electing a leader. Decisions that rest on its silence have to be sure.
+    // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.
     if (etcd !== undefined || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
     await sleep(ETCD_PAUSE_MS, ctx);
   }

@@ -1,4 +1,4 @@
-// What was seen of a cluster, as data. A machine that does not answer is a value here, not an exception.
+// An observation of a cluster, as data. An unreachable machine is a value here, not an exception.
 import type { RegistryAccess } from '../../artifacts/download/registry-access.ts';
 import type { ErrorData } from '../../core/events.ts';
 import type { PowerState } from '../../machines/machine.ts';
@@ -17,7 +17,7 @@ export interface ObservedMachine {
   /** Present when it runs and answers. */
   readonly facts?: MachineFacts;
   readonly look?: HostInspection;
-  /** What it will boot with. null: it was asked, and did not say. */
+  /** The boot configuration. null: it was requested, but could not be read. */
   readonly boot?: NextBoot | null;
   /** Why there are no facts. */
   readonly error?: ErrorData;
@@ -32,7 +32,7 @@ interface FileProblem {
 /** A file on the operator's host: the SHA-256 of what machines get from it, or why it cannot be read. */
 export type OperatorFile = { readonly sha256: string } | FileProblem;
 
-/** The whole cluster at one moment. A part that is absent was not looked at or did not answer. */
+/** The whole cluster at one moment. An absent part was not observed, or did not respond. */
 export interface Observed {
   /** Milliseconds since the Unix epoch. */
   readonly takenAtMs: number;
@@ -45,9 +45,9 @@ export interface Observed {
   readonly hostPrepared: boolean;
   /** The operator's credentials for the bucket, if there is one. */
   readonly backupCredentials?: OperatorFile;
-  /** The private authority of the bucket, if cluster.yaml names one. */
+  /** The bucket's private CA, if cluster.yaml names one. */
   readonly backupAuthority?: OperatorFile;
-  /** Logins and certificates of registries. Secrets are in a Map, so no JSON shows them. */
+  /** Credentials and certificates of registries. Secrets are in a Map, so no JSON shows them. */
   readonly registryAccess?: RegistryAccess | FileProblem;
   /** The operator's alertmanager.yml; absent when it cannot be read. `problem`: why Alertmanager rejects it. */
   readonly alertmanagerConfig?: { readonly sha256: string; readonly problem?: string };
@@ -56,7 +56,7 @@ export interface Observed {
   /** Whether Cilium's image in the cache of this host has Envoy. Absent if the image is not there, or not needed. */
   readonly cachedEnvoy?: boolean;
   readonly etcd?: ObservedEtcd;
-  /** Asked from this host; absent before the cluster has a CA. */
+  /** Probed from this host; absent before the cluster has a CA. */
   readonly endpoint?: ApiProbe;
   readonly apiServers: readonly ObservedApiServer[];
   readonly kube?: ObservedKube;
@@ -67,7 +67,7 @@ export interface Observed {
   readonly closer?: ClusterInspection;
 }
 
-/** What is known before anything was looked at. */
+/** The empty observation. */
 export const NOTHING_SEEN: Observed = {
   takenAtMs: 0,
   machines: {},

@@ -4,8 +4,8 @@
 const ALL_PAIRS_UP_TO = 16;
 
 /**
- * The others that each node tries. No pair is tried from both ends. In larger clusters the nodes form a ring in random
- * order, and each one tries those 1, 2, 4, 8 … places on: n log n connections, other ones each time.
+ * The peers that each node probes. No pair is probed from both ends. In larger clusters the nodes form a random ring,
+ * and each probes the nodes 1, 2, 4, 8 … places ahead: n log n connections, different on every run.
  */
 export function choosePairs(
   names: readonly string[],

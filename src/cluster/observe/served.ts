@@ -1,6 +1,5 @@
-// Asks a machine what its ports present, and what its kubeconfigs and programs go by. On the machine itself: etcd's
-// ports are open to peers only, and those of scheduler and controller-manager are asked where no firewall is in
-// between.
+// Reads the certificates that a machine's ports serve, and that its kubeconfigs and components use. Runs on the
+// machine, because firewalls protect the ports of etcd, the scheduler and the controller-manager.
 
 import type { Context } from '../../core/context.ts';
 import { fromBase64 } from '../../core/text.ts';
@@ -9,21 +8,21 @@ import { renderScript } from '../../node/script.ts';
 import serving from '../../node/scripts/serving.sh';
 import type { ServingPort } from '../../pki/serving.ts';
 
-/** A kubeconfig on a machine, without what is secret in it. */
+/** A kubeconfig on a machine, without its secrets. */
 export interface KubeconfigFacts {
   readonly path: string;
   /** URL. */
   readonly server: string;
-  /** The authority that it trusts, PEM. */
+  /** The CA that the kubeconfig trusts, as PEM. */
   readonly authority: string;
 }
 
-/** What a machine was seen to serve and to go by. */
+/** The certificates that a machine serves and uses. */
 export interface ServingFacts {
   /** PEM by target; a port that does not answer is not there. */
   readonly presented: Readonly<Record<string, string>>;
   readonly kubeconfigs: readonly KubeconfigFacts[];
-  /** Programs of READ_AT_START that run, and whether each began after its file was last written. */
+  /** Running components of READ_AT_START. fresh: started after its file was last written. */
   readonly programs: Readonly<Record<string, 'fresh' | 'stale'>>;
 }
 
@@ -34,7 +33,7 @@ export function parseServing(text: string): ServingFacts {
   const records = text.split('\n').map((line) => line.split('\t'));
   const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
   const programs: Record<string, 'fresh' | 'stale'> = {};
-  // One that ends and one that begins run side by side for a moment: the old one counts.
+  // During a restart, the old and the new process overlap for a moment. The old one counts.
   for (const [name = '', state] of of('program'))
     if (programs[name] !== 'stale') programs[name] = state === 'stale' ? 'stale' : 'fresh';
   return {
@@ -50,7 +49,7 @@ export function parseServing(text: string): ServingFacts {
   };
 }
 
-/** Reads it in one command. Throws MACHINE_UNREACHABLE and what a command can throw. */
+/** Reads the serving facts in one command. Throws MACHINE_UNREACHABLE and the errors of Machine.exec. */
 export async function readServing(
   ctx: Context,
   machine: Machine,

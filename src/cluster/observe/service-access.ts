@@ -1,4 +1,4 @@
-// Uses the cluster from every node as a workload does: one command on each, and no pod of its own.
+// Tests Services and DNS from every node as a workload would: one command per node, without creating a pod.
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';

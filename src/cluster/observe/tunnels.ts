@@ -12,11 +12,11 @@ export type TunnelRecords = readonly (readonly string[])[];
 export interface TunnelCheck {
   /** ADDRESS/PORT that dial.sh tries. */
   readonly targets: readonly string[];
-  /** Another command. */
+  /** An additional command to run. */
   readonly command?: readonly string[];
-  /** From the answers of both. */
+  /** Reads the output of dial.sh and of `command`. */
   read(records: TunnelRecords): readonly DialledPath[];
-  /** Other nodes that may not be reached, and have to be tried. */
+  /** Other nodes that may be unreachable, and need a probe. */
   suspects?(records: TunnelRecords): readonly string[];
 }
 

@@ -39,14 +39,14 @@ export function notesOfSpec(spec: ClusterSpec): readonly Note[] {
   ];
 }
 
-/** Limits of pods that can stop a program, and about which cluster.yaml says nothing. `quorate init` writes them. */
+/** Pod restrictions that can break a workload, and that cluster.yaml does not set. `quorate init` writes them. */
 export function undecided(spec: ClusterSpec): readonly Note[] {
   const { kubelet, apiServer, security } = spec;
   const tokens = security?.longLivedTokens ?? apiServer?.extraArgs?.['service-account-extend-token-expiration'];
   const missing = [
     ...(configuredPlugins(spec).some(({ name }) => name === 'PodSecurity') ? [] : ['no Pod Security level']),
     ...(kubelet?.seccompDefault === undefined ? ['no default seccomp profile'] : []),
-    ...(kubelet?.podPidsLimit === undefined ? ['no limit of processes'] : []),
+    ...(kubelet?.podPidsLimit === undefined ? ['no PID limit'] : []),
     ...(tokens === undefined ? ['tokens that stay valid for a year'] : []),
   ];
   if (missing.length === 0) return [];

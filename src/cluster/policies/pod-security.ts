@@ -1,5 +1,4 @@
-// Which running pods a Pod Security level would refuse. The API server judges them: it names those that a new label
-// of their namespace would refuse.
+// Which running pods a Pod Security level would reject. The API server lists them in a dry run of the namespace label.
 import { mapLimit } from '../../core/concurrency.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -11,7 +10,7 @@ const LABEL = 'pod-security.kubernetes.io/enforce';
 /** Namespaces that are asked about at the same time. */
 const ASKED_AT_ONCE = 8;
 
-/** The level that API servers enforce where a namespace has no label, and where they do not. */
+/** The level that API servers enforce in namespaces without a label, and the exempt namespaces. */
 interface Enforced {
   readonly level: string;
   readonly exempt: readonly string[];
@@ -78,7 +77,9 @@ async function tryLevel(kube: KubeClient, name: string, level: string): Promise<
   // The first line only repeats the namespace. One that is exempt until the change cannot be judged.
   return warnings
     .filter((text) => !text.startsWith('existing pods in namespace '))
-    .map((text) => (text.includes(' is exempt from Pod Security') ? 'cannot be checked: it is exempt so far' : text));
+    .map((text) =>
+      text.includes(' is exempt from Pod Security') ? 'cannot be checked: the namespace is currently exempt' : text,
+    );
 }
 
 /** `299 - "text", 299 - "text"` (RFC 7234, 5.5). */

@@ -6,9 +6,9 @@ import type { KubeClient } from '../kube/client.ts';
 import { hasEnforcer } from './unenforced.ts';
 
 export interface PolicyReach {
-  /** Any pod may be limited by one. */
+  /** A policy may restrict any pod. */
   readonly areEnforced: boolean;
-  /** One may admit only pods to CoreDNS. */
+  /** A policy may allow only pods to reach CoreDNS. */
   readonly mayGuardDns: boolean;
 }
 

@@ -1,4 +1,4 @@
-// NetworkPolicies that have no effect. The API accepts them with any pod network, so people take them for protection.
+// NetworkPolicies that have no effect. The API accepts them with any pod network, so users assume they are enforced.
 import type { V1ObjectMeta } from '@kubernetes/client-node';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';

@@ -75,7 +75,7 @@ describe('mayDisrupt', () => {
       view('UdU'),
       restart('cp2'),
       true,
-      'cp2 is down already, restarting it takes nothing away; 3 voters, 1 down (cp2), tolerance left 0',
+      'cp2 is already down, so a restart does not affect the quorum; 3 voters, 1 down (cp2), tolerance left 0',
     ],
     ['five, one down', view('UdUUU'), restart('cp1'), true, '5 voters, 1 down (cp2), 1 planned down, tolerance left 0'],
     [
@@ -83,7 +83,7 @@ describe('mayDisrupt', () => {
       view('ddU'),
       restart('cp1'),
       true,
-      'cp1 is down already, restarting it takes nothing away; 3 voters, 2 down (cp1, cp2), quorum lost',
+      'cp1 is already down, so a restart does not affect the quorum; 3 voters, 2 down (cp1, cp2), quorum lost',
     ],
     [
       'no harm after quorum loss',
@@ -95,7 +95,7 @@ describe('mayDisrupt', () => {
     ['the only voter', view('U'), restart('cp1'), false, '1 voter: restarting cp1 would leave 0 up, below quorum 1'],
     ['two voters', view('UU'), restart('cp1'), false, '2 voters: restarting cp1 would leave 1 up, below quorum 2'],
     ['a learner', view('UUU', [], ['cp4']), restart('cp4'), true, 'cp4 is a learner; 3 voters, tolerance left 1'],
-    ['no member', view('UUU'), restart('worker1'), true, 'worker1 is no etcd member; 3 voters, tolerance left 1'],
+    ['no member', view('UUU'), restart('worker1'), true, 'worker1 is not an etcd member; 3 voters, tolerance left 1'],
     ['remove, all up', view('UUU'), remove('cp3'), true, '3 voters, 2 after removing cp3; 2 voters, tolerance left 0'],
     [
       'remove the down one',
@@ -126,7 +126,13 @@ describe('mayDisrupt', () => {
       false,
       '3 voters, 2 down (cp2, cp3): 1 up is below quorum 2, so etcd cannot agree to remove cp4',
     ],
-    ['remove the last', view('U'), remove('cp1'), false, 'cp1 is the only voter: removing it would end the cluster'],
+    [
+      'remove the last',
+      view('U'),
+      remove('cp1'),
+      false,
+      'cp1 is the only voter: removing it would destroy the cluster',
+    ],
     ['from two to one', view('UU'), remove('cp1'), true, '2 voters, 1 after removing cp1; 1 voter, tolerance left 0'],
     [
       'remove while one restarts',
@@ -153,7 +159,7 @@ describe('mayDisrupt', () => {
       'without quorum',
       view('Udd', [], ['cp4']),
       false,
-      '3 voters, 2 down (cp2, cp3): 1 up is below quorum 2, so etcd cannot agree to let cp4 in',
+      '3 voters, 2 down (cp2, cp3): 1 up is below quorum 2, so etcd cannot agree to add cp4',
     ],
     [
       'a learner that is about to go down, beside a single voter',
@@ -167,7 +173,7 @@ describe('mayDisrupt', () => {
       true,
       '3 voters, 4 with cp4; 4 voters, 1 planned down, tolerance left 0',
     ],
-    ['a voter', view('UUU'), true, 'cp3 votes already'],
+    ['a voter', view('UUU'), true, 'cp3 is already a voter'],
   ])('promote: %s', (_, state, allowed, reason) => {
     const machine = state.learners[0] ?? 'cp3';
     expect(mayDisrupt(state, { kind: 'promote', machine })).toMatchObject({ allowed, reason });

@@ -91,7 +91,7 @@ describe('the stage of a member', () => {
   it('begins nothing where a cluster has been and every disk is empty', () => {
     const observed = seen('new', 'empty', 'none', true);
     expect(lifeOf(observed)).toBe('down');
-    expect(() => startControlPlane.plan(spec, observed)).toThrow('no machine has any data of etcd left');
+    expect(() => startControlPlane.plan(spec, observed)).toThrow('no machine has any etcd data left');
   });
 
   it('is start for an empty disk beside data as long as the cluster has never been whole', () => {

@@ -19,7 +19,7 @@ function count(keys: readonly StoredKey[], breaksAt?: string) {
 
 const NEW = 'k8s:enc:secretbox:v1:key2:';
 
-describe('how values begin in etcd', () => {
+describe('the prefixes of etcd values', () => {
   it('is counted by provider and key; what only contains such a word is plain', () => {
     const found = count([
       { key: '/registry/secrets', value: 'outside' },

@@ -7,8 +7,8 @@ const MIB = 1024 ** 2;
 describe('defragmenting', () => {
   it.each([
     ['a small file, all holes', 99 * MIB, 1 * MIB, /smaller than 100 MiB/],
-    ['exactly 45 % unused', 200 * MIB, 110 * MIB, /45 % of its file is unused, not more/],
-    ['a full file', 200 * MIB, 200 * MIB, /0 % of its file is unused/],
+    ['exactly 45 % unused', 200 * MIB, 110 * MIB, /45 % of its database is unused; the threshold/],
+    ['a full file', 200 * MIB, 200 * MIB, /0 % of its database is unused/],
   ])('is not worth it for %s', (_what, dbSizeBytes, dbInUseBytes, reason) => {
     expect(whyNotDefragment({ dbSizeBytes, dbInUseBytes })).toMatch(reason);
   });

@@ -26,7 +26,7 @@ function splitInto(...split: readonly Side[]): Observed {
 
 const advice = (observed: Observed) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
 
-describe('etcd is split', () => {
+describe('etcd counts as split', () => {
   it('if two sides have a leader', () => {
     expect(splitAmong([REFOUNDED, REAL], served)).toEqual([REFOUNDED, REAL]);
   });
@@ -39,19 +39,19 @@ describe('etcd is split', () => {
     }
   });
 
-  it('but not if members were removed by hand', () => {
+  it('except when members were removed by hand', () => {
     const removed = { machines: ['cp2', 'cp3'], members: ALL };
     expect(splitAmong([{ ...REFOUNDED, recorded }, removed], served)).toBeUndefined();
   });
 
-  it('but not if a member is cut off, or has not seen the last change of members', () => {
+  it('except when a member is cut off, or has not seen the last change of members', () => {
     const behind = { machines: ['cp1'], members: ['cp1', 'cp2'], recorded };
     expect(splitAmong([behind, REAL], served)).toBeUndefined();
     expect(splitAmong([{ ...behind, leaderId: REAL.leaderId }, REAL], served)).toBeUndefined();
   });
 });
 
-describe('etcd has started over', () => {
+describe('etcd counts as started over', () => {
   const kube = healthy.kube ?? expect.fail();
 
   it('if the cluster has served, and none of its objects is left', () => {
@@ -60,7 +60,7 @@ describe('etcd has started over', () => {
     expect(() => makePlan(spec, empty)).toThrow('etcd has started over');
   });
 
-  it('but not if only the cluster record was deleted', () => {
+  it('except when only the cluster record was deleted', () => {
     expect(splitOf({ ...healthy, kube: { ...kube, record: undefined } })).toBeUndefined();
   });
 });

@@ -35,7 +35,7 @@ describe('the health conditions', () => {
       index === 2 && member.status ? { ...member, status: { ...member.status, leaderId: 'a2' } } : member,
     );
     expect(failing({ ...healthy, etcd: { members, alarms: [] } })).toEqual([
-      ['etcd-leader', 'cp1 leads; cp3 follows another one'],
+      ['etcd-leader', 'cp1 leads; cp3 follows a different leader'],
     ]);
   });
 

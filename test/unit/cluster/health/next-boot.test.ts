@@ -51,12 +51,12 @@ describe('sysctls', () => {
     ['/etc/sysctl.d/99-cis.conf', '# hardening\nnet.ipv4.ip_forward=0\n'],
     ['/usr/lib/sysctl.d/95-vendor.conf', '-net/ipv4/ip_forward \t= 0'],
     ['/etc/sysctl.conf', 'net.ipv4.ip_forward = 0\n'],
-  ])('that %s overrides', async (path, text) => {
+  ])('are checked for overrides in %s', async (path, text) => {
     host.put(path, text);
     await expectFixed(`${path} overrides net.ipv4.ip_forward = 1 with 0`);
   });
 
-  it("that Debian's link to sysctl.conf overrides", async () => {
+  it("are checked for overrides through Debian's link to sysctl.conf", async () => {
     host.put('/etc/sysctl.conf', 'net.ipv4.ip_forward = 0\n');
     symlinkSync('../sysctl.conf', `${host.root}/etc/sysctl.d/99-sysctl.conf`);
     await expectFixed('/etc/sysctl.conf overrides');
@@ -70,7 +70,7 @@ describe('sysctls', () => {
     expect(await risks()).toEqual([]);
   });
 
-  it('that protectKernelDefaults needs, and an earlier release did not write', async () => {
+  it('are reported if protectKernelDefaults needs them and an earlier release did not write them', async () => {
     expect(await risks({ spec: { ...spec, kubelet: { protectKernelDefaults: true } } })).toEqual([
       { what: expect.stringContaining('the next boot does not set vm.overcommit_memory'), fix: 'quorate up' },
     ]);
@@ -95,19 +95,19 @@ describe("etcd's own disk", () => {
     host.put('/proc/self/mountinfo', [ROOT_MOUNT, ...lines, ''].join('\n'));
   const SDB = '30 20 8:16 / /var/lib/etcd rw - xfs /dev/sdb rw';
 
-  it('that is not in fstab', async () => {
+  it('is reported if it is not in fstab', async () => {
     mount(SDB);
     await expectFixed('/var/lib/etcd is mounted, but not in /etc/fstab', own);
     expect(host.get('/etc/fstab')).toMatch(/^UUID=12-ab \S*\/var\/lib\/etcd xfs nofail,/m);
   });
 
-  it('that is a bind mount from a disk that is not in fstab', async () => {
+  it('is reported if it is a bind mount from a disk that is not in fstab', async () => {
     mount('29 20 8:16 / /data rw - xfs /dev/sdb rw', '30 20 8:16 /etcd /var/lib/etcd rw - xfs /dev/sdb rw');
     host.put('/etc/fstab', '/data/etcd /var/lib/etcd/ none bind 0 0\n');
     await expectFixed('/data is mounted, but not in /etc/fstab', own);
   });
 
-  it('that a mount unit or the manager of a container mounts', async () => {
+  it('is accepted if a mount unit or a container manager mounts it', async () => {
     mount(SDB);
     host.put('/run/systemd/container', '');
     expect(await risks(own)).toEqual([]);
@@ -117,15 +117,15 @@ describe("etcd's own disk", () => {
     expect(await risks(own)).toEqual([]);
   });
 
-  it('that is in memory', async () => {
+  it('is reported if it is in memory', async () => {
     mount('30 20 0:50 / /var/lib/etcd rw - tmpfs none rw');
     expect(await risks(own)).toEqual([{ what: '/var/lib/etcd is in memory (tmpfs), and a reboot empties it' }]);
   });
 
-  it('that is in fstab and not mounted', async () => {
+  it('is reported if it is in fstab but not mounted', async () => {
     host.put('/etc/fstab', 'UUID=12-ab /var/lib/etcd xfs nofail 0 2\n');
     expect(await risks({ facts: { ...facts, disks: [{ ...rootDisk(1), otherPaths: ['/var/lib/etcd'] }] } })).toEqual([
-      { what: '/var/lib/etcd is not mounted, and the next boot mounts it over the data that is there' },
+      { what: '/var/lib/etcd is not mounted, and the next boot mounts it over the existing data' },
     ]);
   });
 });
@@ -165,7 +165,7 @@ it('is one note for all machines with the same risk, and one for those that did 
   const boots = { cp1: null, w1: await read(), w2: await read() };
   const seen = Object.entries(boots).map(([name, boot]) => [name, { ...healthy.machines[name], boot }]);
   expect(healthNotes(spec, { ...healthy, machines: Object.fromEntries(seen) })).toMatchObject([
-    { text: 'cp1: cannot check what it will boot with' },
+    { text: 'cp1: cannot check the boot configuration' },
     {
       text: expect.stringMatching(/^w1, w2: /),
       fix: "quorate machine exec w1 -- sed -i --follow-symlinks '1s/^/#/' /etc/modprobe.d/cis.conf",

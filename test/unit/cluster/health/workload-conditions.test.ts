@@ -30,7 +30,7 @@ const failing = (observed: Observed) =>
   );
 const closer = (look: ClusterInspection): Observed => ({ ...healthy, closer: look });
 
-describe('what `quorate up` puts back', () => {
+describe('what `quorate up` restores', () => {
   it('a node that was deleted', () => {
     const kube = { ...kubeOf(healthy), nodes: kubeOf(healthy).nodes.filter(({ name }) => name !== 'w2') };
     const observed = { ...healthy, kube };
@@ -68,7 +68,7 @@ describe('what `quorate up` puts back', () => {
   it('a member that was removed by hand', () => {
     const etcd = healthy.etcd ?? expect.fail('answers');
     const observed = { ...healthy, etcd: { ...etcd, members: etcd.members.filter(({ name }) => name !== 'cp3') } };
-    expect(failing(observed)).toEqual(['etcd-members: cp3 is no member']);
+    expect(failing(observed)).toEqual(['etcd-members: cp3 is not an etcd member']);
     expect(commands(observed)).toEqual([['etcd-member-lost', 'quorate up']]);
   });
 
@@ -111,15 +111,15 @@ it('an API that refuses pods', () => {
   expect(failing(closer({ refusal: null }))).toEqual([]);
 });
 
-describe('rights that somebody has taken away', () => {
-  it('from everybody, to ask an API server whether it is ready', () => {
+describe('deleted RBAC permissions', () => {
+  it('are detected for anonymous readiness checks', () => {
     const apiServers = healthy.apiServers.map((server) => ({ ...server, ready: false, detail: 'HTTP 403' }));
     expect(commands({ ...healthy, apiServers })).toEqual([
       ['api-server-trouble', 'quorate machine exec cp1 -- pkill -x kube-apiserver'],
     ]);
   });
 
-  it('from the scheduler', () => {
+  it('are detected for the scheduler', () => {
     const { leases } = kubeOf(healthy);
     const old = { holder: 'cp2', transitions: 1, renewedMs: healthy.takenAtMs - 60_000 };
     const observed = { ...healthy, kube: { ...kubeOf(healthy), leases: { ...leases, 'kube-scheduler': old } } };
@@ -146,7 +146,7 @@ describe('an add-on whose pods do not run', () => {
   });
 
   it('names the nodes that are cordoned when no other takes it', () => {
-    const observed = broken({ reason: 'no node takes it: 2 node(s) were unschedulable', edited: [] });
+    const observed = broken({ reason: 'unschedulable: 2 node(s) were unschedulable', edited: [] });
     expect(commands(withNode(observed, 'w1', { schedulable: false }))).toEqual([
       ['addon-broken', 'quorate node uncordon w1'],
     ]);
@@ -194,7 +194,7 @@ describe('connections between nodes', () => {
     ];
     expect(cutOffMachines(network).map(({ machine }) => machine)).toEqual(['w2']);
     expect(failing(closer({ network }))).toEqual([
-      'kubelets: port 10250 of w2 is silent to cp1',
+      'kubelets: port 10250 of w2 is unreachable from cp1',
       'pod-network: w2 is cut off from pods on w1, cp1',
     ]);
     expect(commands(closer({ network }))).toEqual([['node-cut-off', 'quorate machine exec w2 -- nft list ruleset']]);
@@ -209,7 +209,7 @@ describe('connections between nodes', () => {
   it('tell a machine whose pods alone are cut off', () => {
     const network = [path('w1', 'cp1', 'pods-only'), path('cp1', 'cp2')];
     expect(failing(closer({ network }))).toEqual([
-      'pod-network: w1 is cut off from pods on cp1 (its pods are, the machine itself is not)',
+      'pod-network: w1 is cut off from pods on cp1 (only its pods are affected, not the machine itself)',
     ]);
   });
 
@@ -230,7 +230,7 @@ describe('connections between nodes', () => {
     [{ cause: 'size' }, 'large packets are lost', 'quorate machine exec w1 -- ip link show'],
     [
       { cause: 'entry', at: 'w1' },
-      'flannel has not set up the way to them on w1',
+      'flannel has not set up routes to those pods on w1',
       `quorate kubectl delete pod ${flannelOnW1}`,
     ],
     [{ cause: 'agent', at: 'w1' }, 'flannel does not run on w1', `quorate kubectl get pod ${flannelOnW1} -o wide`],
@@ -257,7 +257,7 @@ describe('connections between nodes', () => {
     const detail = (network: readonly DialledPath[]) =>
       evaluate(HEALTH_CONDITIONS, spec, closer({ network })).find(({ id }) => id === 'pod-network')?.detail;
     expect(detail(allPairs)).toBe('all 10 pairs of nodes');
-    expect(detail(allPairs.slice(1))).toBe('9 of 10 pairs of nodes, others each time');
+    expect(detail(allPairs.slice(1))).toBe('9 of 10 pairs of nodes, sampled at random');
   });
 
   it('are well when all are reached', () => {
@@ -296,7 +296,7 @@ describe('a cluster whose owner brings the pod network', () => {
     const failures = evaluate(HEALTH_CONDITIONS, own, bare).filter(({ state }) => state === 'failed');
     expect(failures.map(({ id }) => id)).toEqual(['nodes']);
     expect(failures[0]?.detail).toBe(
-      'no pod network on cp1, cp2, cp3, w1, w2: install one such as Cilium or Calico, with pod addresses of 10.42.0.0/16',
+      'no pod network on cp1, cp2, cp3, w1, w2: install a CNI plugin such as Cilium or Calico, with the pod CIDR 10.42.0.0/16',
     );
     expect(situationsOf(own, bare).map(({ id }) => id)).toEqual(['no-pod-network']);
   });

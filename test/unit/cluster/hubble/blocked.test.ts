@@ -122,7 +122,7 @@ describe('the reason', () => {
     ];
     expect(why({}, policies)).toBe('not allowed by shop/cilium, shop/web-from-api');
     expect(why({ traffic_direction: 'EGRESS' }, policies)).toBe('not allowed by shop/client');
-    expect(why({})).toBe('no policy lets it into shop/web');
+    expect(why({})).toBe('no policy allows ingress to shop/web');
   });
 
   it.each([
@@ -133,11 +133,11 @@ describe('the reason', () => {
   ])('counts expressions: %s %j', (operator, values, isClosing) => {
     const matchExpressions = [{ key: 'app', operator, values }];
     const policies = policy('p', { podSelector: { matchExpressions }, policyTypes: ['Ingress'] });
-    expect(why({}, policies)).toBe(isClosing ? 'not allowed by shop/p' : 'no policy lets it into shop/web');
+    expect(why({}, policies)).toBe(isClosing ? 'not allowed by shop/p' : 'no policy allows ingress to shop/web');
   });
 
   it('can be another one than a policy', () => {
     expect(why({ drop_reason_desc: 'CT_MAP_INSERTION_FAILED' })).toBe('ct map insertion failed');
-    expect(why({ Type: 'L7', drop_reason_desc: undefined })).toBe('refused by a rule about HTTP or DNS');
+    expect(why({ Type: 'L7', drop_reason_desc: undefined })).toBe('denied by an HTTP or DNS rule');
   });
 });

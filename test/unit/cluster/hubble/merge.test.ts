@@ -52,7 +52,7 @@ describe('flows of several nodes', () => {
   });
 });
 
-describe('flows that still come', () => {
+describe('streamed flows', () => {
   it('are given out after the next call, so that slower nodes can fall in', () => {
     const merger = new FlowMerger();
     const times = () => merger.settled().map(({ time }) => time.slice(17, -1));

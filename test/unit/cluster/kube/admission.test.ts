@@ -31,7 +31,7 @@ async function tried(created: ApiAnswer, pods: readonly object[] = [MIRROR]) {
 }
 const refusing = (status: number, message: string) => ({ status, body: { kind: 'Status', message } });
 
-describe('a pod on trial', () => {
+describe('a dry-run pod', () => {
   it('is a static pod as its kubelet creates it, and is not kept', async () => {
     expect(await tried(refusing(409, 'pods "etcd-cp1" already exists'))).toBeUndefined();
     const post = api.requests.find(({ method }) => method === 'POST');

@@ -195,7 +195,7 @@ describe('drainNode', () => {
     expect(await drained).toMatchObject({ left: ['default/stuck'] });
   });
 
-  it('of an unknown node says so', async () => {
+  it('reports an unknown node', async () => {
     const { ctx, kube } = await start({ pods: [] });
     await expect(drainNode(ctx, kube, 'w9', FAST)).rejects.toMatchObject({ code: 'KUBE_FAILED' });
   });

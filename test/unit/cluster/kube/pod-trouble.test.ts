@@ -60,7 +60,7 @@ const crashing = {
   lastState: { terminated: { exitCode: 137, reason: 'OOMKilled' } },
 };
 
-describe('a workload that is short', () => {
+describe('a workload that lacks ready pods', () => {
   it('has its own last words', async () => {
     const log = "starting\n/etc/coredns/Corefile:4 - Error during parsing: Unknown directive 'forwrad'\n";
     expect((await trouble({ pods: [pod(crashing)], log }))?.reason).toBe(
@@ -83,7 +83,7 @@ describe('a workload that is short', () => {
   it('cannot be scheduled, pulled or mounted', async () => {
     const message = '0/5 nodes are available: 2 node(s) were unschedulable.';
     const unscheduled = pod({ state: {} }, [{ type: 'PodScheduled', status: 'False', message }]);
-    expect((await trouble({ pods: [unscheduled] }))?.reason).toBe(`no node takes it: ${message}`);
+    expect((await trouble({ pods: [unscheduled] }))?.reason).toBe(`unschedulable: ${message}`);
     await api.close();
     const pulling = pod({ state: { waiting: { reason: 'ImagePullBackOff', message: 'not found' } } });
     expect((await trouble({ pods: [pulling] }))?.reason).toBe('ImagePullBackOff: not found');

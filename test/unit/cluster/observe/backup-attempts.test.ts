@@ -63,9 +63,19 @@ function told(words: Readonly<Record<string, Told>>): Observed {
 
 describe('backups of a cluster', () => {
   it.each<[string, () => Record<string, Told>, string, RegExp]>([
-    ['none was due yet', () => ({}), 'skipped', /none was due yet/],
-    ['none has ever been made in thirteen hours', () => ({ cp1: { age: 13.1 } }), 'failed', /none has ever been made/],
-    ['twelve hours are two slots, and an hour is granted', () => ({ cp1: { age: 12.9 } }), 'skipped', /none was due/],
+    ['no backup was due yet', () => ({}), 'skipped', /no backup was due yet/],
+    [
+      'no backup has ever been made in thirteen hours',
+      () => ({ cp1: { age: 13.1 } }),
+      'failed',
+      /no backup has ever been made/,
+    ],
+    [
+      'twelve hours are two slots, and an hour is granted',
+      () => ({ cp1: { age: 12.9 } }),
+      'skipped',
+      /no backup was due/,
+    ],
     [
       'the newest of all counts',
       () => ({ cp1: { backup: made(40), age: 99 }, cp2: { backup: made(5) } }),
@@ -76,33 +86,33 @@ describe('backups of a cluster', () => {
       'the newest is too old',
       () => ({ cp1: { backup: made(13.1), age: 99 } }),
       'failed',
-      /the newest is of 2026-11-19T22:54/,
+      /the newest backup is from 2026-11-19T22:54/,
     ],
     [
-      'the last attempt of one failed',
+      'the last attempt on one machine failed',
       () => ({ cp1: { backup: made(1) }, cp2: { backup: { ...made(9), outcome: 'failed', error: 'disk full' } } }),
       'failed',
       /^cp2: disk full$/,
     ],
     [
-      'one was cut off',
+      'a backup was interrupted',
       () => ({ cp1: { backup: { lastAttempt: hoursAgo(1), outcome: 'running' } } }),
       'failed',
-      /^cp1: it was cut off/,
+      /^cp1: the backup was interrupted/,
     ],
     [
-      'one is under way',
+      'a backup is in progress',
       () => ({ cp1: { backup: { ...made(2), outcome: 'running' }, unit: 'activating' } }),
       'ok',
       /^cp1, /,
     ],
-    ['one could not even begin', () => ({ cp3: { unit: 'failed' } }), 'failed', /^cp3: quorate-backup.service failed/],
+    ['a backup could not start', () => ({ cp3: { unit: 'failed' } }), 'failed', /^cp3: quorate-backup.service failed/],
   ])('%s', (_what, words, wanted, detail) => {
     const { state, detail: said } = backupsMade.check(spec, told(words()));
     expect([state, said]).toEqual([wanted, expect.stringMatching(detail)]);
   });
 
-  it('that are younger than the schedule asks are too old for a schedule of minutes', () => {
+  it('count as too old sooner when the schedule runs every few minutes', () => {
     const often = { ...spec, etcd: { ...spec.etcd, snapshots: { ...spec.etcd.snapshots, schedule: '*/5 * * * *' } } };
     expect(backupsMade.check(often, told({ cp1: { backup: made(5), age: 99 } })).state).toBe('failed');
   });

@@ -63,7 +63,7 @@ describe('credentials', () => {
     ['[default]\nregion = x', undefined, /no aws_access_key_id and no aws_secret_access_key$/, /NAME = VALUE/],
     ['aws_access_key_id = a', undefined, /has no aws_secret_access_key$/, /NAME = VALUE/],
     ['{"AccessKeyId": "a"}', undefined, /no aws_access_key_id/, /NAME = VALUE/],
-    ['[default]\ncredential_process = x', undefined, /takes them from credential_process/, /NAME = VALUE/],
+    ['[default]\ncredential_process = x', undefined, /gets its keys from credential_process/, /NAME = VALUE/],
   ])('%j: says what it lacks', async (text, profile, message, hint) => {
     await expect(read(text, profile)).rejects.toMatchObject({
       code: 'CREDENTIALS_UNREADABLE',
@@ -72,7 +72,7 @@ describe('credentials', () => {
     });
   });
 
-  it('of a file that is not there are an error, and appear in no output otherwise', async () => {
+  it('fail to load from a missing file, and are otherwise redacted in all output', async () => {
     const missing = readCredentials({ ...S3, credentialsFile: '/nowhere/credentials' });
     await expect(missing).rejects.toThrow('cannot read /nowhere/credentials: there is no such file');
     const ctx = recordingContext();
@@ -82,7 +82,7 @@ describe('credentials', () => {
   });
 });
 
-describe('a private authority', () => {
+describe('a private CA', () => {
   const authority = () => readCa({ ...S3, credentialsFile: 'c', caFile: path });
 
   it('is read as text, saved by whatever editor, and in binary form', async () => {
@@ -100,9 +100,9 @@ describe('a private authority', () => {
     expect(await readCa({ ...S3, credentialsFile: 'c' })).toBeUndefined();
   });
 
-  it('of another file is an error', async () => {
+  it('fails to load from a file that is missing or is not a certificate', async () => {
     await expect(authority()).rejects.toThrow(/there is no such file/);
     writeFileSync(path, 'text');
-    await expect(authority()).rejects.toMatchObject({ message: `${path} holds no certificate` });
+    await expect(authority()).rejects.toMatchObject({ message: `${path} contains no certificate` });
   });
 });

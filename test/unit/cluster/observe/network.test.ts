@@ -53,7 +53,7 @@ describe('the script that dials', () => {
 /** The place of a worker in the cluster is part of its addresses, so 10.42.7.x belongs to w7. */
 const numberOf = (name: string) => Number(name.slice(1));
 
-describe('a look at the network of a Cilium cluster', () => {
+describe('the network inspection of a Cilium cluster', () => {
   let api: FakeApi | undefined;
   afterEach(() => api?.close());
 

@@ -42,7 +42,7 @@ describe('observe', () => {
     expect(machines.w1?.error?.code).toBe('MACHINE_UNREACHABLE');
   });
 
-  it('takes no facts from output that ends early', async () => {
+  it('takes no facts from output that is truncated', async () => {
     const driver = createFakeDriver({
       power: 'running',
       rules: [{ when: ['sh'], answer: { stdout: 'fact\tcpus\t2\n' } }],
@@ -53,7 +53,7 @@ describe('observe', () => {
     );
     expect(machines.cp1).toMatchObject({
       state: 'unreachable',
-      error: { message: expect.stringContaining('ends early') },
+      error: { message: expect.stringContaining('is truncated') },
     });
   });
 });
