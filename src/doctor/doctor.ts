@@ -28,9 +28,7 @@ export interface DoctorOptions extends DriverOptions {
   readonly checks?: readonly HostCheck[];
 }
 
-/**
- * Checks this host one by one, so that nothing disturbs the measurement of its disk, then all machines in parallel.
- */
+/** Runs the host checks one by one, so that nothing disturbs the disk measurement, then checks machines in parallel. */
 export async function doctor(ctx: Context, spec: ClusterSpec, options: DoctorOptions = {}): Promise<DoctorReport> {
   const question = { host: options.host ?? thisHost(), spec };
   const checks: HostResult[] = [];

@@ -20,7 +20,7 @@ export interface Examination {
   readonly checks: readonly MachineResult[];
 }
 
-/** Dials between the etcd machines too, if a member has no leader. Throws only ABORTED. */
+/** Also probes connections between etcd machines if a member has no leader. Throws only ABORTED. */
 export async function examine(ctx: Context, fleet: Fleet, observed: Observed): Promise<Examination> {
   const { spec } = fleet;
   if (cutOffMembers(spec, observed).length === 0) return judge(spec, observed, observed);
@@ -34,12 +34,12 @@ export function judge(spec: ClusterSpec, observed: Observed, probed: MachineQues
   if (clusterView(spec, observed).life === 'new') return { situations: [], checks: [] };
   const checks = machineProblems({ spec, observed: probed });
   const found = situationsOf(spec, observed, blockedMembers(spec, observed, probed, checks));
-  // These have situations of their own.
+  // An address change already has its own situation.
   const isKnown = ({ id }: MachineResult) =>
     id === 'machine-address' && found.some((one) => one.id === 'address-changed');
   const unfit = checks.filter((check) => check.state === 'failed' && !isKnown(check)).map(unfitMachine);
   const refused = found.length === 0 ? [] : refusal(spec, observed, found);
-  // The other repairs would count data as lost that is only out of reach.
+  // The other repairs would treat data as lost when its disk is just not mounted.
   if (refused.length > 0 && Object.values(observed.machines).some(({ facts }) => facts?.isEtcdDiskAway))
     return { situations: refused, checks };
   const firstUp = found.findIndex(({ command }) => command.includes('quorate up'));
@@ -55,7 +55,7 @@ function cutOffMembers(spec: ClusterSpec, observed: Observed): readonly string[]
   });
 }
 
-/** Replacing such a member would discard good data, and the new one could not join. */
+/** Members behind a firewall. Replacing one would discard intact data, and the new member could not join. */
 function blockedMembers(
   spec: ClusterSpec,
   observed: Observed,
@@ -83,11 +83,11 @@ function blockedMembers(
 }
 
 function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
-  const does = `shows every check of the machines; the fix for this one: ${fix}`;
+  const does = `shows all machine checks; to fix this failure: ${fix}`;
   return { id: 'up-refused', title: evidence, found: [`check failed: ${title}`], does, command: 'quorate doctor' };
 }
 
-/** What would make every repair stop, such as a refused SSH key or an edit that the cluster cannot follow. */
+/** What would stop every repair, such as a rejected SSH key or an unsupported change to cluster.yaml. */
 function refusal(spec: ClusterSpec, observed: Observed, found: readonly Situation[]): readonly Situation[] {
   try {
     refuseImpossibleChanges(spec, observed);

@@ -1,4 +1,4 @@
-// Checks before a cluster is built. Reports all problems at once that would stop it half-way.
+// Checks before a cluster is built. Reports every problem at once that would stop the build half-way.
 
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { refuseForeign } from '../change/engine/guard.ts';

@@ -25,7 +25,7 @@ export const sourcesCheck: HostCheck = {
     const missing = uncached.filter((artifact) => opened === undefined || !contains(opened, artifact));
     if (missing.length === 0) return ok('all are in the cache or in the bundle');
     const wanted = `${count(missing.length, 'artifact')} not in the cache`;
-    // A registry of the user's own may need a login and a certificate, which only a pull has.
+    // A private registry may need credentials and a CA certificate, which only a real pull uses.
     const isUpstreams = ({ kind }: Artifact) => kind === 'binary' || spec.registries?.default === undefined;
     const problems = spec.fips
       ? ['upstream publishes none for FIPS 140-3']
@@ -60,7 +60,7 @@ export const votersCheck: HostCheck = {
     const voters = spec.etcd.topology === 'external' ? machinesOf(spec, 'etcd').length : controlPlanes(spec).length;
     const evidence = `${count(voters, 'voter')}: quorum ${quorum(voters)}, ${tolerance(voters)} may fail`;
     if (voters % 2 === 0)
-      return failed(evidence, `make it ${voters + 1}: an even number survives no more than ${voters - 1}`);
+      return failed(evidence, `use ${voters + 1} voters: an even number tolerates no more failures than ${voters - 1}`);
     if (voters === 1) return warning(`${evidence}: any failure stops the cluster`, 'quorate init --control-planes 3');
     return ok(evidence);
   },

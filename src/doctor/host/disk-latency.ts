@@ -65,13 +65,16 @@ export function judgeLatency(latency: SyncLatency, directory: string): HostFindi
   const { writes, p50Ms, p99Ms, maxMs } = latency;
   const evidence = `fdatasync of ${writes} writes in ${directory}: median ${p50Ms.toFixed(1)} ms, 99th percentile ${p99Ms.toFixed(1)} ms, worst ${maxMs.toFixed(1)} ms`;
   if (writes < MIN_WRITES) return warning(`${evidence}; the disk is very slow`, FIX);
-  if (p99Ms <= P99_LIMIT_MS) return ok(`${evidence} (etcd wants less than ${P99_LIMIT_MS} ms)`);
-  return warning(`${evidence}; etcd wants less than ${P99_LIMIT_MS} ms, slower disks lose leaders under load`, FIX);
+  if (p99Ms <= P99_LIMIT_MS) return ok(`${evidence} (etcd needs less than ${P99_LIMIT_MS} ms)`);
+  return warning(
+    `${evidence}; etcd needs less than ${P99_LIMIT_MS} ms; slower disks cause leader elections under load`,
+    FIX,
+  );
 }
 
 const FIX = 'use a faster disk: export QUORATE_STATE_DIR=/path/on/an/ssd   # other writers: iostat -x 1';
 
-/** etcd answers a write only after a majority has it on disk. */
+/** etcd acknowledges a write only after a majority has it on disk. */
 export const diskLatencyCheck: HostCheck = {
   id: 'disk-latency',
   title: 'the disk is fast enough for etcd',

@@ -33,7 +33,7 @@ export interface Host {
   reach(ctx: Context, url: string): Promise<string | undefined>;
   /** The version of a Go that can build artifacts. */
   go(ctx: Context): Promise<string | undefined>;
-  /** Of the file system of `path`, which need not exist. */
+  /** Free space on the file system of `path`, which need not exist. */
   freeBytes(path: string): Promise<number>;
 }
 
@@ -71,7 +71,7 @@ async function reach(ctx: Context, network: ReleaseNetwork, url: string): Promis
   try {
     const response = await network.open(ctx, url);
     response.destroy();
-    // Registries answer 401 without a token, which is free.
+    // Registries respond with 401 until a client fetches a token, which anyone can do.
     const isThere = response.statusCode === 200 || response.statusCode === 401;
     return isThere ? undefined : `${new URL(url).host} answered ${response.statusCode}`;
   } catch (error) {

@@ -30,13 +30,13 @@ const FEATURES: readonly Feature[] = [
   },
 ];
 
-/** A feature may be built in, a module, or missing, so it is tried. */
+/** A feature may be built in, a module, or missing, so the check tries to use it. */
 export const kernelNetworkCheck: HostCheck = {
   id: 'kernel-network',
   title: 'the kernel has all network features',
   onlyLocal: true,
   run: async (ctx, { host }) => {
-    if (!host.isRoot) return unchecked('only root can try them');
+    if (!host.isRoot) return unchecked('testing kernel features needs root');
     if ((await host.which('unshare')) === undefined) return unchecked('unshare is not installed');
     const missing: Feature[] = [];
     for (const feature of FEATURES) {
@@ -59,18 +59,18 @@ export const ciliumCheck: HostCheck = {
   onlyLocal: true,
   run: async (ctx, { host, spec }) => {
     if (spec.networking.cni !== 'cilium') return skipped('the cluster has another pod network');
-    if (!host.isRoot) return unchecked('only root can try it');
+    if (!host.isRoot) return unchecked('testing BPF needs root');
     const { exitCode, stdout, stderr } = await host.run(ctx, [
       'perl',
       '-e',
       `${tryBpf}print join(', ', missing_bpf());`,
     ]);
-    if (exitCode !== 0) return unchecked(`could not be tried: ${stderr.trim()}`);
+    if (exitCode !== 0) return unchecked(`the test failed to run: ${stderr.trim()}`);
     const hasTree = await hasFilesystem(host, 'cgroup2');
-    const missing = [stdout.trim(), hasTree ? '' : 'control groups v2'].filter((text) => text !== '').join(', ');
+    const missing = [stdout.trim(), hasTree ? '' : 'cgroup v2'].filter((text) => text !== '').join(', ');
     if (missing !== '')
       return failed(`missing: ${missing}`, "use your distribution's own kernel, or write: cni: flannel");
-    return ok('BTF, and BPF for tc and control groups');
+    return ok('BTF, and BPF for tc and cgroups');
   },
 };
 
@@ -152,7 +152,7 @@ const NOFILE_GOOD = 16_384;
 /** A load balancer needs two file descriptors for each connection. */
 export const nofileCheck: HostCheck = {
   id: 'open-files',
-  title: 'the limit of open files is high enough',
+  title: 'the open file limit is high enough',
   onlyLocal: true,
   run: async (_ctx, { host }) => {
     const limits = (await host.read('/proc/self/limits')) ?? '';

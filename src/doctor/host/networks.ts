@@ -42,7 +42,7 @@ export const subnetCheck: HostCheck = {
     );
     return failed(
       texts.join('; '),
-      'choose free ranges in cluster.yaml; for local machines: quorate init picks a free one',
+      'choose free ranges in cluster.yaml; for local machines: quorate init picks a free subnet',
     );
   },
 };
@@ -73,7 +73,7 @@ export const defaultRouteCheck: HostCheck = {
     const routes = await readRoutes(ctx, host);
     if (!routes) return unchecked('`ip` is not installed');
     const defaults = routes.filter(({ destination }) => destination === 'default');
-    const fixed = `all ${spec.machines.length} machines have a fixed address`;
+    const fixed = `every machine has a fixed address`;
     if (defaults.length === 0 && (await carriesMachines(ctx, host, spec))) {
       return warning(
         `${fixed}; this host has no default route, so pods cannot reach other networks`,
@@ -91,7 +91,7 @@ export const vipCheck: HostCheck = {
   run: async (ctx, { host, spec }) => {
     const { vip, port } = spec.endpoint;
     if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');
-    if (vip === undefined) return skipped(`${spec.endpoint.host} is a name`);
+    if (vip === undefined) return skipped(`${spec.endpoint.host} is a DNS name`);
     const own = known(await readAddresses(ctx, host));
     const holder = own.find(({ address }) => address === vip);
     if (holder && (await hasJoined(host, spec)))
@@ -107,21 +107,25 @@ export const vipCheck: HostCheck = {
   },
 };
 
-const CHOOSE = 'write a free address into cluster.yaml: controlPlaneEndpoint, or loadBalancer.virtualIP beside a name';
+const CHOOSE =
+  'write a free address into cluster.yaml: controlPlaneEndpoint, or loadBalancer.virtualIP if the endpoint is a DNS name';
 
-/** People use the name. Machines do not, so a wrong record stops only kubeconfigs. */
+/** Only users resolve the name, not machines, so a wrong DNS record breaks only kubeconfigs. */
 export const endpointNameCheck: HostCheck = {
   id: 'endpoint-name',
-  title: "the endpoint's name leads to the virtual IP",
+  title: "the endpoint's name resolves to the virtual IP",
   run: async (ctx, { host, spec }) => {
     const { name, vip } = spec.endpoint;
-    if (name === undefined || vip === undefined) return skipped('the endpoint has no name beside an address');
+    if (name === undefined || vip === undefined) return skipped('the endpoint is not a DNS name for a virtual IP');
     const { exitCode, stdout } = await host.run(ctx, ['getent', 'ahostsv4', name]);
     if (exitCode === NO_PROGRAM) return unchecked('`getent` is not installed');
     const found = [...new Set(stdout.split('\n').flatMap((line) => line.split(/\s+/)[0] || []))];
     const record = `add the DNS record: ${name}. A ${vip}`;
     if (found.length === 0)
-      return warning(`${name} is unknown here`, `${record}; for this host alone: echo '${vip} ${name}' >> /etc/hosts`);
+      return warning(
+        `${name} does not resolve on this host`,
+        `${record}; for this host alone: echo '${vip} ${name}' >> /etc/hosts`,
+      );
     if (found.every((address) => address === vip)) return ok(`${name} is ${vip}`);
     return warning(`${name} is ${found.join(' and ')}, not ${vip}`, record.replace('add', 'correct'));
   },
@@ -129,7 +133,7 @@ export const endpointNameCheck: HostCheck = {
 
 /** The shell's exit code for a program that is not there. */
 const NO_PROGRAM = 127;
-/** That of `timeout`. */
+/** The exit code of `timeout`. */
 const TIMED_OUT = 124;
 
 /** Before the bridge of a local cluster exists, the address can only be in use if there is a route to it. */
@@ -183,7 +187,7 @@ async function isOneOfTheMachines(ctx: Context, host: Host, spec: ClusterSpec): 
   return spec.machines.some(({ address }) => own.includes(address));
 }
 
-/** Groups with the same router id take each other's address (VRRP, RFC 5798). */
+/** VRRP groups with the same router ID take over each other's address (RFC 5798). */
 export const vrrpCheck: HostCheck = {
   id: 'vrrp',
   title: "no other VRRP group uses the machines' network",

@@ -13,7 +13,7 @@ const SINGLE_BYTES = 0.7 * GIB;
 /** For the host itself. */
 const HOST_RESERVE_BYTES = 0.5 * GIB;
 
-/** Its agent, with no workload on the node. */
+/** Cilium's agent on a node without workloads. */
 const CILIUM_BYTES = 0.2 * GIB;
 
 /** For an idle cluster, in bytes. */
@@ -36,7 +36,7 @@ export const memoryCheck: HostCheck = {
       Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(info)?.[1] ?? Number.NaN) * 1024;
     const [total, available, need] = [field('MemTotal'), field('MemAvailable'), memoryNeed(spec)];
     if (Number.isNaN(total + available)) return unchecked('/proc/meminfo has no value');
-    const evidence = `${bytes(available)} available of ${bytes(total)}; ${spec.machines.length} machines need ${bytes(need)}`;
+    const evidence = `${bytes(available)} available of ${bytes(total)}; ${bytes(need)} needed for ${count(spec.machines.length, 'machine')}`;
     if (total < need) return failed(evidence, fewerMachines(spec) ?? 'use a host with more memory');
     if (available < need) {
       const fewer = fewerMachines(spec);
@@ -46,7 +46,7 @@ export const memoryCheck: HostCheck = {
   },
 };
 
-/** The smallest cluster, instead of the demo or of a file. */
+/** Suggests a single-machine cluster instead of the demo or the cluster file. */
 function fewerMachines({ file, machines }: ClusterSpec): string | undefined {
   if (machines.length === 1) return undefined;
   const command = file === undefined ? 'quorate up --single' : 'quorate init --single -f single.yaml';
@@ -94,7 +94,7 @@ export const hasNoWorkers = ({ machines }: ClusterSpec): boolean => !machines.so
 /** Three API servers that start together use every core. */
 export const cpuCheck: HostCheck = {
   id: 'cpu',
-  title: 'there are enough processor cores',
+  title: 'there are enough CPU cores',
   onlyLocal: true,
   run: async (_ctx, { host, spec }) => {
     const cores = (await host.read('/proc/cpuinfo'))?.match(/^processor\s*:/gm)?.length ?? 0;

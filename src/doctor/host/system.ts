@@ -99,16 +99,16 @@ export const sshToolsCheck: HostCheck = {
   },
 };
 
-/** After a disaster it may be too late to install them. */
+/** After a disaster it may be too late to install these programs. */
 export const backupToolsCheck: HostCheck = {
   id: 'backup-tools',
-  title: 'the programs that open backups are installed',
+  title: 'the programs that decrypt backups are installed',
   run: async (_ctx, question) => {
     const bucket = question.spec.etcd.snapshots.s3 === undefined ? [] : [{ tool: 'rclone', package: 'rclone' }];
     const { program } = CIPHER_FORMATS[cipherNameOf(question.spec)];
     const { evidence, packages } = await findTools(question, [{ tool: program, package: program }, ...bucket]);
     if (packages === undefined) return ok(evidence);
-    return lacking('warning', `${evidence}; this host could not open a backup`, packages);
+    return lacking('warning', `${evidence}; this host could not fetch and decrypt a backup`, packages);
   },
 };
 
@@ -143,18 +143,18 @@ export const clockCheck: HostCheck = {
   },
 };
 
-/** Local machines copy this host's name servers. With a loopback address, CoreDNS would ask itself. */
+/** Local machines copy this host's DNS servers. With a loopback address, CoreDNS would forward to itself. */
 export const resolverCheck: HostCheck = {
   id: 'resolver',
   title: 'names can be resolved',
   run: async (_ctx, { host, spec }) => {
     const conf = (await host.read('/etc/resolv.conf')) ?? '';
     const servers = [...conf.matchAll(/^nameserver\s+(\S+)/gm)].map(([, address]) => address ?? '');
-    // Machines over SSH have their own.
+    // Machines over SSH have their own resolvers.
     if (servers.length > 0 && !isLocal(spec)) return ok(servers.join(', '));
     if (servers.length === 0) {
       return warning(
-        '/etc/resolv.conf has no name server: pods will resolve only names of the cluster',
+        '/etc/resolv.conf has no nameserver: pods will resolve only cluster names',
         'echo "nameserver ADDRESS" >> /etc/resolv.conf',
       );
     }
@@ -164,14 +164,14 @@ export const resolverCheck: HostCheck = {
         return ok(`${servers.join(', ')}, and the servers of systemd-resolved`);
       return warning(
         `only loopback servers (${servers.join(', ')}), which pods cannot reach`,
-        'write a name server that machines can reach to /etc/resolv.conf',
+        'add a DNS server that machines can reach to /etc/resolv.conf',
       );
     }
     return ok(servers.join(', '));
   },
 };
 
-/** sudo looks it up on every call. */
+/** sudo resolves the hostname on every call. */
 export const hostnameCheck: HostCheck = {
   id: 'hostname',
   title: "this host's own name resolves",

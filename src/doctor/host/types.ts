@@ -9,7 +9,7 @@ export type HostState = 'ok' | 'warning' | 'failed' | 'skipped';
 export interface HostFinding {
   readonly state: HostState;
   readonly evidence: string;
-  /** It applies, and could not be checked. */
+  /** The check applies, but could not be run. */
   readonly unchecked?: true;
   /** A command or a change to cluster.yaml. */
   readonly fix?: string;
@@ -20,7 +20,7 @@ export interface HostFinding {
 export interface HostQuestion {
   readonly host: Host;
   readonly spec: ClusterSpec;
-  /** Has artifacts that are not in the cache yet. */
+  /** Opens a bundle with artifacts that are not in the cache yet. */
   readonly bundle?: BundleOpener;
 }
 

@@ -24,7 +24,7 @@ const GIB = 1024 ** 3;
 const LEAST_DISK_BYTES = 2 * GIB;
 const GOOD_DISK_BYTES = 5 * GIB;
 const IMAGE_PATHS = ['/var/lib', '/var/lib/containerd'];
-/** Needed for a 99th percentile. A plan measures fewer. */
+/** Samples needed for a 99th percentile. A plan measures fewer. */
 const SURE_WRITES = 500;
 /** kube-proxy's nftables mode (kubernetes.io, "Virtual IPs and Service Proxies"). */
 const LEAST_KERNEL = [5, 13] as const;
@@ -53,12 +53,12 @@ const isHeavy = ({ role }: MachineSpec) => role === 'control-plane' || role === 
 
 export const machineCpuCheck = eachHost(
   'machine-cpu',
-  'every machine has the processor cores for its role',
+  'every machine has enough CPU cores for its role',
   (seen, question) => {
     const { machine, facts } = seen;
     if (!isHeavy(machine) || facts.cpus >= 2) return undefined;
-    const what = `has ${count(facts.cpus, 'processor core')}; a ${machine.role} machine needs 2`;
-    const fix = `give ${machine.name} another core, or its role to a larger host`;
+    const what = `has ${count(facts.cpus, 'CPU core')}; a ${machine.role} machine needs 2`;
+    const fix = `give ${machine.name} another core, or move its role to a larger host`;
     const isLarger = (other: SeenMachine) => isNode(other.machine) && other.facts.cpus >= 2;
     if (!isNode(machine) || !hasNoWorkers(question.spec) || seenMachines(question).some(isLarger))
       return { state: 'warning', what, fix };
@@ -66,7 +66,7 @@ export const machineCpuCheck = eachHost(
   },
 );
 
-export const machineMemoryCheck = eachHost('machine-memory', 'every machine has the memory for its role', (seen) => {
+export const machineMemoryCheck = eachHost('machine-memory', 'every machine has enough memory for its role', (seen) => {
   const { machine, facts } = seen;
   const wanted = machine.role === 'control-plane' ? LEAST_CONTROL_PLANE_BYTES : LEAST_BYTES;
   // A machine with 2 GiB reports less, because the kernel keeps some.
@@ -74,7 +74,7 @@ export const machineMemoryCheck = eachHost('machine-memory', 'every machine has 
   return {
     state: facts.memoryBytes < wanted / 2 ? unlessJoined(seen) : 'warning',
     what: `has ${bytes(facts.memoryBytes)} of memory; a ${machine.role} machine needs ${bytes(wanted)}`,
-    fix: `give ${machine.name} more memory, or its role to a larger host`,
+    fix: `give ${machine.name} more memory, or move its role to a larger host`,
   };
 });
 
@@ -93,17 +93,17 @@ export const machineDiskCheck = eachHost('machine-disk', 'every machine has disk
 
 export const machineDiskLatencyCheck = eachHost(
   'machine-disk-latency',
-  'the disks of etcd are fast enough',
+  'the etcd disks are fast enough',
   ({ machine, look }, { spec }) => {
     const disk = look?.disk;
     if (disk === undefined || !etcdMachines(spec).some(({ name }) => name === machine.name)) return undefined;
-    // With few writes, the slowest says little.
+    // With few samples, the 99th percentile is unreliable.
     const isSure = disk.writes >= SURE_WRITES;
     const ms = isSure ? disk.p99Ms : disk.p50Ms;
     if (ms <= P99_LIMIT_MS) return undefined;
     return {
       state: 'warning',
-      what: `takes ${ms.toFixed(0)} ms to write to its disk (${isSure ? '99th percentile' : 'median'} of ${disk.writes} writes); etcd needs less than ${P99_LIMIT_MS} ms, and loses leaders above it`,
+      what: `takes ${ms.toFixed(0)} ms to write to its disk (${isSure ? '99th percentile' : 'median'} of ${disk.writes} writes); etcd needs less than ${P99_LIMIT_MS} ms; slower disks cause leader elections`,
       fix: `put /var/lib/etcd of ${machine.name} on an SSD; other writers: iostat -x 1`,
     };
   },
@@ -123,7 +123,7 @@ export const machineSystemCheck = eachHost('machine-system', 'every machine has 
   const { machine, facts, look } = seen;
   const missing = look?.missing ?? [];
   if (facts.arch !== '' && facts.arch !== goArch()) {
-    const what = `is ${facts.arch} and this host is ${goArch()}; quorate installs programs for this host's architecture`;
+    const what = `is ${facts.arch} and this host is ${goArch()}; quorate installs binaries for this host's architecture`;
     return { state: unlessJoined(seen), what, fix: `run quorate on a host with ${facts.arch}` };
   }
   if (isNode(machine) && isOld(facts.kernel)) {

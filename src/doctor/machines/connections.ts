@@ -21,7 +21,7 @@ import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec
 import { outsideOf } from './outside.ts';
 import { type MachineQuestion, seenMachines } from './types.ts';
 
-/** For each machine, which can open some hundred files. */
+/** Limit per machine, which can open only a few hundred files. */
 const MAX_TARGETS = 200;
 
 /** Ports of the cluster on a machine: `6443/tcp`. */
@@ -40,7 +40,7 @@ function neededPorts(spec: ClusterSpec, machine: MachineSpec): readonly string[]
   return [...new Set(tcp)].map((port) => `${port}/tcp`).concat(isNode(machine) ? [`${VXLAN_PORT}/udp`] : []);
 }
 
-/** What to look at on each machine, by name. The checks later ignore irrelevant answers. */
+/** What to inspect on each machine, by machine name. The checks later ignore irrelevant results. */
 export function inspectionRequests(
   spec: ClusterSpec,
   { onlyNew, diskMs }: Pick<InspectionRequest, 'onlyNew' | 'diskMs'>,
@@ -80,11 +80,11 @@ function targetsOf(spec: ClusterSpec, from: MachineSpec): readonly Target[] {
 /** Connections to one machine. */
 interface Attempts {
   readonly tried: number;
-  /** Without an answer, not even a refusal. */
+  /** Connections that got no response, not even a refusal. */
   readonly silent: readonly { readonly from: string; readonly port: number }[];
 }
 
-/** By the machine that should answer. */
+/** Connection attempts by target machine. */
 export function attemptsByMachine(question: MachineQuestion): ReadonlyMap<string, Attempts> {
   const seen = new Map(seenMachines(question).map((each) => [each.machine.name, each]));
   const attempts = new Map<string, Attempts>();

@@ -1,11 +1,11 @@
-// Each machine must be another host, with its own address.
+// Each machine must be a separate host, with its own address.
 import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import { type MachineCheck, type MachineProblem, type SeenMachine, seenMachines } from './types.ts';
 
 export const identityCheck: MachineCheck = {
   id: 'machine-identity',
-  title: 'every machine is another host',
+  title: 'every machine is a separate host',
   find: (question) => {
     const seen = seenMachines(question);
     return seen.flatMap((one, index) => {
@@ -53,7 +53,7 @@ export const addressCheck: MachineCheck = {
           state: 'failed',
           what: `has no interface with ${machine.address}; it has ${others.join(', ') || 'none but the virtual IP'}`,
           fix: isNew
-            ? `write the address for the other machines: { name: ${machine.name}, address: ${others[0] ?? 'ADDRESS'}, … }`
+            ? `set the address that the other machines use to reach it: { name: ${machine.name}, address: ${others[0] ?? 'ADDRESS'}, … }`
             : addressFix(question.spec, machine, others),
         },
       ];

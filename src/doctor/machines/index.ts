@@ -43,14 +43,14 @@ export interface MachineResult extends HostResult {
   readonly machines: readonly string[];
 }
 
-/** Equal problems of several machines are one result. */
+/** Merges identical problems of several machines into one result. */
 export function machineProblems(question: MachineQuestion): readonly MachineResult[] {
   return MACHINE_CHECKS.flatMap(({ id, title, find }) =>
     groupAlike(find(question)).map((group) => resultOf(id, title, group)),
   );
 }
 
-/** Also has the checks without a problem, and those that could not be made. */
+/** Like machineProblems, but includes the checks that passed or could not be run. */
 export function judgeMachines(question: MachineQuestion): readonly MachineResult[] {
   const problems = machineProblems(question);
   const seen = question.spec.machines.map(({ name }) => name).filter((name) => question.observed.machines[name]?.facts);

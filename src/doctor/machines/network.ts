@@ -1,4 +1,4 @@
-// Name servers, ports and firewalls of machines.
+// DNS servers, ports and firewalls of machines.
 import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
 import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT } from '../../spec/ports.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
@@ -7,10 +7,10 @@ import { type MachineCheck, type MachineProblem, type MachineQuestion, seenMachi
 
 const RESOLVED_PATH = '/run/systemd/resolve/resolv.conf';
 
-/** Pods get the machine's name servers. With a loopback address, CoreDNS asks itself and exits. */
+/** Pods get the machine's DNS servers. With a loopback address, CoreDNS forwards to itself and exits. */
 export const dnsServerCheck: MachineCheck = {
   id: 'machine-name-servers',
-  title: "pods can reach every machine's name servers",
+  title: "pods can reach every machine's DNS servers",
   find: (question) =>
     seenMachines(question).flatMap((seen): MachineProblem[] => {
       const { machine, facts, look } = seen;
@@ -23,14 +23,12 @@ export const dnsServerCheck: MachineCheck = {
       const where = isResolved
         ? 'DNS= in /etc/systemd/resolved.conf, then: systemctl restart systemd-resolved'
         : '/etc/resolv.conf';
-      const fix = `on ${machine.name}, write a name server that pods can reach to ${where}`;
+      const fix = `on ${machine.name}, add a DNS server that pods can reach to ${where}`;
       const base = { machine: machine.name, fix };
       if (servers.length === 0)
-        return [
-          { ...base, state: unlessJoined(seen), what: `has no name server in ${path}: CoreDNS would exit there` },
-        ];
+        return [{ ...base, state: unlessJoined(seen), what: `has no nameserver in ${path}: CoreDNS would exit there` }];
       if (loopback.length === 0) return [];
-      const what = `has ${loopback.join(', ')} in ${path}, which pods cannot reach: CoreDNS would ask itself and exit`;
+      const what = `has ${loopback.join(', ')} in ${path}, which pods cannot reach: CoreDNS would forward queries to itself and exit`;
       return [{ ...base, state: loopback.length === servers.length ? unlessJoined(seen) : 'warning', what }];
     }),
 };
@@ -66,10 +64,10 @@ export const reachabilityCheck: MachineCheck = {
       if (silent.length > 0) {
         const ports = [...new Set(silent.map(({ port }) => port))].join(', ');
         const from = [...new Set(silent.map(({ from }) => from))].join(', ');
-        const what = `does not answer ${from} at port ${ports}${cause === undefined ? '' : `: ${cause} drops incoming packets`}`;
+        const what = `is unreachable from ${from} on port ${ports}${cause === undefined ? '' : `: ${cause} drops incoming packets`}`;
         return [{ machine: machine.name, state: unlessJoined(seen), what, fix }];
       }
-      // No other machine tried it, so the rules may be right.
+      // No other machine probed this one, so its firewall rules may be correct.
       if (cause === undefined || tried > 0) return [];
       const what = `has a firewall that drops packets by default (${cause})`;
       return [{ machine: machine.name, state: 'warning', what, fix }];
@@ -79,7 +77,7 @@ export const reachabilityCheck: MachineCheck = {
 
 export const forwardingCheck: MachineCheck = {
   id: 'machine-forwarding',
-  title: 'every machine forwards packets of pods',
+  title: 'every machine forwards pod traffic',
   find: (question) =>
     seenMachines(question).flatMap(({ machine, look }): MachineProblem[] => {
       const cause = firewallOf(look, 'forward');
@@ -110,5 +108,5 @@ function letIn({ spec }: MachineQuestion, { name }: MachineSpec, look: HostInspe
     return `on ${name}: for from in ${sources}; do ${add}; done; firewall-cmd --reload`;
   }
   if (firewall !== undefined) return `on ${name}, accept packets from ${sources} in ${firewall}: nft list ruleset`;
-  return `open the ports in the firewall or security group between them; the route: quorate machine exec ${name} -- ip route`;
+  return `open the ports in the firewall or security group between the machines; to see the routes: quorate machine exec ${name} -- ip route`;
 }

@@ -13,7 +13,7 @@ interface Outside {
   readonly target: string;
 }
 
-/** Mirrors behind a proxy are the proxy's business. */
+/** Mirrors behind a proxy are not probed: only the proxy has to reach them. */
 export function outsideOf(spec: ClusterSpec, machine: MachineSpec): readonly Outside[] {
   const { registries = {}, proxy = {} } = spec;
   const mirrors = Object.values(registries.mirrors ?? {}).flat();
@@ -51,7 +51,7 @@ export const outsideCheck: MachineCheck = {
         const fix =
           silence === 'unresolved'
             ? `add the name to the DNS of ${machine.name}, or correct ${where} in cluster.yaml`
-            : `open the way in the firewalls between them, or correct ${where} in cluster.yaml`;
+            : `allow the connection in the firewalls, or correct ${where} in cluster.yaml`;
         return [
           { machine: machine.name, state: 'warning', what: `cannot reach ${what} ${target}: ${WHY[silence]}`, fix },
         ];

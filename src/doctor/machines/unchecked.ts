@@ -1,12 +1,12 @@
-// What each check needs to know of a machine. Without it the check finds no problem, which is not the same as none.
+// The facts that each check needs. Without them a check finds no problem, although there may be one.
 import { differsIn } from '../../spec/local-differences.ts';
 import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
 import { type MachineQuestion, type SeenMachine, seenMachines } from './types.ts';
 
-/** Says what is missing. */
+/** Returns what is missing, or false. */
 type Need = (seen: SeenMachine, spec: ClusterSpec) => string | false;
 
-export const NOT_INSPECTED = 'the inspection did not run to its end; it needs perl';
+export const NOT_INSPECTED = 'the inspection did not finish; it needs perl';
 
 const inspection: Need = ({ look }) => look === undefined && NOT_INSPECTED;
 const addresses: Need = ({ facts }) => facts.addresses.length === 0 && '`ip` lists no address';
@@ -40,7 +40,7 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
   'machine-outside': [inspection],
 };
 
-/** Why a check says nothing about a machine, by its name. A machine that does not exist yet has nothing to check. */
+/** Why a check could not run, by machine name. A machine that does not exist yet has nothing to check. */
 export function uncheckedMachines(id: string, question: MachineQuestion): ReadonlyMap<string, string> {
   const { spec, observed } = question;
   const seen = new Map(seenMachines(question).map((each) => [each.machine.name, each]));

@@ -76,7 +76,7 @@ describe('host checks', () => {
       'too little memory',
       { files: { '/proc/meminfo': 'MemTotal: 2097152 kB\nMemAvailable: 1048576 kB\n' } },
       'failed',
-      /1 GiB available of 2 GiB; 5 machines need 4\.7 GiB/,
+      /1 GiB available of 2 GiB; 4\.7 GiB needed for 5 machines/,
       /quorate up --single$/,
     ],
     [

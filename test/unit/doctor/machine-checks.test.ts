@@ -138,7 +138,7 @@ describe('the checks of machines', () => {
     [
       'machine-cpu',
       'warning',
-      /^each of cp1, cp2 has 1 processor core/,
+      /^each of cp1, cp2 has 1 CPU core/,
       /cp1/,
       { facts: { cp1: { cpus: 1 }, cp2: { cpus: 1 }, w1: { cpus: 1 } } },
     ],
@@ -196,7 +196,7 @@ describe('the checks of machines', () => {
     [
       'machine-reachability',
       'failed',
-      /^w2 does not answer cp1, cp2 at port 10250: ufw drops incoming packets$/,
+      /^w2 is unreachable from cp1, cp2 on port 10250: ufw drops incoming packets$/,
       /on w2: for from in 10\.42\.0\.0\/16 10\.88\.0\.11 .* ufw allow from/,
       {
         looks: {
@@ -209,7 +209,7 @@ describe('the checks of machines', () => {
     [
       'machine-reachability',
       'failed',
-      /^cp1 does not answer w1 at port 6443: table inet report drops/,
+      /^cp1 is unreachable from w1 on port 6443: table inet report drops/,
       /accept packets from .* in table inet report/,
       {
         looks: {
@@ -228,15 +228,15 @@ describe('the checks of machines', () => {
     [
       'machine-name-servers',
       'failed',
-      /^cp2 has no name server in \/etc\/resolv\.conf/,
-      /write a name server that pods can reach/,
+      /^cp2 has no nameserver in \/etc\/resolv\.conf/,
+      /add a DNS server that pods can reach/,
       { looks: { cp2: { nameServers: {} } } },
     ],
     [
       'machine-name-servers',
       'failed',
       /^cp2 has 127\.0\.0\.1 in \/etc\/resolv\.conf, which pods cannot reach/,
-      /write a name server that pods can reach/,
+      /add a DNS server that pods can reach/,
       { looks: { cp2: { nameServers: { '/etc/resolv.conf': ['127.0.0.1'] } } } },
     ],
     [
@@ -317,12 +317,12 @@ describe('what a machine is asked', () => {
     };
     const found = problems({ joined: ['cp1', 'cp2', 'w1', 'w2'], looks });
     expect(found.map(({ state, evidence }) => `${state}: ${evidence}`)).toEqual([
-      'warning: cp2 does not answer cp3 at port 6443',
+      'warning: cp2 is unreachable from cp3 on port 6443',
     ]);
   });
 });
 
-describe('the look', () => {
+describe('the inspection', () => {
   const here = { name: 'here', address: '127.0.0.1', exec: runCommand } as unknown as Machine;
   const request = { onlyNew: false, ports: [], targets: [], diskMs: 0 };
 
