@@ -1,4 +1,4 @@
-// The first cluster.yaml for machines of Terraform.
+// Writes the first cluster.yaml for machines that Terraform created.
 import { writeYaml } from '../core/yaml.ts';
 import { type Edit, valueAt, withValues } from '../spec/edit.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../spec/releases.ts';
@@ -14,7 +14,7 @@ const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim
 export function firstClusterYaml({ name = DEFAULT_NAME, endpoint, machines }: TerraformOutputs): string {
   const has = (wanted: string) => machines.some(({ role }) => role === wanted);
   const balancer = has('loadbalancer')
-    ? '# HAProxy and keepalived on machines of their own.\n  loadBalancer: { type: haproxy }'
+    ? '# HAProxy and keepalived on dedicated machines.\n  loadBalancer: { type: haproxy }'
     : '# Your own load balancer. With haproxy, the control planes hold the endpoint as a virtual IP.\n  loadBalancer: { type: external }';
   const more = [
     ...(has('etcd') ? ['  etcd: { topology: external }\n'] : []),
@@ -36,7 +36,7 @@ ${more.join('')}${SECURITY_DEFAULTS_YAML}  machines:
 ${machines.map((machine) => `    - ${inline(machine)}\n`).join('')}`;
 }
 
-/** For the file of a module: values that it has stay. */
+/** Adds the security defaults to a module's cluster.yaml, keeping the values that it already sets. */
 export function withSecurityDefaults(text: string): string {
   const missing = Object.entries(SECURITY_DEFAULTS).flatMap(([section, fields]): Edit[] =>
     Object.entries(fields)

@@ -8,9 +8,9 @@ import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import type { TerraformMachine, TerraformOutputs } from './terraform.ts';
 
 interface FieldChange {
-  /** controlPlaneEndpoint, or of a machine: ssh.host */
+  /** `controlPlaneEndpoint`, or a machine's field such as `ssh.host`. */
   readonly field: string;
-  /** Absent: it was not written. */
+  /** Absent if cluster.yaml did not set the field. */
   readonly from?: unknown;
   readonly to: unknown;
 }
@@ -23,12 +23,12 @@ export interface TerraformChange {
 }
 
 export interface Comparison {
-  /** New machines, and other values of known ones. */
+  /** New machines, and changed values of known machines. */
   readonly changes: readonly TerraformChange[];
   readonly endpoint?: TerraformChange;
   /** In cluster.yaml only. */
   readonly missing: readonly string[];
-  /** Behind the same name is another machine. */
+  /** Names that now belong to a different instance. */
   readonly exchanged: readonly string[];
 }
 
@@ -54,7 +54,7 @@ export function compareMachines(spec: ClusterSpec, found: TerraformOutputs, kept
   };
 }
 
-/** The specification with the addresses of machines that exist, to look at the cluster. */
+/** The spec with the current addresses of existing machines, for observing the cluster. */
 export function asFound(spec: ClusterSpec, { machines }: TerraformOutputs, missing: readonly string[]): ClusterSpec {
   const found = new Map(machines.map((machine) => [machine.name, machine]));
   const here = spec.machines.filter(({ name }) => !missing.includes(name));
@@ -86,7 +86,7 @@ export function withChanges(text: string, spec: ClusterSpec, changes: readonly T
     .reduce((rest, added) => withMachine(rest, spec, added), fewer);
 }
 
-/** Below the last machine of its role. It takes the same key for SSH. */
+/** Inserts a machine after the last machine of its role, and reuses that machine's SSH key. */
 function withMachine(text: string, spec: ClusterSpec, { machine: name, fields }: TerraformChange): string {
   const value = new Map(fields.map(({ field, to }) => [field, to]));
   const role = value.get('role');
@@ -106,7 +106,7 @@ function written(value: Readonly<Record<string, unknown>>): object {
   return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== undefined));
 }
 
-/** Only what Terraform says. */
+/** Only the fields that Terraform sets. */
 function fieldsOf({ role, zone, address, ssh, providerID }: TerraformMachine): FieldChange[] {
   const { host, user, port } = ssh;
   const values = { role, zone, address, 'ssh.host': host, 'ssh.user': user, 'ssh.port': port, providerID };
@@ -123,7 +123,7 @@ function withoutBlank({ field, from, to }: FieldChange): FieldChange {
   return from === undefined ? { field, to } : { field, from, to };
 }
 
-/** An instance that was made again keeps its name, and sometimes its address. */
+/** A recreated instance keeps its name, and sometimes its address. */
 function isOther(old: MachineSpec | undefined, { address, providerID }: TerraformMachine): boolean {
   if (old === undefined) return false;
   if (old.providerID !== undefined && providerID !== undefined) return old.providerID !== providerID;

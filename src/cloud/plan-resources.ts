@@ -25,16 +25,16 @@ export interface KnownMachine {
   readonly providerID?: string;
 }
 
-/** A resource that the plan takes away, or changes in a way that may restart a machine. */
+/** A resource that the plan removes, or changes in a way that may restart a machine. */
 export interface RiskyResource {
   /** module.cluster.aws_instance.machine["cp1"] */
   readonly address: string;
   readonly action: 'delete' | 'replace' | 'forget' | 'update';
-  /** Those that it belongs to. Empty if that is unknown. */
+  /** The machines that the resource belongs to. Empty if unknown. */
   readonly machines: readonly string[];
-  /** It is certain that it is the machine itself. */
+  /** True if the resource is certainly the instance itself. */
   readonly isMachine: boolean;
-  /** Of an update: names of what changes. */
+  /** For an update: the attributes that change. */
   readonly attributes?: readonly string[];
 }
 
@@ -72,7 +72,7 @@ export function riskyResources(
     if (action !== 'update')
       return [{ address, action, machines: owners.length > 0 ? owners : linked(resource), isMachine }];
     const attributes = restartingChanges(resource);
-    // What lists many machines, as a load balancer does, is none of them.
+    // A resource that lists many machines, such as a load balancer, belongs to none of them.
     const keyed = signs.within(keysOf(address));
     const restarted = owners.length === 1 || isMachine ? owners : keyed;
     return attributes.length === 0 || restarted.length === 0
@@ -81,7 +81,7 @@ export function riskyResources(
   });
 }
 
-/** An action of a later Terraform counts as a deletion. */
+/** An unknown action from a newer Terraform counts as a deletion. */
 function actionOf(actions: readonly string[]): RiskyResource['action'] | undefined {
   const others = actions.filter((action) => !['no-op', 'read', 'create'].includes(action));
   if (others.length === 0) return undefined;
@@ -93,7 +93,7 @@ function actionOf(actions: readonly string[]): RiskyResource['action'] | undefin
 interface Signs {
   /** Machines whose name, address or id is one of the texts. */
   readonly exactly: (texts: readonly string[]) => readonly string[];
-  /** The same as a word of a text: `prod-cp1`, `ip=10.0.0.11/24`. */
+  /** Like `exactly`, but matches a word within a text: `prod-cp1`, `ip=10.0.0.11/24`. */
   readonly within: (texts: readonly string[]) => readonly string[];
   /** The address or id of a machine, which no machine of another cluster has. */
   readonly isAddress: (text: string) => boolean;
@@ -117,14 +117,14 @@ function signsOf(machines: readonly KnownMachine[]): Signs {
   };
 }
 
-/** By the values before the plan: when a `count` shifts, the address of a resource gets another machine. */
+/** Uses the values before the plan: when a `count` shifts, a resource address moves to another machine. */
 function ownersOf({ address, change }: PlannedResource, signs: Signs): readonly string[] {
   const texts = textsIn(change.before).filter(({ length }) => length <= MOST_NAME_LENGTH);
   const certain = unique([...signs.within(keysOf(address)), ...signs.exactly(texts)]);
   return certain.length > 0 ? certain : signs.within(texts);
 }
 
-/** A disk without a name belongs to the machines whose resources have its id, or whose ids it has. */
+/** An unnamed resource, such as a disk, belongs to the machines whose resources refer to it, or that it refers to. */
 function linksOf(
   named: ReadonlyMap<PlannedResource, readonly string[]>,
 ): (resource: PlannedResource) => readonly string[] {

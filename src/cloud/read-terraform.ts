@@ -20,8 +20,8 @@ interface Found {
 }
 
 /**
- * `source`: a directory with a configuration, a saved plan, a JSON file, or - for standard input. Throws USAGE,
- * TERRAFORM_UNREADABLE, HOST_TOOL_MISSING, and as runCommand.
+ * `source`: a Terraform directory, a saved plan, a JSON file, or - for standard input. Throws USAGE,
+ * TERRAFORM_UNREADABLE, HOST_TOOL_MISSING, and the errors of runCommand.
  */
 export async function readTerraform(ctx: Context, source: string, stdin: NodeJS.ReadableStream): Promise<Found> {
   if (source === '-') return { content: parseTerraform(await text(stdin)) };
@@ -41,7 +41,7 @@ async function isDirectory(path: string): Promise<boolean> {
     return (await stat(path)).isDirectory();
   } catch (cause) {
     throw new QuorateError('USAGE', `cannot read ${path}: ${messageOf(cause)}`, {
-      hint: 'name the directory where you run tofu apply, or a file with what this prints: tofu output -json',
+      hint: 'pass the directory where you run tofu apply, or a file with the output of: tofu output -json',
       cause,
     });
   }
@@ -71,11 +71,11 @@ async function runTerraform(
     }
   }
   throw new QuorateError('HOST_TOOL_MISSING', 'neither tofu nor terraform is installed on this host', {
-    hint: `where one is, run: tofu ${words.join(' ')} > machines.json; then here: quorate import terraform machines.json`,
+    hint: `on a host that has one, run: tofu ${words.join(' ')} > machines.json; then here: quorate import terraform machines.json`,
   });
 }
 
-/** If both are installed, the one that has initialized the directory. */
+/** If both tofu and terraform are installed, prefers the one that initialized the directory. */
 async function programsFor(directory: string): Promise<readonly string[]> {
   const lock = await readFile(join(directory, '.terraform.lock.hcl'), 'utf8').catch(() => '');
   return lock.includes('registry.terraform.io/') ? ['terraform', 'tofu'] : ['tofu', 'terraform'];

@@ -15,7 +15,7 @@ export interface TerraformMachine {
 /** Machines that exist. */
 export interface TerraformOutputs {
   readonly kind: 'outputs';
-  /** Of the cluster, for the first cluster.yaml. */
+  /** The cluster's name, for the first cluster.yaml. */
   readonly name?: string;
   /** host or host:port */
   readonly endpoint: string;
@@ -28,9 +28,9 @@ export interface TerraformOutputs {
 export interface TerraformPlan {
   readonly kind: 'plan';
   readonly destroys: readonly string[];
-  /** Destroyed, and made again under the same name. */
+  /** Destroyed and recreated under the same name. */
   readonly replaces: readonly string[];
-  /** Those of the output before the plan. */
+  /** The machines in the output before the plan. */
   readonly machines: readonly KnownMachine[];
   readonly resources: readonly PlannedResource[];
   /** The machines of the output are only known after the apply, so `destroys` is empty. */
@@ -49,7 +49,7 @@ const machine = z.looseObject({
 });
 const outputs = z.looseObject({ endpoint: z.string(), machines: z.array(machine).min(1) });
 
-/** Values that are only known after the apply are missing, and entries of lists null. */
+/** Values that are known only after the apply are missing; in lists they are null. */
 const entry = z.looseObject({ name: z.string(), address: z.string().nullish(), provider_id: z.string().nullish() });
 const change = z.looseObject({
   before: z.looseObject({ machines: z.array(entry) }).nullish(),
@@ -110,8 +110,8 @@ function planOf(document: Fields): TerraformPlan {
 
 function refuseUnusable({ errored, format_version: version = '1' }: Fields): void {
   if (errored === true) {
-    throw new QuorateError('PLAN_UNSAFE', 'planning has failed, so the plan does not have all changes', {
-      hint: 'correct the error that it reported, and plan again: tofu plan -out=FILE',
+    throw new QuorateError('PLAN_UNSAFE', 'the plan is incomplete: planning failed', {
+      hint: 'fix the reported error, and plan again: tofu plan -out=FILE',
     });
   }
   if (Number.parseInt(String(version), 10) > 1) {
@@ -147,16 +147,17 @@ function asObject(value: unknown): Fields | undefined {
 }
 
 function parseJson(text: string): Fields {
-  const hint = 'pass what this prints: tofu output -json';
-  if (text.trim() === '') throw new QuorateError('TERRAFORM_UNREADABLE', 'there is no text to read', { hint });
+  const hint = 'pass the output of: tofu output -json';
+  if (text.trim() === '') throw new QuorateError('TERRAFORM_UNREADABLE', 'the input is empty', { hint });
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new QuorateError('TERRAFORM_UNREADABLE', `this is not JSON: ${messageOf(cause)}`, { hint, cause });
+    throw new QuorateError('TERRAFORM_UNREADABLE', `the input is not JSON: ${messageOf(cause)}`, { hint, cause });
   }
   const document = asObject(value);
-  if (document === undefined) throw new QuorateError('TERRAFORM_UNREADABLE', 'this JSON is not an object', { hint });
+  if (document === undefined)
+    throw new QuorateError('TERRAFORM_UNREADABLE', 'the input is not a JSON object', { hint });
   return document;
 }
 
@@ -164,7 +165,7 @@ function checked<T extends z.ZodType>(schema: T, value: unknown, name: string): 
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const problems = result.error.issues.map(({ path, message }) => `  ${[name, ...path].join('.')}: ${message}`);
-  throw new QuorateError('TERRAFORM_UNREADABLE', `the output has another form than expected\n${problems.join('\n')}`);
+  throw new QuorateError('TERRAFORM_UNREADABLE', `unexpected Terraform output\n${problems.join('\n')}`);
 }
 
 function withoutOutput(names: readonly string[]): QuorateError {

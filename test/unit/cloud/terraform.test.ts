@@ -56,9 +56,9 @@ describe('machines', () => {
   });
 
   it.each([
-    ['', 'there is no text to read'],
-    ['Outputs:', 'this is not JSON'],
-    ['[]', 'this JSON is not an object'],
+    ['', 'the input is empty'],
+    ['Outputs:', 'the input is not JSON'],
+    ['[]', 'the input is not a JSON object'],
     ['{}', 'there is no output "quorate": there are no outputs'],
     [JSON.stringify({ vpc: { value: 1 } }), 'there is no output "quorate": there are vpc'],
     [JSON.stringify(outputs(value({ name: 'cp1' }))), 'quorate.machines.0.role'],
@@ -77,7 +77,7 @@ describe('a plan', () => {
     ['destroys two', three, value(machine(1)), { destroys: ['cp2', 'cp3'], replaces: [] }],
     ['replaces one', three, value(machine(1), unknown, machine(3)), { destroys: [], replaces: ['cp2'] }],
     ['destroys all', three, null, { destroys: ['cp1', 'cp2', 'cp3'], replaces: [] }],
-  ])('that %s is understood', (_what, before, after, expected) => {
+  ])('is understood when it %s', (_what, before, after, expected) => {
     expect(parseTerraform(plan(before, after))).toMatchObject({ kind: 'plan', isOutputUnknown: false, ...expected });
   });
 
@@ -86,7 +86,7 @@ describe('a plan', () => {
     ['the list of machines', { endpoint: 'a' }, { machines: true }],
     ['a machine', { machines: [machine(1), null, machine(3)] }, { machines: [{}, true, {}] }],
     ['a name', value(machine(1), { role: 'control-plane' }, machine(3)), { machines: [{}, { name: true }, {}] }],
-  ])('in which %s is unknown is not taken for the end of machines', (_what, after, unknown) => {
+  ])('does not count machines as destroyed when %s is unknown', (_what, after, unknown) => {
     expect(parseTerraform(plan(three, after, unknown))).toMatchObject({ destroys: [], isOutputUnknown: true });
   });
 });
