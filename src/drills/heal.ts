@@ -57,7 +57,7 @@ export async function healDrills(ctx: Context, spec: ClusterSpec, options: HealO
 }
 
 function warnOf(ctx: Context, failures: readonly unknown[]): void {
-  for (const failure of failures) ctx.emit('warning', { text: `not healed: ${messageOf(failure)}` });
+  for (const failure of failures) ctx.emit('warning', { text: `faults not healed: ${messageOf(failure)}` });
 }
 
 /** For a cluster that answers. */
@@ -72,7 +72,7 @@ export async function cleanUp(alone: Context, fleet: Fleet, parts: Pick<DrillPar
   try {
     await parts.removeWorkload({ ...alone, signal: timeoutSignal(CLEAN_UP_MS) }, fleet);
   } catch (error) {
-    const left = `namespace ${NAMESPACE} and the keys below ${ETCD_PREFIX} in etcd may be left`;
+    const left = `namespace ${NAMESPACE} and the keys under ${ETCD_PREFIX} in etcd may remain`;
     alone.emit('warning', { text: `${left}: ${firstLine(messageOf(error))}; quorate drill heal removes them` });
   }
 }
@@ -84,7 +84,7 @@ export async function healBeforeLeaving(ctx: Context, fleet: Fleet, options: Par
     warnOf(ctx, (await partsOf(options).healOutstanding(ctx, { ...createToolbox(fleet), store })).failures);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
-    ctx.emit('warning', { text: `faults of a drill are left: ${messageOf(error)}; quorate drill heal tries again` });
+    ctx.emit('warning', { text: `drill faults are still active: ${messageOf(error)}; quorate drill heal tries again` });
   }
 }
 

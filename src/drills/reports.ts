@@ -96,23 +96,23 @@ export async function checkReportFiles(files: ReportFiles): Promise<void> {
     const reason = await whyNotWritable(path);
     if (reason === undefined) continue;
     throw new QuorateError('USAGE', `${option}: cannot write ${path || '""'}: ${reason}`, {
-      hint: reason === REASONS.ENOENT ? `create it first: mkdir -p ${dirname(path)}` : 'name a file that you can write',
+      hint: reason === REASONS.ENOENT ? `create it first: mkdir -p ${dirname(path)}` : 'choose a writable path',
     });
   }
 }
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'the directory does not exist',
-  ENOTDIR: 'a part of its path is not a directory',
+  ENOTDIR: 'a path component is not a directory',
   EACCES: 'permission denied',
   EROFS: 'the filesystem is read-only',
 };
 
 async function whyNotWritable(path: string): Promise<string | undefined> {
-  if (path === '' || path.endsWith('/')) return 'it is not the name of a file';
+  if (path === '' || path.endsWith('/')) return 'not a file name';
   try {
     const there = await stat(path).catch(() => undefined);
-    if (there?.isDirectory()) return 'it is a directory';
+    if (there?.isDirectory()) return 'the path is a directory';
     if (there === undefined && !(await stat(dirname(path))).isDirectory()) return REASONS.ENOTDIR;
     await access(there === undefined ? dirname(path) : path, constants.W_OK);
     return undefined;

@@ -121,7 +121,7 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
 /** Clients over SSH would lose their connection with the machine that carries it, and not with the API. */
 function isNoClient({ name }: ClusterSpec): QuorateError {
   return new QuorateError('DRILL_IMPOSSIBLE', `this host reaches the API of ${name} only over SSH`, {
-    hint: "run drills on a host in the cluster's network, such as its jump host: they judge what clients see",
+    hint: "run drills on a host in the cluster's network, such as its jump host: drills need a direct connection to the API",
   });
 }
 
@@ -166,9 +166,13 @@ async function sortByMachines(
   if (runnable.length > 0) return { runnable, skipped };
   const reasons = skipped.map(({ scenario, reason }) => ({ scenario: scenario.name, reason }));
   const lines = reasons.map(({ scenario, reason }) => `${scenario}: ${reason}`);
-  throw new QuorateError('DRILL_IMPOSSIBLE', ['none of these can run here:', ...lines].join('\n'), {
-    data: { skipped: reasons },
-  });
+  throw new QuorateError(
+    'DRILL_IMPOSSIBLE',
+    ['none of the selected scenarios can run on this cluster:', ...lines].join('\n'),
+    {
+      data: { skipped: reasons },
+    },
+  );
 }
 
 /** Throws FOREIGN_MACHINE, QUORUM_RECOVERY_UNFINISHED, and DRILL_NOT_STEADY with the conditions that failed. */
@@ -222,7 +226,7 @@ async function runRepetitions(ctx: Context, drill: Drill): Promise<DrillResult> 
   if (aborted) {
     const left = await tools.store.list().catch(() => []);
     if (left.length > 0)
-      ctx.emit('warning', { text: `not healed: ${left.map(faultLine).join(', ')}; run: quorate drill heal` });
+      ctx.emit('warning', { text: `faults not healed: ${left.map(faultLine).join(', ')}; run: quorate drill heal` });
     ctx.emit('note', { text: `${count(reports.length, 'repetition')} stored: quorate drill report ${runId}` });
   }
   throwIfAborted(ctx);
@@ -279,13 +283,13 @@ const LAST_LOOK_MS = 30_000;
 async function recover(ctx: Context, { parts, tools, options }: Drill, error: unknown): Promise<string | undefined> {
   try {
     const { failures } = await parts.healOutstanding(ctx, tools);
-    if (failures.length > 0) return `not healed: ${failures.map(messageOf).join('; ')}`;
+    if (failures.length > 0) return `faults not healed: ${failures.map(messageOf).join('; ')}`;
     const deadlineMs = hasCode(error, 'WAIT_TIMED_OUT') ? LAST_LOOK_MS : options.healthDeadlineMs;
     const wait = { condition: 'the cluster is healthy again', look: parts.observe };
     const { failed } = await awaitHealthy(ctx, tools.fleet, deadlineMs === undefined ? wait : { ...wait, deadlineMs });
     return failed.length === 0 ? undefined : `the cluster did not recover: ${describeConditions(failed)}`;
   } catch (problem) {
-    return ctx.signal.aborted ? undefined : `the state of the cluster is unknown: ${messageOf(problem)}`;
+    return ctx.signal.aborted ? undefined : `the cluster state is unknown: ${messageOf(problem)}`;
   }
 }
 

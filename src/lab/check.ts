@@ -38,8 +38,8 @@ async function refuseStopped(ctx: Context, { spec, provider }: Fleet, name: stri
   const statuses = (await provider?.status(ctx, spec)) ?? [];
   const stopped = statuses.filter(({ state }) => state === 'stopped').map((machine) => machine.name);
   if (stopped.length === 0) return;
-  throw new QuorateError('MACHINE_UNREACHABLE', `off: ${stopped.join(', ')}`, {
-    hint: `start what is off: quorate lab start ${name}`,
+  throw new QuorateError('MACHINE_UNREACHABLE', `powered off: ${stopped.join(', ')}`, {
+    hint: `start the machines: quorate lab start ${name}`,
     data: { machines: stopped },
   });
 }

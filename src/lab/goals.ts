@@ -18,7 +18,7 @@ export async function checkGoals(goals: readonly Goal[], inspection: Inspection)
   const checked: CheckedGoal[] = [];
   for (const { id, title, isTrial, check } of goals) {
     const isOpen = isTrial !== true || checked.every(({ state }) => state === 'ok');
-    const result = isOpen ? await check(inspection) : skipped('tested when everything above is reached');
+    const result = isOpen ? await check(inspection) : skipped('tested once all goals above are reached');
     // After --timeout, nothing answers.
     throwIfAborted(inspection.ctx);
     checked.push({ id, title, ...result });
@@ -47,17 +47,17 @@ export const ORDERS = 'orders';
 /** A new cluster, or a new object with the same content, does not reach it. */
 export const ordersKept: Goal = {
   id: 'data',
-  title: `the ConfigMap ${ORDERS} is the one from before`,
+  title: `the ConfigMap ${ORDERS} is the original object`,
   check: async ({ ctx, fleet, notes }) => {
     try {
       const kube = await connectKube(ctx, fleet);
       const core = kube.api(kube.library.CoreV1Api);
       const read = () => core.readNamespacedConfigMap({ namespace: 'default', name: ORDERS });
       const { metadata } = await kube.request(`read ${ORDERS}`, read);
-      return metadata?.uid === notes[ORDERS] ? ok(`UID ${metadata?.uid}`) : failed('this one was created later');
+      return metadata?.uid === notes[ORDERS] ? ok(`UID ${metadata?.uid}`) : failed('the ConfigMap was recreated');
     } catch (error) {
       throwIfAborted(ctx);
-      return failed(httpStatus(error) === 404 ? 'it does not exist' : firstLine(messageOf(error)));
+      return failed(httpStatus(error) === 404 ? 'the ConfigMap does not exist' : firstLine(messageOf(error)));
     }
   },
 };

@@ -36,7 +36,7 @@ export async function findLab(exercise: Exercise): Promise<Lab | undefined> {
   const record = parseJson(await readTextOrUndefined(recordPath(exercise))) as LabRecord | undefined;
   if (record !== undefined) return { exercise, spec: cluster.spec, notes: record.notes, record };
   const name = clusterOf(exercise);
-  throw new QuorateError('FOREIGN_MACHINE', `cluster ${name} exists, and was not created by quorate lab`, {
+  throw new QuorateError('FOREIGN_MACHINE', `cluster ${name} exists but was not created by quorate lab`, {
     hint: `if you do not need it, remove it: quorate down --cluster ${name}`,
     data: { cluster: name },
   });
@@ -65,8 +65,8 @@ export async function chooseLab(exercise: Exercise | undefined): Promise<Lab> {
   }
   if (others.length === 0) return lab;
   const names = labs.flatMap((one) => (one === undefined ? [] : [one.exercise.name]));
-  throw new QuorateError('USAGE', `there are several labs: ${names.join(', ')}`, {
-    hint: 'add the name of one to the command',
+  throw new QuorateError('USAGE', `several labs exist: ${names.join(', ')}`, {
+    hint: 'add the lab name to the command',
     data: { labs: names },
   });
 }

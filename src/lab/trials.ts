@@ -81,7 +81,7 @@ async function outlastAll(inspection: Inspection, outages: readonly Outage[]): P
     await awaitWhole(inspection);
     if (last.state !== 'ok') return last;
   }
-  return outages.length === 1 ? last : ok(`${outages.length} tests passed; the last one: ${last.detail}`);
+  return outages.length === 1 ? last : ok(`${outages.length} tests passed; last test: ${last.detail}`);
 }
 
 /** Over a new connection, so that no answer comes from an old one. New pods have to be scheduled, too. */
@@ -91,7 +91,7 @@ async function writeAnew({ ctx, fleet }: Workshop, kubeconfig: string, sinceMs: 
   await applyObject(kube, { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { at: new Date().toISOString() } });
   const leases = await readLeases(kube);
   const idle = COMPONENT_LEASES.filter((name) => (leases[name]?.renewedMs ?? 0) < sinceMs);
-  return idle.length === 0 || `no ${idle.join(' and no ')} works`;
+  return idle.length === 0 || `no ${idle.join(' and no ')} is active`;
 }
 
 /** Waits until the control plane has all of its parts. Throws WAIT_TIMED_OUT with those that are missing. */
@@ -129,7 +129,7 @@ function silentApiServer(fleet: Fleet, machine: MachineSpec): Outage {
     watchdogSeconds: (2 * DEADLINE_MS) / 1000,
   };
   return {
-    title: `the API server of ${machine.name} does not answer`,
+    title: `the API server of ${machine.name} is unreachable`,
     begin: async (ctx) => {
       await networkDrop.prepare?.(ctx, tools, fault);
       await networkDrop.inject(ctx, tools, fault);
@@ -163,7 +163,7 @@ export const survivesPowerCuts: Goal = {
 
 export const avoidsUnreachableServers: Goal = {
   id: 'silent-api-server',
-  title: 'clients can write while any API server does not answer',
+  title: 'clients can write while any API server is unreachable',
   isTrial: true,
   check: (inspection) =>
     outlastAll(

@@ -82,7 +82,7 @@ function apiServersNow(
     if (views.length === 0) return server;
     const up = views.filter((view) => view.startsWith('UP')).length;
     if (2 * up > views.length) return { machine, ready: true };
-    return server.ready ? { machine, ready: false, detail: 'the load balancers find it not ready' } : server;
+    return server.ready ? { machine, ready: false, detail: 'load balancer health checks fail' } : server;
   });
 }
 
@@ -139,7 +139,7 @@ function leaderNow(
 function memberNow(member: ObservedMember, sample: Seen['sample'], leader: Leader | undefined): ObservedMember {
   if (sample === undefined) return member;
   const { status, error: _error, ...about } = member;
-  if (sample === 'down') return { ...about, error: 'does not answer' };
+  if (sample === 'down') return { ...about, error: 'unreachable' };
   const { dbSizeBytes = 0, dbInUseBytes = 0, raftIndex = 0 } = status ?? {};
   const index = sample.appliedIndex ?? raftIndex;
   const knowsLeader = sample.hasLeader || sample.isLeader || leader?.isElecting === true;

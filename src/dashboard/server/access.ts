@@ -31,7 +31,7 @@ const cookieName = (instance: string) => `quorate-${instance}`;
 export const knownHost: MiddlewareHandler = async (c, next) => {
   const name = hostName(c.req.header('host') ?? '');
   if (name === 'localhost' || isIP(name) !== 0) return next();
-  return c.text('This name is not known here. Use the address that quorate dashboard printed.\n', 421);
+  return c.text('Unknown host name. Use the address that quorate dashboard printed.\n', 421);
 };
 
 /** `[::1]:8088` → `::1` */
@@ -65,7 +65,7 @@ export const sameOrigin: MiddlewareHandler = async (c, next) => {
   const isOurs =
     c.req.header('origin') === `http://${c.req.header('host')}` && (site ?? 'same-origin') === 'same-origin';
   if (isOurs && c.req.header('content-type')?.startsWith('application/json')) return next();
-  return c.text('Only the page of this server may ask for that.\n', 403);
+  return c.text('Cross-origin requests are not allowed.\n', 403);
 };
 
 /** Only our own files, no inline script or style, no frames. */

@@ -39,7 +39,7 @@ export function dashboardApp(parts: DashboardParts): Hono {
   app.get('/api/runs/:id', async (c) => c.json(await records.run(c.req.param('id'))));
   addDrills(app, parts);
   app.get('/:name', (c) => sendAsset(c, assets.get(c.req.param('name'))));
-  app.notFound((c) => c.text('There is nothing here.\n', 404));
+  app.notFound((c) => c.text('Not found.\n', 404));
   app.onError((thrown, c) => sendError(c, thrown));
   return app;
 }
@@ -54,10 +54,10 @@ function addDrills(app: Hono, { cluster, records }: DashboardParts): void {
     c.html(await records.drillReport(c.req.param('run')), 200, { 'content-security-policy': REPORT_POLICY }),
   );
   app.post('/api/drills', async (c) => {
-    if (startDrill === undefined) return c.text('This dashboard only looks. Start it with --allow-drills.\n', 403);
+    if (startDrill === undefined) return c.text('This dashboard is read-only. Start it with --allow-drills.\n', 403);
     const { scenario, confirm } = await readRequest(c);
     if (confirm !== cluster)
-      throw new QuorateError('CONFIRMATION_NEEDED', `"${confirm}" is not the name of the cluster`);
+      throw new QuorateError('CONFIRMATION_NEEDED', `"${confirm}" does not match the cluster name`);
     await startDrill(scenario);
     return c.json({ scenario }, 202);
   });
@@ -66,7 +66,7 @@ function addDrills(app: Hono, { cluster, records }: DashboardParts): void {
 async function readRequest(c: Context): Promise<DrillRequest> {
   const body = (await c.req.json().catch(() => undefined)) as Partial<DrillRequest> | null | undefined;
   if (typeof body?.scenario === 'string' && typeof body.confirm === 'string') return body as DrillRequest;
-  throw new QuorateError('USAGE', 'the request is not { scenario, confirm }');
+  throw new QuorateError('USAGE', 'invalid request body: expected { scenario, confirm }');
 }
 
 function sendAsset(c: Context, asset: Asset | undefined): Response | Promise<Response> {

@@ -84,7 +84,7 @@ function portOf(server: Server): number {
 const codeOf = (error: unknown) => (error as NodeJS.ErrnoException).code;
 
 function cannotListen(address: string, port: number, cause: unknown): QuorateError {
-  const why = codeOf(cause) === 'EADDRINUSE' ? 'another program listens there' : (cause as Error).message;
+  const why = codeOf(cause) === 'EADDRINUSE' ? 'the port is already in use' : (cause as Error).message;
   return new QuorateError('DASHBOARD_PORT_TAKEN', `cannot listen on ${address}:${port}: ${why}`, { cause });
 }
 
@@ -105,10 +105,10 @@ export function refuseReachable(
   if (address !== 'localhost' && isIP(address) === 0)
     throw new QuorateError('USAGE', `--bind ${address}: not an IP address`);
   if (address === 'localhost' || address === '::1' || address.startsWith('127.')) return;
-  const why = `${address} can be reached from other hosts, and the dashboard speaks plain HTTP`;
+  const why = `${address} can be reached from other hosts, and the dashboard uses plain HTTP`;
   if (mayStartDrills) {
-    throw new QuorateError('DASHBOARD_EXPOSED', `${why}: anyone who reads its token on the way could start drills`, {
-      hint: 'leave --bind out and go through a tunnel: ssh -L 7867:127.0.0.1:7867 HOST; or leave --allow-drills out',
+    throw new QuorateError('DASHBOARD_EXPOSED', `${why}: anyone who intercepts the token could start drills`, {
+      hint: 'omit --bind and use a tunnel: ssh -L 7867:127.0.0.1:7867 HOST; or omit --allow-drills',
     });
   }
   if (!mayBeReached) throw new QuorateError('DASHBOARD_EXPOSED', why);

@@ -69,6 +69,6 @@ async function openBrowser(ctx: Context, url: string): Promise<void> {
   try {
     await runCommand(ctx, ['xdg-open', path], { timeoutMs: 10_000 });
   } catch (error) {
-    ctx.emit('warning', { text: `no browser could be opened: ${messageOf(error)}` });
+    ctx.emit('warning', { text: `cannot open a browser: ${messageOf(error)}` });
   }
 }

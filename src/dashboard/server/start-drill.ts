@@ -19,7 +19,7 @@ export function drillStarter(spec: ClusterSpec, argv: DrillCommand): (scenario: 
   return async (scenario) => {
     refuseUnfit(spec, scenario);
     if (running !== undefined || (await newestRunning(spec)) !== undefined)
-      throw new QuorateError('LOCKED', `cluster ${spec.name} is being worked on`);
+      throw new QuorateError('LOCKED', `cluster ${spec.name} is locked: another command is in progress`);
     const started = await startDetached(argv(scenario));
     running = started;
     const failure = started.ended.then(({ exitCode, stdout }) => {

@@ -17,7 +17,7 @@ export function App() {
   return (
     <>
       <a class="skip" href="#verdict">
-        To the verdict
+        Skip to the verdict
       </a>
       <Header live={live} />
       <main>
@@ -27,7 +27,7 @@ export function App() {
           </p>
         )}
         {picture === undefined ? (
-          <p class="waiting">{link === 'ended' ? '' : 'Looking at the cluster…'}</p>
+          <p class="waiting">{link === 'ended' ? '' : 'Checking the cluster…'}</p>
         ) : (
           <>
             <Hero picture={picture} />

@@ -21,7 +21,7 @@ export async function refusal(answer: Response): Promise<string> {
     const { error } = JSON.parse(text) as { error: { message: string; hint?: string } };
     return error.hint === undefined ? error.message : `${error.message}; ${error.hint}`;
   } catch {
-    return text.trim().slice(0, 300) || `the server answered ${answer.status}`;
+    return text.trim().slice(0, 300) || `the server returned HTTP ${answer.status}`;
   }
 }
 

@@ -26,7 +26,7 @@ const problem = (t: number, text: string, excerpt: readonly string[] = []): Anom
 function checkRecording({ operations, marks, truncated }: History): CheckResult {
   const hasEnded = marks.some(({ mark }) => mark === 'probing-ended');
   const problems = [
-    ...(truncated ? [problem(0, 'the history was cut off while it was written')] : []),
+    ...(truncated ? [problem(0, 'the history is truncated')] : []),
     ...(hasEnded ? [] : [problem(0, 'the history ends before probing had ended')]),
     ...operations
       .filter(({ invoke, complete }) => !(complete >= invoke))
@@ -77,7 +77,7 @@ function checkValues({ header, operations }: History): CheckResult {
     if (before === undefined) writers.set(pair, line);
     else problems.push(problem(invoke, `${quoted(value)} was written to ${key} twice`, [before, line]));
   }
-  return judge('values', `${many(writes, 'write')}, each of a value of its own`, problems, { writes });
+  return judge('values', `${many(writes, 'write')}, each with a unique value`, problems, { writes });
 }
 
 /** Timers may be later than this in half of all seconds: garbage collection and the kernel cause some. */
@@ -96,8 +96,7 @@ function checkClock({ marks, costs }: History): CheckResult {
   const worst = Math.max(0, ...lags);
   const detail = `timers more than ${MAX_LAG_MS} ms late in ${late} of ${lags.length} seconds, ${worst.toFixed(1)} ms at worst`;
   const isOnTime = late <= lags.length * MAX_LATE_SHARE && worst <= WORST_LAG_MS;
-  const doubt =
-    lags.length === 0 ? 'it was not measured whether the timers were on time' : isOnTime ? undefined : detail;
+  const doubt = lags.length === 0 ? 'timer lag was not measured' : isOnTime ? undefined : detail;
   return conclude('clock', { counts, doubt, detail });
 }
 
@@ -120,9 +119,9 @@ function checkProbes(history: History): CheckResult {
     ...(header.series.length === 0 ? [problem(0, 'nothing was probed')] : []),
     ...header.series
       .filter((series) => !hasWorked(series))
-      .map(({ name }) => problem(0, `${name} did not work once before the first fault`)),
+      .map(({ name }) => problem(0, `${name} never succeeded before the first fault`)),
   ];
   const count = header.series.length;
-  const detail = `${many(count, 'series', 'series')}, all at work before the first fault`;
+  const detail = `${many(count, 'series', 'series')}, all working before the first fault`;
   return judge('probes', detail, problems, { series: count });
 }

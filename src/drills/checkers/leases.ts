@@ -54,7 +54,7 @@ export function checkLeases(history: History): CheckResult {
   const stepped = Number.isFinite(clocks.steppedAt)
     ? `; a clock was changed at ${seconds(clocks.steppedAt)}, so later times in a Lease prove nothing`
     : '';
-  const why = 'not fully seen, or the clocks do not agree precisely enough';
+  const why = 'not fully observed, or the clocks do not agree precisely enough';
   const doubt =
     untold > 0
       ? `${many(untold, 'handover')} may have come too early: ${why}${stepped}`
@@ -134,7 +134,7 @@ function timingOf(holding: Seen, lease: Seen, { skewMs, steppedAt }: Clocks): 'i
 function overlap(holding: Seen, lease: Seen): Anomaly {
   const { subject, t } = lease.record;
   const early = earliness(holding, lease).toFixed(0);
-  const text = `${lease.holder} acquired ${subject} ${early} ms before the lease of ${holding.holder} was over (seen at ${seconds(t)})`;
+  const text = `${lease.holder} acquired ${subject} ${early} ms before the lease of ${holding.holder} expired (seen at ${seconds(t)})`;
   return anomaly([holding, lease], text);
 }
 

@@ -41,7 +41,7 @@ export function checkLostWrites(history: History): CheckResult {
     ...lossOf(outcome, acknowledged),
     ...outcome.phantoms.map((element) => phantomOf(element, outcome)),
   ]);
-  const tail = uncertain === 0 ? '' : `; of ${many(uncertain, 'uncertain one')}, ${recovered} are there`;
+  const tail = uncertain === 0 ? '' : `; of ${many(uncertain, 'uncertain write')}, ${recovered} took effect`;
   const detail = `${many(acknowledged, 'acknowledged write')}, none lost${tail}`;
   const unreadSets = [...sets.keys()].filter((key) => !finals.has(key));
   const late = sum(({ unread }) => unread);
@@ -73,14 +73,14 @@ function lossOf({ lost, final }: SetOutcome, acknowledged: number): readonly Ano
   const [first] = lost;
   if (first === undefined) return [];
   const text =
-    `${many(lost.length, 'write')} of ${many(acknowledged, 'acknowledged one')} lost, the first one ` +
+    `${many(lost.length, 'write')} of ${many(acknowledged, 'acknowledged write')} lost, starting with ` +
     `${quoted(first.value)}, acknowledged at ${seconds(first.complete)}`;
   return [{ t: first.complete, text, excerpt: [...lost.slice(0, SHOWN).map(operationLine), finalLine(final)] }];
 }
 
 function phantomOf(element: string, { adds, final }: SetOutcome): Anomaly {
   const failed = adds.filter(({ value }) => value === element);
-  const why = failed.length === 0 ? 'no client added it' : 'adding it had certainly failed';
+  const why = failed.length === 0 ? 'no client added it' : 'the request to add it definitely failed';
   const text = `${quoted(element)} is in ${final.key}, but ${why}`;
   return { t: final.t, text, excerpt: [...failed.map(operationLine), finalLine(final)] };
 }

@@ -36,7 +36,7 @@ export function checkRegisters(history: History): CheckResult {
   return conclude('registers', {
     counts,
     anomalies,
-    doubt: counts.reads === 0 ? 'no read of a register was answered' : undefined,
+    doubt: counts.reads === 0 ? 'no register read succeeded' : undefined,
     detail: `${many(registers.length, 'register')}, ${many(counts.writes, 'write')} and ${many(counts.reads, 'read')}: linearizable`,
   });
 }
@@ -79,7 +79,7 @@ function impossibleRead({ key, initial, writes }: Register, read: OperationRecor
   ];
   if (value === null) return anomaly(`though it held ${quoted(initial)} from the beginning and is never deleted`);
   if (write === undefined) return anomaly('which no client wrote');
-  if (write.type === 'fail') return anomaly('the write of which had certainly failed');
+  if (write.type === 'fail') return anomaly('whose write definitely failed');
   if (read.complete < write.invoke) return anomaly(`before it was written at ${seconds(write.invoke)}`);
   return [];
 }

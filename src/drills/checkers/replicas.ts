@@ -7,7 +7,7 @@ import { conclude, many, seconds } from './evidence.ts';
 export function checkReplicas({ replicas }: History): CheckResult {
   const counts = { members: replicas.length };
   const [first, ...others] = replicas;
-  if (first === undefined) return conclude('replicas', { counts, doubt: 'no etcd member was asked', detail: '' });
+  if (first === undefined) return conclude('replicas', { counts, doubt: 'no etcd member was queried', detail: '' });
   const isComparable = ({ revision, compactRevision }: ReplicaRecord) =>
     revision === first.revision && compactRevision === first.compactRevision;
   const anomalies = others
@@ -19,11 +19,11 @@ export function checkReplicas({ replicas }: History): CheckResult {
       excerpt: replicas.map(replicaLine),
     }));
   const apart = others.find((other) => !isComparable(other));
-  const doubt = apart && `${apart.member} was compacted at another revision than ${first.member}`;
+  const doubt = apart && `${apart.member} and ${first.member} were compacted at different revisions`;
   const detail = `${many(replicas.length, 'member')} with the same data at revision ${first.revision}`;
   return conclude('replicas', { counts, anomalies, doubt, detail });
 }
 
 function replicaLine({ t, member, revision, hash, compactRevision }: ReplicaRecord): string {
-  return `${seconds(t)}  ${member}  hash ${hash} at revision ${revision}, compacted at ${compactRevision}`;
+  return `${seconds(t)}  ${member}  hash ${hash} at revision ${revision}, ${Number(compactRevision) < 0 ? 'never compacted' : `compacted at ${compactRevision}`}`;
 }

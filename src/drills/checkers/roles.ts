@@ -25,7 +25,7 @@ export function checkRoles(history: History, calls: readonly FaultCall[]): reado
   const wrong = judged.find(({ isMet }) => !isMet);
   const doubt =
     wrong &&
-    `${wrong.name} was hit as ${targetWords(wrong.target)}, but ${wrong.holders.join(' and ')} had that role at ${seconds(begin)}`;
+    `${wrong.name} was targeted as ${targetWords(wrong.target)}, but ${wrong.holders.join(' and ')} had that role at ${seconds(begin)}`;
   const detail = `${many(judged.length, 'target')}, with the intended role`;
   return [conclude('roles', { counts: { targets: judged.length }, doubt, detail })];
 }

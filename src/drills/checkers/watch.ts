@@ -122,7 +122,7 @@ function closedAtEnd(streams: readonly Stream[], history: History): string | und
   });
   if (closed.length === 0) return undefined;
   const names = closed.map(({ series }) => series.name).join(', ');
-  return `${names} ended and was not opened again, and no write shows whether it could have been`;
+  return `${names} ended and was not reopened, and no write shows whether the API was available`;
 }
 
 /**
@@ -140,7 +140,7 @@ function silence(stream: Stream, history: History, { acknowledged }: Written): r
   );
   if (owed === undefined) return [];
   const how = last.event === 'ended' ? `has not been open since ${seconds(last.t)}` : 'is open';
-  const text = `${last.series} ${how} and delivers nothing after revision ${upTo}, and not the write of revision ${owed.revision} at ${seconds(owed.complete)}`;
+  const text = `${last.series} ${how} and delivered nothing after revision ${upTo}; it missed the write of revision ${owed.revision} at ${seconds(owed.complete)}`;
   return [{ t: owed.complete, text, excerpt: [watchLine(last), operationLine(owed)] }];
 }
 
@@ -184,7 +184,7 @@ function wrongValue(put: WatchRecord, { byRevision, possible }: Written): readon
   ];
   const write = byRevision.get(revision);
   if (write !== undefined && (write.key !== key || write.value !== value)) {
-    return anomaly(`which is that of ${quoted(write.value)} of ${write.key}`, [operationLine(write)]);
+    return anomaly(`but that revision belongs to ${quoted(write.value)} of ${write.key}`, [operationLine(write)]);
   }
   // Without a value: a set without elements. Keys without a write meanwhile hold an older value.
   const values = possible.get(key);

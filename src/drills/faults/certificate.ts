@@ -23,7 +23,7 @@ function served(options: FaultOptions): readonly string[] {
 const script = scriptFault({
   name: 'certificate-expired',
   title: (targets, options) =>
-    `${textOption(options, 'component')} of ${targets.join(', ')} serves with a certificate that has expired`,
+    `${textOption(options, 'component')} of ${targets.join(', ')} serves an expired certificate`,
   script: certificateExpiredScript,
   variables: (machine, { options }) => ({
     ...componentVariables(componentOf(options), machine),

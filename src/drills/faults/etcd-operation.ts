@@ -7,8 +7,8 @@ import { scriptFault } from './script-fault.ts';
 
 const TITLES: Readonly<Record<string, string>> = {
   defrag: 'is defragmented',
-  compact: 'forgets all old revisions and gives their space back',
-  'move-leader': 'hands the leadership over',
+  compact: 'is compacted and defragmented',
+  'move-leader': 'transfers its leadership',
 };
 
 /** Option: `operation` defrag, compact or move-leader. There is nothing to undo. */

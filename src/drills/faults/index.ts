@@ -35,6 +35,6 @@ export const FAULTS: readonly Fault[] = [
 /** Throws for an unknown name: a mistake in a scenario, or the journal of a newer quorate. */
 export function faultNamed(name: string): Fault {
   const fault = FAULTS.find((candidate) => candidate.name === name);
-  if (fault === undefined) throw new TypeError(`there is no fault ${name}`);
+  if (fault === undefined) throw new TypeError(`unknown fault ${name}`);
   return fault;
 }

@@ -13,9 +13,10 @@ import { scriptFault } from './script-fault.ts';
 function describe(options: FaultOptions): string {
   const percent = numberOption(options, 'percent', 100);
   const what = percent >= 100 ? 'loses' : `loses ${percent} % of`;
-  const direction = { input: 'what comes in', output: 'what goes out' }[String(options.direction)] ?? 'everything';
+  const direction =
+    { input: 'incoming packets', output: 'outgoing packets' }[String(options.direction)] ?? 'all packets';
   const port = options.port === undefined ? '' : ` on port ${options.port}`;
-  return `${what} ${direction}${port}${textOption(options, 'peers') === 'all' ? '' : ' from and to the other machines'}`;
+  return `${what} ${direction}${port}${textOption(options, 'peers') === 'all' ? '' : ' to and from the other machines'}`;
 }
 
 /** For ../scripts/lib/packets.sh. */
@@ -56,7 +57,7 @@ export const networkDrop: Fault = {
 /** Options: `ms`, `jitterMs`. */
 export const networkDelay = scriptFault({
   name: 'network-delay',
-  title: (targets, options) => `everything from ${targets.join(', ')} is ${numberOption(options, 'ms', 0)} ms late`,
+  title: (targets, options) => `packets from ${targets.join(', ')} are delayed by ${numberOption(options, 'ms', 0)} ms`,
   script: networkDelayScript,
   variables: ({ address }, { options }) => ({
     ADDRESS: address,
@@ -78,7 +79,7 @@ export const vipConflict = scriptFault({
 
 export const vipRemoved = scriptFault({
   name: 'vip-removed',
-  title: (targets) => `the virtual IP is taken off ${targets.join(', ')} by hand`,
+  title: (targets) => `the virtual IP is removed from ${targets.join(', ')}`,
   script: vipRemovedScript,
   variables: ({ address }, _fault, { spec }) => ({ ADDRESS: address, VIRTUAL_IP: spec.endpoint.host }),
 });

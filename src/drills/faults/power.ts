@@ -36,14 +36,14 @@ function answersAnyway({ fleet: { provider, spec } }: Toolbox, targets: readonly
   if (provider !== undefined || !spec.networking.cilium?.kubeProxyReplacement) return undefined;
   const names = workloadMachines(spec).map(({ name }) => name);
   const first = targets.find(({ name }) => names.includes(name));
-  return first && `${first.name}: Cilium serves its pods past the firewall rules that stand for a power cut`;
+  return first && `${first.name}: Cilium serves its pods despite the firewall rules that simulate a power cut`;
 }
 
 /** All targets at the same moment, without a goodbye to their peers. */
 export const powerOff: Fault = {
   name: 'power-off',
   title: (targets, _options, { provider }) =>
-    `${losePower(targets)}${provider === undefined ? ' (silent, then restarted by force)' : ''}`,
+    `${losePower(targets)}${provider === undefined ? ' (simulated: packets dropped, then a forced reboot)' : ''}`,
   whyNot: async (ctx, tools, targets, options) =>
     answersAnyway(tools, targets) ?? unlessOwnHost('restarted')(ctx, tools, targets, options),
   prepare: async (ctx, tools, fault) => {
@@ -68,7 +68,7 @@ export const powerOff: Fault = {
 /** Shuts down, and starts again when healed. Without a provider it reboots. */
 export const powerCycle: Fault = {
   name: 'power-cycle',
-  title: (targets) => `${targets.join(', ')} ${targets.length === 1 ? 'is' : 'are'} shut down in order`,
+  title: (targets) => `${targets.join(', ')} ${targets.length === 1 ? 'is' : 'are'} shut down gracefully`,
   whyNot: unlessOwnHost('restarted'),
   inject: async (ctx, tools, fault) => {
     const { provider, spec } = tools.fleet;
@@ -95,7 +95,7 @@ async function reboot(ctx: Context, tools: Toolbox, name: string): Promise<void>
   const wait = { condition: `${name} has gone down`, deadlineMs: DOWN_DEADLINE_MS, intervalMs: 500 };
   await waitFor(ctx, wait, async () =>
     machine.exec(ctx, ['true'], { timeoutMs: 2_000 }).then(
-      () => 'it still answers',
+      () => 'the machine is still reachable',
       () => true as const,
     ),
   );
@@ -103,7 +103,7 @@ async function reboot(ctx: Context, tools: Toolbox, name: string): Promise<void>
 
 /** A machine that is still shutting down answers, too. */
 async function untilBack(ctx: Context, tools: Toolbox, name: string): Promise<void> {
-  const wait = { condition: `${name} answers again`, deadlineMs: REBOOT_DEADLINE_MS, intervalMs: 2_000 };
+  const wait = { condition: `${name} is reachable again`, deadlineMs: REBOOT_DEADLINE_MS, intervalMs: 2_000 };
   await waitFor(ctx, wait, async () => {
     const argv = ['sh', '-c', SAY_SHUTTING_DOWN];
     const { stdout } = await tools.fleet.machine(name).exec(ctx, argv, { timeoutMs: 5_000 });

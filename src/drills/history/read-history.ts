@@ -44,15 +44,15 @@ function parseRecord(line: string, place: string): HistoryRecord {
 function problemOf({ name, key, value, type }: OperationRecord): string | undefined {
   if (name === 'ask') return undefined;
   if (key === undefined) return `${name} without a key`;
-  if (name === 'read') return type === 'ok' && value === undefined ? 'an answered read without a value' : undefined;
+  if (name === 'read') return type === 'ok' && value === undefined ? 'a successful read without a value' : undefined;
   return typeof value === 'string' ? undefined : `${name} without a value`;
 }
 
 /** Throws DRILL_HISTORY_INVALID unless the first record, and no other, is a header. */
 export function sortRecords(records: readonly HistoryRecord[], source = 'history'): History {
   const [header, ...others] = records;
-  if (header?.kind !== 'header') throw invalid(`${source}: it has no header`);
-  if (others.some(({ kind }) => kind === 'header')) throw invalid(`${source}: it has more than one header`);
+  if (header?.kind !== 'header') throw invalid(`${source}: the header is missing`);
+  if (others.some(({ kind }) => kind === 'header')) throw invalid(`${source}: more than one header`);
   return {
     header,
     operations: ofKind(records, 'op').sort((a, b) => a.invoke - b.invoke),

@@ -119,7 +119,7 @@ function incompleteOf({ manifest, runs, isUnderWay = false }: JudgedRun, isOneOf
   if (outcome === 'done') return [];
   const planned = scenarios.filter(({ skipped }) => skipped === undefined).length * repeat;
   const part = `${runs.length} of ${planned} repetitions`;
-  const ended = `ended early: ${reason ?? 'the operator was killed'}; ${part}`;
+  const ended = `ended early: ${reason ?? 'quorate was killed'}; ${part}`;
   const text = isUnderWay ? `still running: ${part}` : ended;
   return [isOneOfMany ? `${id}: ${text}` : text];
 }
@@ -147,7 +147,7 @@ function reportOf(
     .filter(({ manifest }) => manifest.profile === profile)
     .flatMap(({ manifest }) => manifest.scenarios)
     .filter(({ definition }) => definition.name === scenario.name)
-    .map(({ skipped }) => skipped ?? 'the run ended before its turn');
+    .map(({ skipped }) => skipped ?? 'the run ended before this scenario started');
   if (reason === undefined) return [];
   const { name, title, family, description, proves } = scenario;
   return [

@@ -163,7 +163,7 @@ function mergeChecks(runs: readonly DrillRunReport[]): readonly CheckResult[] {
     const counts: Record<string, number> = {};
     for (const result of results)
       for (const [name, count] of Object.entries(result.counts)) counts[name] = (counts[name] ?? 0) + count;
-    const times = `${same.length} of ${results.length} repetitions, the first of them`;
+    const times = `${same.length} of ${results.length} repetitions; the first`;
     return { ...typical, detail: results.length === 1 ? typical.detail : `${times}: ${typical.detail}`, counts };
   });
 }

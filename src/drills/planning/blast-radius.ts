@@ -57,7 +57,7 @@ const BESIDE_ETCD = [
 ];
 
 const GATHERING =
-  'kube-scheduler and kube-controller-manager on the other control planes are frozen for some seconds, and restarted if they led';
+  'kube-scheduler and kube-controller-manager on the other control planes are frozen for a few seconds, and restarted if they were the leader';
 
 /** `named`: what --target says. */
 export function blastRadius(
@@ -115,16 +115,16 @@ export function scenarioRadius(spec: ClusterSpec, scenario: Scenario, named: rea
 }
 
 function beyondOf(spec: ClusterSpec, scenario: Scenario, away: readonly string[], voters: number): string | undefined {
-  if (scenario.beyondTolerance === true) return 'it takes more than any cluster tolerates';
+  if (scenario.beyondTolerance === true) return 'this scenario causes more failures than any cluster tolerates';
   const all = etcdMachines(spec);
   const tolerated = tolerance(all.length);
   const servers = controlPlanes(spec);
   if (servers.length === 1 && away.includes(servers[0]?.name ?? '')) return 'the cluster has a single control plane';
   const zones = new Set(servers.map(({ zone }) => zone)).size;
   if (scenario.faults.some(({ target }) => target.pick === 'zones' && target.count >= zones))
-    return 'it may take every control plane';
+    return 'this scenario may take down every control plane';
   if (tolerated === 0 && all.some(({ name }) => away.includes(name))) return describeQuorum(all.length);
-  return voters > tolerated ? `${describeQuorum(all.length)}, and this may take ${voters}` : undefined;
+  return voters > tolerated ? `${describeQuorum(all.length)}, and this scenario may take down ${voters}` : undefined;
 }
 
 /** Faults that choose from the same machines hit different ones, so they add up. */

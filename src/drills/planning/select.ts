@@ -37,8 +37,8 @@ export function selectScenarios(catalogue: readonly Scenario[], choice: Scenario
   );
   const chosen = wanted.filter(({ name }) => !exclude.includes(name));
   if (chosen.length > 0) return chosen;
-  throw new QuorateError('USAGE', wanted.length === 0 ? 'no scenario is named' : 'every scenario is excluded', {
-    hint: 'name some (quorate drill list shows them), or a --family, a --suite, or --all',
+  throw new QuorateError('USAGE', wanted.length === 0 ? 'no scenario was selected' : 'every scenario is excluded', {
+    hint: 'name scenarios (see quorate drill list), or use --family, --suite or --all',
   });
 }
 
@@ -57,10 +57,10 @@ function requireKnown(what: string, word: string, known: readonly string[]): voi
 function notFound(what: string, word: string, known: readonly string[]): QuorateError {
   const meant = didYouMean(word, known);
   const all = [...new Set(known)].sort().join(', ');
-  const hint = meant === undefined ? `there are: ${all}` : `did you mean ${meant}?`;
+  const hint = meant === undefined ? `valid values: ${all}` : `did you mean ${meant}?`;
   // All scenarios would be too many: the error's own hint names the command that lists them.
   const isLong = what === 'scenario' && meant === undefined;
-  return new QuorateError('DRILL_NOT_FOUND', `there is no ${what} "${word}"`, isLong ? {} : { hint });
+  return new QuorateError('DRILL_NOT_FOUND', `unknown ${what} "${word}"`, isLong ? {} : { hint });
 }
 
 /** What the cluster lacks for a scenario to make sense, by its file alone; undefined: nothing. */
@@ -78,15 +78,17 @@ export function lackOf(scenario: Scenario, spec: ClusterSpec): string | undefine
       there >= needed ? undefined : `needs ${count(needed, noun)}, the cluster has ${there}`,
     ),
     needs.stackedEtcd && spec.etcd.topology !== 'stacked'
-      ? 'needs etcd on control planes, and it has machines of its own'
+      ? 'needs stacked etcd, the cluster has external etcd'
       : undefined,
     needs.quorumLoss ? lackOfLoss(scenario, spec) : undefined,
     needs.vip === undefined ? undefined : lackOfVip(needs.vip, spec),
     needs.balancer === undefined ? undefined : lackOfHaproxy(spec),
     needs.podNetwork === undefined || spec.networking.cni === needs.podNetwork
       ? undefined
-      : `needs ${needs.podNetwork} as the pod network, and it has ${spec.networking.cni}`,
-    needs.ownClock && sharesClock(spec) ? "needs a machine with its own clock, these share this host's" : undefined,
+      : `needs ${needs.podNetwork} as the pod network, the cluster has ${spec.networking.cni}`,
+    needs.ownClock && sharesClock(spec)
+      ? "needs a machine with its own clock, local machines share this host's clock"
+      : undefined,
   ].filter((text) => text !== undefined);
   return lacks.length === 0 ? undefined : lacks.join(', ');
 }
@@ -95,16 +97,16 @@ function lackOfLoss(scenario: Scenario, spec: ClusterSpec): string | undefined {
   const members = etcdMachines(spec).length;
   const lost = votersLost(spec, scenario);
   if (lost > tolerance(members)) return undefined;
-  return `has to cost etcd its quorum, but takes only ${lost} of ${members} voters here`;
+  return `must break the etcd quorum, but takes down only ${lost} of ${members} voters here`;
 }
 
 function lackOfVip(vip: true | 'control-plane', spec: ClusterSpec): string | undefined {
   const holders = loadBalancers(spec);
   if (spec.endpoint.vip === undefined || holders.length === 0)
-    return 'needs a virtual IP that machines of the cluster hold, and it has none';
-  if (holders.length < 2) return `needs 2 machines that may hold the virtual IP, the cluster has ${holders.length}`;
+    return 'needs a virtual IP on cluster machines, the cluster has none';
+  if (holders.length < 2) return `needs 2 machines that can hold the virtual IP, the cluster has ${holders.length}`;
   return vip === 'control-plane' && holders.some(({ role }) => role !== 'control-plane')
-    ? 'needs the virtual IP on control planes, and separate load balancers hold it'
+    ? 'needs the virtual IP on control planes, but separate load balancers hold it'
     : undefined;
 }
 

@@ -131,7 +131,7 @@ export function chooseTargets(target: Target, choice: TargetChoice): readonly st
   const { spec, named = [] } = choice;
   const isNamed = named.length > 0 && LEAVES_CHOICE.includes(target.pick);
   const why = isNamed
-    ? `${named.join(', ')} ${target.pick === 'vip-backup' ? 'has it' : 'leads'} now`
+    ? `${named.join(', ')} ${target.pick === 'vip-backup' ? 'holds the virtual IP' : 'leads'} now`
     : `${spec.name} has no such machine now`;
   throw new QuorateError('DRILL_NO_TARGET', `${targetWords(target)}: ${why}`);
 }
@@ -203,15 +203,15 @@ export function checkNamedTarget(scenarios: readonly Scenario[], spec: ClusterSp
   const fitting = scenarios.filter((_scenario, index) => misfits[index] === undefined).map((scenario) => scenario.name);
   if (fitting.length === 0) throw first;
   throw new QuorateError('USAGE', first.message, {
-    hint: `of these, --target ${name} fits: ${fitting.join(', ')}; run the others without it`,
+    hint: `--target ${name} applies only to: ${fitting.join(', ')}; run the others without it`,
   });
 }
 
 function misfitOf({ name: scenario, faults }: Scenario, spec: ClusterSpec, name: string): QuorateError | undefined {
   const choices = faults.map(({ target }) => target).filter(({ pick }) => LEAVES_CHOICE.includes(pick));
   if (choices.length === 0 || faults.some(({ target: { pick } }) => SEVERAL.includes(pick))) {
-    return new QuorateError('USAGE', `--target: ${scenario} does not hit one machine of your choice`, {
-      hint: `see what it hits: quorate drill show ${scenario}`,
+    return new QuorateError('USAGE', `--target: ${scenario} does not let you choose the target machine`, {
+      hint: `see its targets: quorate drill show ${scenario}`,
     });
   }
   for (const target of choices) {
@@ -219,8 +219,8 @@ function misfitOf({ name: scenario, faults }: Scenario, spec: ClusterSpec, name:
     const [other] = among;
     // Without any such machine, the scenario is skipped.
     if (other === undefined || among.includes(name)) continue;
-    return new QuorateError('USAGE', `--target: ${scenario} hits one of ${among.join(', ')}, and not ${name}`, {
-      hint: `name one of those: --target ${other}`,
+    return new QuorateError('USAGE', `--target: ${scenario} targets one of ${among.join(', ')}, not ${name}`, {
+      hint: `choose one of these machines: --target ${other}`,
     });
   }
   return undefined;

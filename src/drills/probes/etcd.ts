@@ -226,7 +226,7 @@ export async function readReplicas(ctx: Context, fleet: Fleet): Promise<readonly
         return { member, revision, ...parseHashKV(stdout) };
       }),
     );
-    return new Set(replicas.map(({ compactRevision }) => compactRevision)).size === 1 || 'they are being compacted';
+    return new Set(replicas.map(({ compactRevision }) => compactRevision)).size === 1 || 'compaction is in progress';
   });
   return replicas;
 }

@@ -93,9 +93,9 @@ export async function prepareGuardedPod(ctx: Context, tools: ProbeTools, node: s
   const wait = { condition: `a policy protects a pod on ${node}`, deadlineMs: DEADLINE_MS, intervalMs: 1_000 };
   await waitFor(ctx, wait, async () => {
     const pod = await findGuardedPod(kube);
-    if (pod === undefined) return 'the pod does not run yet';
+    if (pod === undefined) return 'the pod is not running yet';
     const answers = await Promise.all(NAMES.map((name) => isOpen(clientOf(spec, pod, name), name)));
-    return answers.join() === 'true,true,false' || 'the policy is not in force yet';
+    return answers.join() === 'true,true,false' || 'the policy is not enforced yet';
   });
 }
 
@@ -113,7 +113,7 @@ export async function changePolicy(ctx: Context, tools: ProbeTools): Promise<voi
 /** Of an earlier repetition. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function removeGuardedPod(kube: KubeClient): Promise<void> {
   const core = kube.api(kube.library.CoreV1Api);
-  await kube.request('delete the pod with a policy', () => core.deleteCollectionNamespacedPod(OURS));
+  await kube.request('delete the NetworkPolicy test pod', () => core.deleteCollectionNamespacedPod(OURS));
 }
 
 export interface GuardedPod {
@@ -124,11 +124,11 @@ export interface GuardedPod {
 /** undefined: this drill has none. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function findGuardedPod(kube: KubeClient): Promise<GuardedPod | undefined> {
   const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('look for the pod with a policy', () => core.listNamespacedPod(OURS));
+  const { items } = await kube.request('look for the NetworkPolicy test pod', () => core.listNamespacedPod(OURS));
   const isThere = (pod: V1Pod) => pod.metadata?.deletionTimestamp === undefined && isReady(pod);
   const node = items.find(isThere)?.spec?.nodeName;
   if (node === undefined) return undefined;
-  const { spec } = await kube.request('read the Service of the pod with a policy', () =>
+  const { spec } = await kube.request('read the Service of the NetworkPolicy test pod', () =>
     core.readNamespacedService({ namespace: NAMESPACE, name: NAME }),
   );
   return {
@@ -140,7 +140,8 @@ export async function findGuardedPod(kube: KubeClient): Promise<GuardedPod | und
 /** A node may always reach its own pods, so another one has to forward the connection. */
 function clientOf({ machines }: ClusterSpec, { node, nodePorts }: GuardedPod, name: Port): Client {
   const other = machines.find((machine) => isNode(machine) && machine.name !== node);
-  if (other === undefined) throw new QuorateError('DRILL_NO_TARGET', `no other node could try the pod on ${node}`);
+  if (other === undefined)
+    throw new QuorateError('DRILL_NO_TARGET', `no other node is available to probe the pod on ${node}`);
   return newConnections(dialTcp(other.address, nodePorts[name] ?? 0), other.address);
 }
 
@@ -173,7 +174,7 @@ function contrary(client: Client): Client {
       const reply = await client.ask(question, deadlineMs);
       return reply.kind === 'none'
         ? { kind: 'answer', status: 200, body: '' }
-        : { kind: 'none', wasSent: true, error: 'it got through' };
+        : { kind: 'none', wasSent: true, error: 'the connection was not blocked' };
     },
   };
 }

@@ -42,7 +42,7 @@ function tlsSocket({ host, port, servername = host, secureContext, alpn, socket 
     checkServerIdentity: () => {
       const certificate = connection.getPeerX509Certificate();
       const match = net.isIP(servername) ? certificate?.checkIP(servername) : certificate?.checkHost(servername);
-      return match === undefined ? new Error(`the certificate is not for ${servername}`) : undefined;
+      return match === undefined ? new Error(`the certificate is not valid for ${servername}`) : undefined;
     },
   });
   connection.getPeerCertificate = () => ({}) as tls.DetailedPeerCertificate;
@@ -141,7 +141,7 @@ export function parseAnswer(bytes: Buffer, hasEnded = false): ParsedAnswer | und
   if (end < 0) return undefined;
   const head = bytes.toString('latin1', 0, end);
   const match = /^HTTP\/1\.[01] (\d{3})/.exec(head);
-  if (!match) throw new Error('not an HTTP answer');
+  if (!match) throw new Error('invalid HTTP response');
   const status = Number(match[1]);
   const rest = bytes.subarray(end + HEAD_END.length);
   if (status < 200) return parseAnswer(rest, hasEnded);
@@ -165,7 +165,7 @@ function unchunk(bytes: Buffer): string | undefined {
     const lineEnd = bytes.indexOf('\r\n', at);
     if (lineEnd < 0) return undefined;
     const size = Number.parseInt(bytes.toString('latin1', at, lineEnd), 16);
-    if (Number.isNaN(size)) throw new Error('not a chunk');
+    if (Number.isNaN(size)) throw new Error('invalid HTTP chunk');
     const start = lineEnd + 2;
     if (bytes.length < start + size + 2) return undefined;
     if (size === 0) return Buffer.concat(chunks).toString();
@@ -193,8 +193,8 @@ function exchange(
       try {
         const answer = parseAnswer(bytes, hasEnded);
         if (answer !== undefined) settle({ kind: 'answer', status: answer.status, body: answer.body }, answer.isKept);
-        else if (hasEnded) lose('the connection ended without an answer');
-        else if (bytes.length > MAX_ANSWER_BYTES) lose('an answer without end');
+        else if (hasEnded) lose('the connection closed without a response');
+        else if (bytes.length > MAX_ANSWER_BYTES) lose('the response is too large');
       } catch (error) {
         lose((error as Error).message);
       }

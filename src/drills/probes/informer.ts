@@ -105,7 +105,7 @@ function readWatch<T extends WatchedObject>(
       reason = error.message;
     });
     stream.on('close', () => {
-      if (isOpen) handler.ended?.(reason || whyLost() || 'the server ended it');
+      if (isOpen) handler.ended?.(reason || whyLost() || 'the server closed the watch');
       resolve();
     });
   });
@@ -123,7 +123,7 @@ function readLine<T extends WatchedObject>(
     | { type: 'ERROR'; object: { code?: number; message?: string } }
     | undefined;
   if (event === undefined) {
-    fail('an event that cannot be read');
+    fail('invalid watch event');
     return;
   }
   const { type, object } = event;

@@ -61,6 +61,6 @@ export function judge(
   try {
     return { type: 'ok', ...read(body) };
   } catch {
-    return { type: doubt, error: 'an answer that cannot be read' };
+    return { type: doubt, error: 'invalid response' };
   }
 }

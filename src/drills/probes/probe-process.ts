@@ -58,7 +58,8 @@ export async function startProbeProcess(ctx: Context, spec: ClusterSpec, options
   ctx.signal.addEventListener('abort', onAbort, { once: true });
   try {
     const prepared = await link.ask({ ask: 'prepare', spec, options });
-    if (prepared.say !== 'prepared') throw new QuorateError('INTERNAL', `the probes answered ${prepared.say}`);
+    if (prepared.say !== 'prepared')
+      throw new QuorateError('INTERNAL', `unexpected message from the probe process: ${prepared.say}`);
     const { series, registers } = prepared;
     return { series, registers, end: link.end, start: (recorder) => begin(ctx, link, recorder) };
   } catch (error) {
@@ -84,7 +85,7 @@ async function begin(ctx: Context, link: Link, recorder: FileRecorder): Promise<
       );
       return stopping;
     },
-    readFinals: (finalCtx) => within(finalCtx, FINALS_DEADLINE_MS, link.ask({ ask: 'finals' }), 'read what is left'),
+    readFinals: (finalCtx) => within(finalCtx, FINALS_DEADLINE_MS, link.ask({ ask: 'finals' }), 'read the final state'),
   };
 }
 
@@ -113,13 +114,13 @@ interface Link {
 function connect(child: ChildProcess): Link {
   const waiting = new Map<string, { resolve: (answer: ProbeAnswer) => void; reject: (error: unknown) => void }>();
   let sink: Recorder | undefined;
-  let reason = new QuorateError('INTERNAL', 'the process of the probes has exited');
+  let reason = new QuorateError('INTERNAL', 'the probe process exited');
   const exited = new Promise<void>((resolve) => {
     child.once('exit', () => resolve());
     // It could not be started or killed. Without a listener this would end the operator.
     child.on('error', (cause) => {
       const hint = 'free processes and memory on this host';
-      reason = new QuorateError('COMMAND_FAILED', `the process of the probes: ${cause.message}`, { hint, cause });
+      reason = new QuorateError('COMMAND_FAILED', `the probe process failed: ${cause.message}`, { hint, cause });
       resolve();
     });
   });

@@ -78,7 +78,7 @@ const WATCH_INTERVAL_MS = 1_000;
  */
 export async function prepareProbes(ctx: Context, tools: ProbeTools, options: ProbeOptions): Promise<PreparedProbes> {
   const { prefix } = options;
-  if (!PREFIX.test(prefix)) throw new QuorateError('INTERNAL', `not a name for objects: ${prefix}`);
+  if (!PREFIX.test(prefix)) throw new QuorateError('INTERNAL', `invalid object name: ${prefix}`);
   const { fleet } = tools;
   const kube = await tools.kube(ctx);
   await removeSets(kube);

@@ -76,7 +76,7 @@ export function followLines(ctx: Context, machine: Machine, argv: readonly strin
 }
 
 function readLines(stream: Duplex, line: (text: string) => void, ended: (error: unknown) => void): void {
-  let problem: unknown = new Error('it ended');
+  let problem: unknown = new Error('the command exited');
   stream.setEncoding('utf8');
   stream.on('data', lineReporter(line).add);
   stream.on('error', (error) => {

@@ -45,7 +45,7 @@ export function firstThatAnswers(clients: readonly Client[]): Client {
   return {
     ask: async (question, deadlineMs) => {
       const used = index;
-      const reply = (await clients[used]?.ask(question, deadlineMs)) ?? notSent('no address to ask');
+      const reply = (await clients[used]?.ask(question, deadlineMs)) ?? notSent('no address to probe');
       if (reply.kind === 'none' && index === used) index = (used + 1) % clients.length;
       return reply;
     },

@@ -124,7 +124,7 @@ export async function prepareWorkload(ctx: Context, tools: ProbeTools): Promise<
   let isSpread = false;
   await waitFor(ctx, options, async () => {
     const kube = await tools.kube(ctx);
-    if (!isApplied && (await isBeingRemoved(kube))) return 'the one of an earlier drill is being removed';
+    if (!isApplied && (await isBeingRemoved(kube))) return 'the namespace of an earlier drill is still terminating';
     if (!isApplied) for (const object of workloadObjects(spec)) await applyObject(kube, object);
     isApplied = true;
     const problem = await rolloutProblem(kube, { kind: 'Deployment', namespace: NAMESPACE, name: WORKLOAD });
@@ -150,7 +150,7 @@ async function spreadPods(kube: KubeClient, workers: number): Promise<string | t
 /** Such a namespace accepts changes, and then loses them. */
 async function isBeingRemoved(kube: KubeClient): Promise<boolean> {
   const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('look for the namespace of drills', () =>
+  const { items } = await kube.request('look for the drill namespace', () =>
     core.listNamespace({ fieldSelector: `metadata.name=${NAMESPACE}` }),
   );
   return items.some(({ metadata }) => metadata?.deletionTimestamp !== undefined);
@@ -165,7 +165,7 @@ export async function removeWorkload(ctx: Context, fleet: Fleet): Promise<void> 
   const kube = await awaitKube(ctx, fleet, API_DEADLINE_MS);
   const core = kube.api(kube.library.CoreV1Api);
   try {
-    await kube.request('delete the namespace of drills', () => core.deleteNamespace({ name: NAMESPACE }));
+    await kube.request('delete the drill namespace', () => core.deleteNamespace({ name: NAMESPACE }));
   } catch (error) {
     // 404: not found; 409: it is being removed.
     if (![404, 409].includes(httpStatus(error) ?? 0)) throw error;

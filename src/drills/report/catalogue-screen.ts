@@ -75,8 +75,8 @@ function conditions({ needs, beyondTolerance, prepare }: Scenario): string[] {
   const wanted = needed(needs).join(', ');
   return [
     ...(wanted === '' ? [] : [`needs ${wanted}`]),
-    ...(needs.quorumLoss ? ['only if it costs etcd its quorum'] : []),
-    ...(beyondTolerance ? ['takes more than the cluster tolerates, so it needs --beyond-tolerance'] : []),
+    ...(needs.quorumLoss ? ['runs only if it breaks the etcd quorum'] : []),
+    ...(beyondTolerance ? ['causes more failures than the cluster tolerates, so it needs --beyond-tolerance'] : []),
     ...(prepare === 'gather-roles' ? ['moves the virtual IP and all leaders to one machine first'] : []),
   ];
 }
@@ -121,7 +121,7 @@ function picture(scenario: Scenario, { glyphs, style, width }: Theme): string[] 
   const row = (drawn: string, words: string) =>
     width < BESIDE_FROM ? [...wrap(words, width - 2), drawn] : [`${drawn}  ${words}`];
   const end = roundAmount(totalMs, 'ms');
-  const watched = `clients are watched for ${roundAmount(observeMs, 'ms')}, or until everything is measured (${roundAmount(deadlineMs, 'ms')} at most)`;
+  const watched = `probes run for ${roundAmount(observeMs, 'ms')}, or until everything is measured (${roundAmount(deadlineMs, 'ms')} at most)`;
   return [
     ...faults.flatMap((fault) => {
       const { atMs, forMs } = fault;

@@ -66,7 +66,7 @@ const BUSY_BELOW = 0.1;
 export function busyHost(runs: readonly DrillRunReport[]): string | undefined {
   const least = Math.min(...runs.map(({ cost }) => cost.hostIdle ?? 1));
   if (least >= BUSY_BELOW) return undefined;
-  return `the host of the probes had ${Math.round(least * 100)} % of its processor time left: late answers may be its fault`;
+  return `the probe host had only ${Math.round(least * 100)} % idle CPU: this may have delayed responses`;
 }
 
 /** The repetition to show in full: the worst verdict, then the longest outage. */

@@ -51,7 +51,9 @@ export function renderRunLine(unsafe: DrillRunReport, theme: Theme): string {
 
 function outageWords(runs: readonly DrillRunReport[]): string {
   const worst = worstOutage(runs);
-  return worst === undefined ? 'nothing was asked' : `worst outage ${amount(worst.lengthMs, 'ms')} (${worst.series})`;
+  return worst === undefined
+    ? 'no requests were sent'
+    : `worst outage ${amount(worst.lengthMs, 'ms')} (${worst.series})`;
 }
 
 /** The first reason why a repetition did not pass. */
@@ -148,7 +150,7 @@ function sums(report: DrillReport, theme: Theme): string {
   const lost = `${thousands(report.lost)} lost`;
   const writes = `${thousands(report.acknowledged)} acknowledged writes, ${report.lost > 0 ? style.red(lost) : lost}`;
   const profiles = new Set(report.scenarios.map(({ profile }) => profile));
-  const apart = profiles.size > 1 ? style.dim(' (each profile counts)') : '';
+  const apart = profiles.size > 1 ? style.dim(' (counted once per profile)') : '';
   const ended = `${count(pass, 'scenario')} passed, ${fail} failed, ${unknown} unknown, ${skipped} skipped${apart}`;
   return `${mark(report.verdict, theme)} ${writes}; ${ended}`;
 }

@@ -28,7 +28,7 @@ export async function healFault(ctx: Context, tools: DrillTools, fault: Outstand
     } catch (cause) {
       if (ctx.signal.aborted) throw cause;
       if (attempt === ATTEMPTS) throw new QuorateError('DRILL_HEAL_FAILED', `${title}: ${messageOf(cause)}`, { cause });
-      ctx.emit('note', { text: `healing again: ${messageOf(cause)}` });
+      ctx.emit('note', { text: `healing failed, retrying: ${messageOf(cause)}` });
       await sleep(PAUSE_MS, ctx);
     }
   }

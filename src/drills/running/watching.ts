@@ -47,13 +47,15 @@ export const QUIET_DEADLINE_MS = 60_000;
 /** Waits until all probes are connected and none fails. Throws WAIT_TIMED_OUT. */
 export async function untilQuiet(ctx: Context, live: LiveHistory): Promise<void> {
   const start = live.now();
-  const wait = { condition: 'every probe answers', deadlineMs: QUIET_DEADLINE_MS, intervalMs: 250 };
+  const wait = { condition: 'every probe succeeds', deadlineMs: QUIET_DEADLINE_MS, intervalMs: 250 };
   await waitFor(ctx, wait, async () => {
     const failure = live.lastFailure();
     const silent = live.silentSeries();
     if (live.now() - Math.max(start, failure?.complete ?? 0) >= QUIET_MS)
-      return silent.length === 0 || `no answer yet: ${silent.join(', ')}`;
-    return failure === undefined ? 'they have just started' : `${failure.series}: ${failure.error ?? failure.type}`;
+      return silent.length === 0 || `no response yet: ${silent.join(', ')}`;
+    return failure === undefined
+      ? 'the probes have just started'
+      : `${failure.series}: ${failure.error ?? failure.type}`;
   });
 }
 

@@ -24,8 +24,8 @@ export const CILIUM_SCENARIOS: readonly Scenario[] = [
     name: 'cilium-agent-policy',
     title: 'A policy changes while a Cilium agent is down',
     description:
-      'The agent of a worker hangs for 20 s and is then replaced. Meanwhile a NetworkPolicy for a pod there loses one of its ports. Until the new agent has applied that, the old policy is in force. At no time may a connection get through that both versions forbid.',
-    proves: ['a node without its Cilium agent keeps its policies, and then takes over new ones'],
+      'The agent of a worker hangs for 20 s and is then replaced. Meanwhile a NetworkPolicy for a pod there loses one of its ports. Until the new agent has applied that, the old policy is enforced. At no time may a connection get through that both versions forbid.',
+    proves: ['a node without its Cilium agent keeps its policies, and then applies new ones'],
     needs: { podNetwork: 'cilium', workers: 1, controlPlanes: 1 },
     faults: [hit('policy-change', ONE, { component: 'cilium-agent', signal: 'STOP' }, 20_000)],
     deadlineMs: 180_000,
@@ -39,7 +39,7 @@ export const CILIUM_SCENARIOS: readonly Scenario[] = [
         source: 'Cilium: an agent that starts keeps what is in the kernel until it has replaced it',
       },
       {
-        title: 'the new policy is in force',
+        title: 'the new policy is enforced',
         metric: { name: 'ended', series: 'policy-old', from: 'healing' },
         atMost: 120_000,
         source: 'quorate: an agent starts, and compiles its programs on a busy host',
@@ -52,8 +52,8 @@ export const CILIUM_SCENARIOS: readonly Scenario[] = [
     name: 'cilium-operator-pause',
     title: "Cilium's operator is lost",
     description:
-      'SIGSTOP for longer than its lease: the other copy takes over. Pods and their connections do not need the operator.',
-    proves: ["Cilium's operator fails, another copy takes over and connections continue"],
+      'SIGSTOP for longer than its lease: the other replica takes over. Pods and their connections do not need the operator.',
+    proves: ["Cilium's operator fails, another replica takes over and connections continue"],
     needs: { podNetwork: 'cilium', workers: 1, controlPlanes: 1 },
     faults: [signal({ pick: 'leader', of: 'cilium-operator' }, 'cilium-operator', 'STOP', 25_000)],
     expects: [
@@ -62,7 +62,7 @@ export const CILIUM_SCENARIOS: readonly Scenario[] = [
         atMost: 20_000,
         source: 'Cilium: a lease of 15 s, and a retry every 2 s',
       },
-      outage('nodeport-new', 1_500, 'no packet passes the operator'),
+      outage('nodeport-new', 1_500, 'the operator is not in the data path'),
       ...NEVER_AWAY,
       healthy(120_000),
     ],

@@ -24,7 +24,7 @@ const apiServers: readonly Scenario[] = [
     name: 'api-server-kill',
     title: 'One API server is killed',
     description:
-      'SIGKILL resets its connections. Load balancers remove it after two refused checks, and its kubelet restarts it. New connections reach another API server.',
+      'SIGKILL resets the connections of one API server. Load balancers remove the API server after two refused checks, and its kubelet restarts it. New connections reach another API server.',
     proves: [ONE_FAILS, 'load balancers detect a failed API server within seconds'],
     needs: { controlPlanes: 2, balancer: 'haproxy' },
     tags: ['ci', 'targets'],
@@ -40,7 +40,7 @@ const apiServers: readonly Scenario[] = [
     name: 'api-server-terminate',
     title: 'One API server shuts down',
     description:
-      'SIGTERM: it reports that it is not ready, and serves for another 5 s (--shutdown-delay-duration). Load balancers then close their connections to it, so a request in flight may need a retry. What counts is how long retries fail, not how many requests do.',
+      'SIGTERM: the API server reports that it is not ready, and serves for another 5 s (--shutdown-delay-duration). Load balancers then close their connections to it, so a request in flight may need a retry. What counts is how long retries fail, not how many requests do.',
     proves: [ONE_FAILS],
     tags: ['ci'],
     faults: [signal(ONE_PLANE, 'kube-apiserver', 'TERM')],
@@ -53,7 +53,7 @@ const apiServers: readonly Scenario[] = [
     name: 'api-server-hang',
     title: 'One API server hangs',
     description:
-      'SIGSTOP for 15 s: its kernel still accepts connections, but nothing answers. Health checks must notice the silence, and load balancers must close the connections that they keep open.',
+      'SIGSTOP for 15 s: its kernel still accepts connections, but the API server does not respond. Health checks must time out, and load balancers must close the connections that they keep open.',
     proves: [ONE_FAILS],
     faults: [signal(ONE_PLANE, 'kube-apiserver', 'STOP', 15_000)],
     deadlineMs: 40_000,
@@ -70,7 +70,8 @@ const apiServers: readonly Scenario[] = [
     ...server,
     name: 'api-server-down',
     title: 'One API server stays down',
-    description: 'Its manifest is removed for 20 s, as an operator might do: it shuts down and is not restarted.',
+    description:
+      'The manifest is removed for 20 s, as an operator might do: the API server shuts down and is not restarted.',
     proves: [ONE_FAILS],
     faults: [stop(ONE_PLANE, 'kube-apiserver', 20_000)],
     deadlineMs: 60_000,
@@ -122,7 +123,7 @@ const apiServers: readonly Scenario[] = [
 /** What each does with its lease on SIGTERM. */
 const ON_TERM = {
   'kube-scheduler': {
-    lease: 'it releases its lease, and another instance takes it on its next try.',
+    lease: 'the leader releases its lease, and another instance takes it on its next try.',
     expected: {
       ...newHolder('kube-scheduler'),
       atMost: by(5_000, 3_000),
@@ -130,7 +131,7 @@ const ON_TERM = {
     },
   },
   'kube-controller-manager': {
-    lease: 'it keeps its lease (releasing it is an alpha feature of v1.36), so this takes as long as a kill.',
+    lease: 'the leader keeps its lease (releasing it is an alpha feature of v1.36), so this takes as long as a kill.',
     expected: newHolder('kube-controller-manager'),
   },
 } as const;
@@ -168,7 +169,7 @@ function leaders(component: keyof typeof ON_TERM): readonly Scenario[] {
       name: `${short}-leader-pause`,
       title: `The leading ${short} hangs and comes back`,
       description:
-        'SIGSTOP for longer than the lease: a standby on another machine takes over. When the first one resumes, it must notice that it no longer leads, and exit. The Lease is checked: nobody may take it early. What the first one does until it notices is not seen.',
+        'SIGSTOP for longer than the lease: a standby on another machine takes over. When the old leader resumes, it must notice that it no longer leads, and exit. The Lease is checked: nobody may take it early. The drill does not check what the old leader does before it exits.',
       proves: [`the active ${short} fails, a standby becomes leader`],
       faults: [signal(leader, component, 'STOP', 25_000)],
       expects: [newHolder(component, 'others'), ...NEVER_AWAY, healthy(120_000)],

@@ -31,11 +31,15 @@ const LEADER_GONE = [
     by(4_000, 2_200),
     'etcd tuning guide: one to two election timeouts, and a client that retries',
   ),
-  outage('api-write-reused', by(5_000, 4_000), 'the same, on reused connections'),
+  outage(
+    'api-write-reused',
+    by(5_000, 4_000),
+    'one to two election timeouts, and a client that retries on a reused connection',
+  ),
 ];
 /** Proof that the disk is slow: even the quickest write takes long. */
 const SLOW_DISK: Expectation = {
-  title: 'quickest write to the member with the slow disk',
+  title: 'fastest write to the member with the slow disk',
   metric: { name: 'quickest', series: 'etcd-write-*', on: 'targets' },
   atLeast: 50,
   source: 'ten writes a second take 100 ms each; on a normal disk one of a dozen takes less than 35 ms (measured)',
@@ -70,7 +74,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     name: 'etcd-leader-terminate',
     title: 'The etcd leader shuts down',
     description:
-      'SIGTERM: it refuses new requests, but keeps leading while it waits for the watches of its API server, which never end. Then it transfers its leadership and exits, so no election has to wait for silence.',
+      'SIGTERM: the leader refuses new requests, but keeps leading while it waits for the watches of its API server, which never end. Then it transfers its leadership and exits, so there is no election timeout to wait for.',
     proves: [ONE_FAILS],
     faults: [signal(LEADER, 'etcd', 'TERM')],
     expects: [
@@ -88,13 +92,13 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     name: 'etcd-leader-pause',
     title: 'The etcd leader hangs and comes back',
     description:
-      'SIGSTOP for 8 s: its peers see silence on open connections. When it resumes, it must not answer with old data (etcd issue 20418: stale reads after a pause).',
+      'SIGSTOP for 8 s: connections stay open, but the leader does not respond. When it resumes, it must not return stale data (etcd issue 20418: stale reads after a pause).',
     proves: [ONE_FAILS, ELECTION],
     faults: [signal(LEADER, 'etcd', 'STOP', 8_000)],
     expects: [
       newEtcdLeader,
       ...OTHERS_GO_ON,
-      outage('api-write-new', 8_000, 'an election, and health checks of an API server whose member is silent'),
+      outage('api-write-new', 8_000, 'an election, and health checks of an API server whose etcd member hangs'),
       healthy(90_000),
     ],
   },
@@ -108,7 +112,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     faults: [signal(FOLLOWER, 'etcd', 'STOP', 8_000)],
     expects: [
       ...OTHERS_GO_ON,
-      ...apiOutage(8_000, 9_000, 'health checks of an API server whose member is silent'),
+      ...apiOutage(8_000, 9_000, 'health checks of an API server whose etcd member hangs'),
       healthy(90_000),
     ],
   },
@@ -130,7 +134,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     name: 'etcd-quorum-pause',
     title: 'A majority of etcd hangs and comes back',
     description:
-      'SIGSTOP of more than half for 10 s: no quorum. No write may be acknowledged meanwhile, and writes work again soon afterwards. Reads through the VIP fail too, since no API server reaches a quorum. What each API server still answers from its cache is not asked.',
+      'SIGSTOP of more than half for 10 s: no quorum. No write may be acknowledged meanwhile, and writes work again soon afterwards. Reads through the VIP fail too, since no API server reaches a quorum. Reads from the cache of an API server are not probed.',
     proves: [THREE_TOLERATE_ONE, 'two of three control planes fail, etcd refuses writes'],
     needs: { members: 3, quorumLoss: true },
     beyondTolerance: true,
@@ -142,7 +146,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     name: 'etcd-data-lost',
     title: 'An etcd member loses its data',
     description:
-      'Its data is deleted and it restarts. It must not rejoin as if nothing had happened: the others refuse it, and `quorate etcd member replace` replaces it.',
+      'The data of one member is deleted, and the member restarts. It must not rejoin as if nothing had happened: the others refuse it, and `quorate etcd member replace` replaces it.',
     proves: ['a lost etcd member is replaced', RECOVERY],
     faults: [hit('data-damage', FOLLOWER, { what: 'all' }, 10_000)],
     deadlineMs: 120_000,
@@ -163,7 +167,8 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     ...base,
     name: 'etcd-no-space',
     title: 'etcd raises NOSPACE',
-    description: 'The alarm of a full quota: the cluster refuses writes until it is disarmed. Reads still work.',
+    description:
+      'etcd raises this alarm when its quota is full, and refuses writes until the alarm is disarmed. Reads still work.',
     proves: [RECOVERY],
     beyondTolerance: true,
     faults: [hit('etcd-no-space', LEADER, undefined, 6_000)],
@@ -199,7 +204,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     name: 'etcd-move-leader',
     title: 'The etcd leader transfers its leadership',
     description:
-      'A planned change of leader with `etcdctl move-leader`, which fails if the other member does not take over. No election has to wait for silence.',
+      'A planned change of leader with `etcdctl move-leader`, which fails if the other member does not take over. There is no election timeout to wait for.',
     proves: [ONE_FAILS],
     tags: ['ci'],
     faults: [hit('etcd-operation', LEADER, { operation: 'move-leader' })],
@@ -220,7 +225,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     faults: [hit('certificate-expired', FOLLOWER, { component: 'etcd' }, 25_000)],
     deadlineMs: 60_000,
     expects: [
-      leftOut(25_000, 'clients refuse it for as long as it has that certificate'),
+      leftOut(25_000, 'clients reject the member while its certificate is expired'),
       ...FOLLOWER_GONE,
       healthy(120_000),
     ],
@@ -230,7 +235,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     name: 'etcd-disk-full',
     title: 'The disk of an etcd member is full',
     description:
-      'Its data moves to a small filesystem, which is then filled to the last block. The member exits when it cannot write its log; the others continue. Afterwards it is replaced.',
+      'The data of one member moves to a small filesystem, which is then filled to the last block. The member exits when it cannot write its log; the others continue. Afterwards it is replaced.',
     proves: [RECOVERY],
     family: 'disk',
     faults: [hit('disk-full', FOLLOWER, undefined, 15_000)],
@@ -242,25 +247,25 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     name: 'etcd-follower-disk-slow',
     title: 'The disk of an etcd follower is slow',
     description:
-      'The kernel lets it write ten times a second, so each fsync takes at least 100 ms. The leader and the other follower are a quorum: writes stay fast.',
+      'The follower is throttled to ten writes per second, so each fsync takes at least 100 ms. The leader and the other follower are a quorum: writes stay fast.',
     proves: ['one slow disk does not slow down etcd'],
     family: 'disk',
     faults: [hit('disk-slow', FOLLOWER, { iops: 10 }, 12_000)],
-    expects: [SLOW_DISK, ...apiOutage(2_500, 3_000, 'a quorum without it'), healthy(90_000)],
+    expects: [SLOW_DISK, ...apiOutage(2_500, 3_000, 'the other members are a quorum'), healthy(90_000)],
   },
   {
     ...base,
     name: 'etcd-leader-disk-slow',
     title: 'The disk of the etcd leader is slow',
     description:
-      'The kernel lets it write ten times a second, and every write waits for it. No write is lost. Late heartbeats may cost it the leadership, but must not cause one election after another.',
+      'The leader is throttled to ten writes per second, and every write waits for it. No write is lost. Late heartbeats may cost it the leadership, but must not cause one election after another.',
     proves: ['a slow disk of the leader slows etcd down, and loses nothing'],
     family: 'disk',
     faults: [hit('disk-slow', LEADER, { iops: 10 }, 12_000)],
     expects: [
       SLOW_DISK,
       outage('api-write-new', by(6_000, 5_000), 'an election, and an API server that fails with its member'),
-      changes('etcd-leader', 2, 'quorate: it may lose the leadership once, and regain it'),
+      changes('etcd-leader', 2, 'quorate: the leader may lose the leadership once, and regain it'),
       healthy(90_000),
     ],
   },

@@ -43,13 +43,13 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     name: 'vip-holder-power-off',
     title: 'The machine with the virtual IP loses power',
     description:
-      'Silence: the others miss three advertisements. The one with the highest priority takes the address and announces it.',
+      'The other machines miss three VRRP advertisements. The machine with the highest priority takes the address and announces it.',
     tags: ['targets'],
     faults: [powerOff(VIP_HOLDER, 8_000)],
     observeMs: 3_000,
     expects: [
       outageMeanwhile('api-read-new', 2_000, VRRP),
-      outageMeanwhile('api-write-new', by(4_000, 3_000), 'it may also be the etcd leader'),
+      outageMeanwhile('api-write-new', by(4_000, 3_000), 'the machine may also be the etcd leader'),
       outageOnReturn(5_000),
       newVipHolder,
       healthy(120_000),
@@ -60,12 +60,12 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     name: 'haproxy-kill',
     title: 'HAProxy on the machine with the virtual IP is killed',
     description:
-      'SIGKILL resets the connections through it. systemd restarts it within a second, with cgroup v1 within four. If that is too late for keepalived, another machine takes the address.',
+      'SIGKILL resets its connections. systemd restarts HAProxy within 1 s (4 s with cgroup v1). If that is too late for keepalived, another machine takes the address.',
     needs: HAPROXY,
     tags: ['ci'],
     faults: [signal(VIP_HOLDER, 'haproxy', 'KILL')],
     expects: [
-      ...apiOutage(2_000, 3_000, 'systemd restarts it within a second, or another machine takes the address'),
+      ...apiOutage(2_000, 3_000, 'systemd restarts HAProxy within a second, or another machine takes the address'),
       healthy(60_000),
     ],
   },
@@ -74,7 +74,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     name: 'haproxy-hang',
     title: 'HAProxy on the machine with the virtual IP hangs',
     description:
-      'SIGSTOP for 12 s: it accepts connections and does not answer. keepalived asks it through its socket, and gives up the address after two failed checks.',
+      'SIGSTOP for 12 s: HAProxy accepts connections but does not respond. keepalived checks HAProxy through its socket, and gives up the address after two failed checks.',
     needs: HAPROXY,
     faults: [signal(VIP_HOLDER, 'haproxy', 'STOP', 12_000)],
     expects: TWO_CHECKS,
@@ -83,7 +83,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     ...base,
     name: 'haproxy-down',
     title: 'HAProxy on the machine with the virtual IP is stopped',
-    description: 'It stays down for 10 s: keepalived notices, and another machine takes the address.',
+    description: 'HAProxy stays down for 10 s: keepalived notices, and another machine takes the address.',
     needs: HAPROXY,
     faults: [stop(VIP_HOLDER, 'haproxy', 10_000)],
     expects: TWO_CHECKS,
@@ -93,7 +93,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     name: 'haproxy-down-everywhere',
     title: 'All load balancers are stopped',
     description:
-      'HAProxy is stopped on every machine that balances, for 12 s: no machine holds the virtual IP, and outside clients are cut off. API servers still answer at their own addresses, which schedulers and controller-managers use, so they keep their leases.',
+      'HAProxy is stopped on every load balancer, for 12 s: no machine holds the virtual IP, and outside clients are cut off. API servers still answer at their own addresses, which schedulers and controller-managers use, so they keep their leases.',
     needs: HAPROXY,
     proves: ["without load balancers, a control plane's own address still works"],
     beyondTolerance: true,
@@ -136,7 +136,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     name: 'vip-conflict',
     title: 'A second machine takes the virtual IP',
     description:
-      'It adds the address and announces it, for 8 s. Its own load balancer serves the clients that arrive: they should see no more than a reset.',
+      'A second machine adds and announces the address for 8 s. Its own load balancer serves the clients that arrive: they should see no more than a reset.',
     faults: [hit('vip-conflict', { pick: 'vip-backup' }, undefined, 8_000)],
     expects: [...apiOutage(3_000, 4_000, 'a reset, two announcements, and a client timeout of 1 s'), healthy(60_000)],
   },
@@ -153,7 +153,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     name: 'keepalived-starved',
     title: 'The machine with the virtual IP has no CPU time left',
     description:
-      'Eight busy loops run on it for 15 s. keepalived has a higher priority: the address must stay where it is.',
+      'Eight busy loops run on the machine for 15 s. keepalived has a higher priority: the address must stay where it is.',
     family: 'load',
     faults: [hit('cpu-hog', VIP_HOLDER, { workers: 8 }, 15_000)],
     expects: [...apiOutage(3_000, 3_000, 'slower, but available'), ...noChanges('vip'), healthy(60_000)],

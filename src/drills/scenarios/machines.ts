@@ -35,7 +35,7 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     name: 'control-plane-power-off',
     title: 'The control plane with every role loses power',
     description:
-      'The worst machine to lose: it holds the virtual IP and both leases, and leads etcd. It goes silent, and everything has to be taken over at once.',
+      'The worst machine to lose: it holds the virtual IP and both leases, and leads etcd. It becomes unreachable, so every role must fail over at once.',
     proves: [ONE_FAILS, RECOVERS, 'load balancer, etcd and leases fail over within seconds'],
     needs: { members: 3, stackedEtcd: true, vip: 'control-plane', balancer: 'haproxy' },
     prepare: 'gather-roles',
@@ -90,7 +90,7 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     ...base,
     name: 'control-plane-reboot',
     title: 'A control plane is rebooted',
-    description: 'It is shut down as an operator would do it, and started again after 5 s.',
+    description: 'The machine is shut down gracefully, and started again after 5 s.',
     proves: [ONE_FAILS],
     needs: OTHERS_LEFT,
     faults: [hit('power-cycle', ONE_PLANE, undefined, 5_000)],
@@ -120,8 +120,7 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     ...base,
     name: 'control-planes-two-isolated',
     title: 'More than half of the control planes are cut off',
-    description:
-      'Their network is silent for 12 s, and back at once: this measures how a quorum returns when no machine has to boot.',
+    description: 'Their packets are dropped for 12 s: this measures how a quorum returns when no machine has to boot.',
     proves: [TWO_FAIL, 'etcd refuses writes without a quorum'],
     needs: { members: 3, quorumLoss: true },
     beyondTolerance: true,
@@ -140,7 +139,7 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     name: 'control-planes-one-back',
     title: 'Too many control planes lose power, and one comes back',
     description:
-      'As many as the quorum tolerates lose power (one of three, two of five), then the etcd leader does: no write is acknowledged. The leader is started again 15 s later, which is enough for a quorum. The others stay off until that has been seen.',
+      'As many as the quorum tolerates lose power (one of three, two of five), then the etcd leader does: no write is acknowledged. The leader is started again 15 s later, which is enough for a quorum. The others stay off until writes succeed again.',
     proves: ['two of three control planes fail, and one that comes back is enough'],
     needs: { members: 3, quorumLoss: true },
     beyondTolerance: true,
@@ -184,7 +183,10 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     tags: ['ci'],
     faults: [powerOff({ pick: 'zones', count: 1 }, 6_000)],
     observeMs: 3_000,
-    expects: [...apiOutageMeanwhile(by(4_000, 3_000), by(6_000, 5_000), 'as one control plane'), healthy(150_000)],
+    expects: [
+      ...apiOutageMeanwhile(by(4_000, 3_000), by(6_000, 5_000), 'same as losing one control plane'),
+      healthy(150_000),
+    ],
   },
   {
     ...base,

@@ -35,7 +35,8 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
     ...soak,
     name: 'soak-load',
     title: 'Ten minutes under load without a fault',
-    description: 'A client on each control plane lists everything as fast as it is answered. Slower is fine.',
+    description:
+      'A client on each control plane lists everything as fast as the API responds. Higher latency is acceptable.',
     proves: ['no false failover in 10 minutes under load'],
     faults: [hit('api-flood', { pick: 'all', of: 'control-plane' }, { clients: 1 }, 10 * MINUTE_MS)],
     observeMs: 4_000,
@@ -64,7 +65,7 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
     name: 'clock-drift',
     title: 'The clock of a control plane runs slow',
     description:
-      'By 5 % for 20 s, hundreds of times more than a bad crystal. The leader renews its lease that much later, which leases allow for: they last half as long again as their holder continues without a renewal.',
+      'By 5 % for 20 s, hundreds of times more than a bad crystal. The leader renews its lease that much later, which leases allow for: the lease duration is 1.5 times the renew deadline.',
     faults: [wrongClock({ percent: -5 })],
     expects: [...noChanges('etcd-leader', 'lease', 'vip'), ...NEVER_AWAY, healthy(120_000)],
   },

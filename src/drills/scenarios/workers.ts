@@ -18,7 +18,7 @@ const NOT_READY = {
   title: 'the node is NotReady',
   metric: { name: 'node' },
   atMost: by(60_000, 25_000),
-  source: 'Kubernetes: 50 s of silence, checked every 5 s; fast: 20 s, checked every 2 s',
+  source: 'Kubernetes: 50 s without a heartbeat, checked every 5 s; fast: 20 s, checked every 2 s',
 } as const;
 const PODS_ELSEWHERE = {
   title: 'as many pods as before are ready on other nodes',
@@ -62,7 +62,8 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     ...base,
     name: 'worker-reboot',
     title: 'A worker is rebooted',
-    description: 'Shut down and started again: its kubelet ends the pods in order, and others serve the workload.',
+    description:
+      'The worker is shut down and started again. Its kubelet terminates the pods gracefully, and other pods serve the workload.',
     needs: { workers: 2 },
     faults: [hit('power-cycle', ONE, undefined, 5_000)],
     observeMs: 3_000,
@@ -86,7 +87,7 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     faults: [powerOff({ pick: 'all', of: 'worker' }, 10_000)],
     expects: [
       {
-        title: 'answers of the workload during the fault',
+        title: 'responses from the workload during the fault',
         metric: { name: 'acknowledged', series: 'nodeport-new' },
         atMost: 0,
         source: 'no worker runs',
@@ -101,7 +102,7 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     name: 'workers-majority-power-off',
     title: 'More than half of the workers lose power',
     description:
-      'Their nodes become NotReady. If these are at least three and 55 % of a zone, Kubernetes evicts no pods: it blames the network. The API answers all the time.',
+      'Their nodes become NotReady. If these are at least three and 55 % of a zone, Kubernetes evicts no pods: it assumes a network failure. The API answers all the time.',
     needs: { workers: 3 },
     beyondTolerance: true,
     faults: [{ ...powerOff({ pick: 'majority', of: 'worker' }, 20_000), atMostMs: 70_000 }],

@@ -15,9 +15,9 @@ tick() {
 
 why_not() {
   if systemd-detect-virt -c -q; then
-    echo "it shares the clock of its host"
+    echo "the machine shares the clock of its host"
   elif [ "$PERCENT" != 0 ] && ! tick >/dev/null 2>&1; then
-    echo "nothing there changes the pace of its clock (perl, on x86_64 or aarch64)"
+    echo "cannot change the clock rate (needs perl, on x86_64 or aarch64)"
   fi
 }
 

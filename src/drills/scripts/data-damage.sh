@@ -4,7 +4,7 @@
 . lib/delete.sh
 . lib/member.sh
 
-why_not() { [ -e "$ETCD_MANIFEST" ] || echo "its etcd is no static pod"; }
+why_not() { [ -e "$ETCD_MANIFEST" ] || echo "etcd does not run as a static pod"; }
 
 # Destroys the two meta pages at the start of the file, whose checksums bbolt tests when it opens it. Damage elsewhere
 # may go unnoticed, and in the log it can look like a torn last entry, which etcd silently drops.

@@ -30,11 +30,11 @@ why_not() {
   free=$(df --output=avail -m "$ETCD_DATA_DIR" | tail -n 1)
   made=$(mktemp)
   if [ ! -e "$ETCD_MANIFEST" ]; then
-    echo "its etcd is no static pod"
+    echo "etcd does not run as a static pod"
   elif ! command -v mkfs.ext4 >/dev/null; then
-    echo "no mkfs.ext4"
+    echo "mkfs.ext4 is not installed"
   elif [ "$free" -le $((2 * (used + room_mb))) ]; then
-    echo "no room for a second copy of etcd's data"
+    echo "not enough disk space for a second copy of etcd's data"
   elif [ ! -b "$(free_device 2>/dev/null)" ]; then
     echo "no loop devices"
   fi
@@ -66,7 +66,7 @@ prepare() {
     [ -z "$(pids)" ] || return 0
     sleep 0.1
   done
-  echo "etcd does not start" >&2
+  echo "etcd did not start" >&2
   return 1
 }
 

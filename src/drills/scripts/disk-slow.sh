@@ -29,14 +29,14 @@ limit() {
 why_not() {
   pid=$(pgrep -o -x etcd) || exit 0
   if [ ! -w "$(v1_file "$pid")" ] && [ ! -w "$(v2_file "$pid")" ]; then
-    echo "no control group limits writes here (blkio of v1, io of v2)"
+    echo "no cgroup controller can limit writes (blkio in v1, io in v2)"
     exit 0
   fi
   case $(disk) in 0:*) echo "the filesystem of etcd's data has no device that could be limited" ;; esac
 }
 
 inject() {
-  [ -n "$(pids)" ] || { echo "no etcd runs" >&2; exit 1; }
+  [ -n "$(pids)" ] || { echo "etcd is not running" >&2; exit 1; }
   limit "$WRITES_PER_SECOND"
 }
 

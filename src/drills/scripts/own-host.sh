@@ -3,5 +3,5 @@
 # the boot id of its host, but is hit alone.
 [ "$(cat /proc/sys/kernel/random/boot_id)" = "$OPERATOR_BOOT_ID" ] || exit 0
 if [ "$(readlink /proc/self/ns/pid)" = "$OPERATOR_PID_NAMESPACE" ] || ! systemd-detect-virt -c -q; then
-  echo "it is the host that this drill is run from, and would be $FATE"
+  echo "this host runs the drill, and would be $FATE"
 fi

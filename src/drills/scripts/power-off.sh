@@ -14,7 +14,7 @@ heal() {
   nft list tables | grep -qw "$table" || exit 0
   reboot --force --force --no-sync
   sleep 60
-  echo "it does not restart" >&2
+  echo "the machine did not restart" >&2
   exit 1
 }
 

@@ -3,7 +3,7 @@
 # and is restarted. STOP: the kernel still accepts connections, but no answer comes.
 . lib/component.sh
 
-inject() { signal "$SIGNAL" || { echo "no $COMPONENT runs" >&2; exit 1; }; }
+inject() { signal "$SIGNAL" || { echo "$COMPONENT is not running" >&2; exit 1; }; }
 
 heal() {
   [ "$SIGNAL" = STOP ] || exit 0

@@ -14,7 +14,7 @@ inject() {
     [ -n "$(pids)" ] || exit 0
     sleep 0.1
   done
-  echo "$COMPONENT does not end" >&2
+  echo "$COMPONENT did not stop" >&2
   exit 1
 }
 

@@ -98,7 +98,7 @@ async function read(path: string): Promise<readonly OutstandingFault[]> {
   try {
     const { faults } = JSON.parse(text) as { faults?: unknown };
     if (Array.isArray(faults) && faults.every(isFault)) return faults;
-    throw new Error('it has no list of faults');
+    throw new Error('the list of faults is missing');
   } catch (error) {
     throw new QuorateError('DRILL_JOURNAL_DAMAGED', `${path}: ${messageOf(error)}`, { data: { path } });
   }

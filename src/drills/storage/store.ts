@@ -170,8 +170,8 @@ export async function findRun(wanted: string, cluster?: string): Promise<StoredR
   }
   if (more.length > 0) {
     const names = matching.map(({ id }) => id).join(', ');
-    throw new QuorateError('DRILL_RUN_NOT_FOUND', `"${wanted}" is the beginning of ${matching.length} runs: ${names}`, {
-      hint: 'write more of its id, or latest',
+    throw new QuorateError('DRILL_RUN_NOT_FOUND', `"${wanted}" matches ${matching.length} runs: ${names}`, {
+      hint: 'give a longer prefix of the run id, or use latest',
     });
   }
   return { directory: found.directory, manifest: await readManifest(found.directory) };
@@ -181,8 +181,9 @@ async function readManifest(directory: string): Promise<RunManifest> {
   const path = join(directory, RUN_FILES.manifest);
   try {
     const manifest = JSON.parse(await readFile(path, 'utf8')) as Partial<RunManifest>;
-    if (manifest.version !== MANIFEST_VERSION) throw new Error(`this release cannot read version ${manifest.version}`);
-    if (!Array.isArray(manifest.scenarios)) throw new Error('it has no scenarios');
+    if (manifest.version !== MANIFEST_VERSION)
+      throw new Error(`this release cannot read manifest version ${manifest.version}`);
+    if (!Array.isArray(manifest.scenarios)) throw new Error('the list of scenarios is missing');
     return manifest as RunManifest;
   } catch (error) {
     throw new QuorateError('DRILL_RUN_DAMAGED', `${path}: ${messageOf(error)}`, { data: { path } });

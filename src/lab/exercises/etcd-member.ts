@@ -17,9 +17,9 @@ const found: Goal = {
   title: `${ANSWER} on cp1 has the name of the unhealthy member`,
   check: async ({ ctx, fleet, notes }) => {
     const text = await fleet.machine('cp1').readFile(ctx, ANSWER);
-    if (text === undefined) return failed('there is no such file');
+    if (text === undefined) return failed('the file does not exist');
     const answer = Buffer.from(text).toString().trim();
-    return answer === notes.member ? ok(answer) : failed(`it has "${answer.slice(0, 40)}"`);
+    return answer === notes.member ? ok(answer) : failed(`the file contains "${answer.slice(0, 40)}"`);
   },
 };
 
@@ -47,36 +47,36 @@ export const etcdMember: Exercise = {
 another failure.
 
 - Find the member, and write its name to ${ANSWER} on cp1.
-- Make etcd whole again: three healthy members on the same machines, without loss of data.
+- Repair etcd: three healthy members on the same machines, without loss of data.
 
 In a root shell of a control plane, kubectl and etcdctl find their certificates themselves.`,
   hints: ({ spec, notes: { member } }) => [
-    'etcdctl endpoint health --cluster asks all members.',
-    `Read the log of the member: quorate machine logs ${member} --component etcd --cluster ${spec.name}. A damaged database cannot be repaired, but the two others have all data.`,
+    'etcdctl endpoint health --cluster checks all members.',
+    `Read the log of the member: quorate machine logs ${member} --component etcd --cluster ${spec.name}. A damaged database cannot be repaired, but the other two members have all the data.`,
     'Remove the member from etcd, delete its data, add it again, and start it with --initial-cluster-state=existing and all three members in --initial-cluster. Stop the kubelet meanwhile, or it restarts etcd too early.',
   ],
   solution: ({ spec, notes: { member = '' } }) => [
     {
-      does: 'Find the member. health exits with an error, because one does not answer.',
+      does: 'Find the member. health exits with an error, because one member does not respond.',
       on: ['cp1'],
       run: `etcdctl endpoint health --cluster || true
 echo ${member} > ${ANSWER}`,
     },
     {
-      does: 'Stop it, and delete its data. While the kubelet is stopped, it does not restart etcd.',
+      does: 'Stop the member, and delete its data. While the kubelet is stopped, it does not restart etcd.',
       on: [member],
       run: `systemctl stop kubelet
 pkill -x etcd || true
 rm -rf ${ETCD_DATA_DIR}/member`,
     },
     {
-      does: 'Replace it in the list of members. It gets a new ID.',
+      does: 'Remove the member and add it again. It gets a new ID.',
       on: ['cp1'],
       run: `etcdctl member remove "${memberId(member)}"
 etcdctl member add ${member} --peer-urls=${peerURL(machineOf(spec, member))}`,
     },
     {
-      does: 'Let it join the others, and start it. It copies the data from the leader.',
+      does: 'Configure the member to join the existing cluster, and start it. It copies the data from the leader.',
       on: [member],
       run: `sed -i '/--initial-cluster/d' ${ETCD_MANIFEST}
 sed -i 's|^\\( *- \\)--name=.*|&\\n\\1--initial-cluster=${initialCluster(controlPlanes(spec))}\\n\\1--initial-cluster-state=existing|' ${ETCD_MANIFEST}

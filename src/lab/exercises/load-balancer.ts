@@ -24,14 +24,14 @@ Set one up. HAProxy and NGINX are installed on lb1, and not configured.
 
 The check stops API servers for a moment and restarts lb1. It takes a few minutes.`,
   hints: () => [
-    `Forward TCP to port ${API_SERVER_PORT} of all control planes. The load balancer must not end TLS, because clients log in with certificates.`,
+    `Forward TCP to port ${API_SERVER_PORT} of all control planes. The load balancer must not terminate TLS, because clients authenticate with certificates.`,
     'An open port does not mean that an API server can serve. Let the load balancer ask https://ADDRESS:6443/readyz, and send connections only where the answer is 200.',
     'With HAProxy: mode tcp, option httpchk GET /readyz, and for each server: check check-ssl verify none. Remember systemctl enable.',
   ],
   solution: ({ spec }) => [
     configureBalancer(spec),
     {
-      does: 'Test it from another machine.',
+      does: 'Test the load balancer from another machine.',
       on: ['cp1'],
       run: `curl --silent --show-error --retry 10 --retry-all-errors --cacert /etc/kubernetes/pki/ca.crt ${spec.endpoint.url}/readyz`,
     },

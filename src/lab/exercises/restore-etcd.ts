@@ -26,7 +26,7 @@ has it. All three control planes have a copy: ${SNAPSHOT}
 
 Restore etcd from the snapshot. Afterwards the cluster has three healthy etcd members again.`,
   hints: () => [
-    'A snapshot replaces the data of all members. One that keeps its old data cannot be a member of the restored cluster.',
+    'A snapshot replaces the data of all members. A member that keeps its old data cannot join the restored cluster.',
     'Stop etcd and the API servers on all three machines before you restore the first one. If the kubelet is stopped, it does not restart them.',
     'Run etcdutl snapshot restore on each machine, with its own --name and --initial-advertise-peer-urls, and the same --initial-cluster. --bump-revision 1000000000 --mark-compacted makes controllers read everything again.',
   ],

@@ -27,7 +27,7 @@ export function joinWith(...on: readonly string[]): SolutionStep {
 
 export function configureBalancer(spec: ClusterSpec): SolutionStep {
   return {
-    does: 'Send connections only to API servers that are ready, and start HAProxy with its machine.',
+    does: 'Send connections only to API servers that are ready, and enable HAProxy at boot.',
     on: [balancerOf(spec).name],
     run: `cat > ${HAPROXY_CONFIG} <<'EOT'
 ${haproxyConfig(spec)}EOT

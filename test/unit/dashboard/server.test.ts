@@ -138,7 +138,7 @@ describe('an address that others can reach', () => {
     const refused = startDashboard({ ...parts(), records: withDrills }, options);
     await expect(refused).rejects.toMatchObject({
       code: 'DASHBOARD_EXPOSED',
-      hint: expect.stringContaining('leave --allow-drills out'),
+      hint: expect.stringContaining('omit --allow-drills'),
     });
   });
 

@@ -175,7 +175,7 @@ describe('a run of drills', () => {
     const { report } = await drill({ parts, choice: { families: ['etcd'] } });
     expect(report.scenarios.map(({ scenario, skipped }) => [scenario, skipped])).toEqual([
       ['etcd-kill', undefined],
-      ['quorum-loss', 'it takes more than any cluster tolerates; --beyond-tolerance runs it'],
+      ['quorum-loss', 'this scenario causes more failures than any cluster tolerates; --beyond-tolerance runs it'],
     ]);
     await drill({ ...named, beyondTolerance: true });
     expect(labels(ran)).toEqual(['etcd-kill 1', 'quorum-loss 1']);
@@ -224,7 +224,7 @@ describe('a run of drills', () => {
       throw new Error('nft is gone');
     });
     const { stopped } = await drill({ parts });
-    expect([ran.length, stopped]).toEqual([1, 'not healed: cp9 is isolated: cp9 is no longer in cluster.yaml']);
+    expect([ran.length, stopped]).toEqual([1, 'faults not healed: cp9 is isolated: cp9 is no longer in cluster.yaml']);
   });
 
   it('ends with the first one that does not pass when it was told so', async () => {
@@ -283,7 +283,7 @@ describe('what drills put into the cluster', () => {
       expect.objectContaining({
         code: 'warning',
         data: {
-          text: 'namespace quorate-drill and the keys below /quorate-drill/ in etcd may be left: no etcd member answers; quorate drill heal removes them',
+          text: 'namespace quorate-drill and the keys under /quorate-drill/ in etcd may remain: no etcd member answers; quorate drill heal removes them',
         },
       }),
     );
@@ -348,7 +348,7 @@ describe('healing', () => {
     expect(ctx.events).toContainEqual(
       expect.objectContaining({
         code: 'warning',
-        data: { text: 'not healed: cp9 is isolated: cp9 is no longer in cluster.yaml' },
+        data: { text: 'faults not healed: cp9 is isolated: cp9 is no longer in cluster.yaml' },
       }),
     );
     expect(removeWorkload).toHaveBeenCalledOnce();
@@ -375,7 +375,7 @@ describe('the catalogue', () => {
       });
       return entries.map(({ skipped }) => skipped);
     };
-    const beyond = 'it takes more than any cluster tolerates; --beyond-tolerance runs it';
+    const beyond = 'this scenario causes more failures than any cluster tolerates; --beyond-tolerance runs it';
     const lack = 'needs 3 zones, the cluster has 0';
     expect(await list(false)).toEqual([undefined, undefined, beyond, lack]);
     expect(whyNot).not.toHaveBeenCalled();

@@ -24,7 +24,7 @@ function faultOf(event: QuorateEvent): Pick<Activity, 'fault'> {
 function bracketOf(event: QuorateEvent): string | undefined {
   switch (event.code) {
     case 'run.started':
-      return `quorate ${event.data.verb} has begun`;
+      return `quorate ${event.data.verb} started`;
     case 'run.finished':
       return `ended: ${event.data.error?.message.split('\n', 1)[0] ?? event.data.outcome}, after ${formatDuration(event.data.durationMs)}`;
     case 'drill.run.finished':

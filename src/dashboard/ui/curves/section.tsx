@@ -20,16 +20,16 @@ const POWERS = Array.from({ length: 30 }, (_, index) => 2 ** (index + 10));
 const milliseconds = (value: number) => `${value < 10 && value % 1 !== 0 ? value.toFixed(1) : Math.round(value)} ms`;
 
 const CHARTS: readonly Drawn[] = [
-  { id: 'api-latency', title: 'API, a read through the endpoint', atLeast: 20, format: milliseconds },
-  { id: 'etcd-fsync', title: 'etcd, time to sync its log', atLeast: 10, format: milliseconds },
+  { id: 'api-latency', title: 'API read latency through the endpoint', atLeast: 20, format: milliseconds },
+  { id: 'etcd-fsync', title: 'etcd WAL fsync duration', atLeast: 10, format: milliseconds },
   {
     id: 'etcd-leader-changes',
-    title: 'etcd, leader changes',
+    title: 'etcd leader changes',
     atLeast: 3,
     isCounter: true,
     format: (value) => (value % 1 === 0 ? String(value) : ''),
   },
-  { id: 'etcd-db-size', title: 'etcd, size of the database', atLeast: 1024 ** 2, format: bytes, steps: POWERS },
+  { id: 'etcd-db-size', title: 'etcd database size', atLeast: 1024 ** 2, format: bytes, steps: POWERS },
 ];
 
 export function CurvesSection({ points, activity }: Pick<Live, 'points' | 'activity'>) {
@@ -77,7 +77,7 @@ function Legend({ curves, format }: { readonly curves: Curves } & Pick<Drawn, 'f
           <svg class={`key k${index % 7}`} width="18" height="8" aria-hidden="true">
             <path d="M0 4h18" />
           </svg>
-          <span dir="auto">{name}</span> <b>{value === null ? 'no answer' : format(value)}</b>
+          <span dir="auto">{name}</span> <b>{value === null ? 'no response' : format(value)}</b>
         </li>
       ))}
     </ul>

@@ -27,8 +27,8 @@ export interface Plane {
 const DOWN: Readonly<Record<MachineRow['state'], string | undefined>> = {
   running: undefined,
   stopped: 'switched off',
-  absent: 'not made yet',
-  unreachable: 'does not answer',
+  absent: 'not created yet',
+  unreachable: 'unreachable',
 };
 
 /** Undefined while it runs. */

@@ -33,23 +33,23 @@ function words({ quorum, endpoint, machines }: Picture['status']): Omit<HealthVe
     return {
       tone: 'bad',
       headline: 'Quorum lost',
-      detail: `${have} Writes are refused; what runs on the workers goes on.`,
+      detail: `${have} Writes are refused; pods on the workers keep running.`,
     };
   }
   if (!endpoint.ready) {
     const why = endpoint.detail === undefined ? '' : ` (${endpoint.detail})`;
     return {
       tone: 'bad',
-      headline: 'The API does not answer',
-      detail: `${endpoint.url} does not answer${why}. etcd has its quorum: ${have}`,
+      headline: 'The API is unreachable',
+      detail: `${endpoint.url} is unreachable${why}. etcd has its quorum: ${have}`,
     };
   }
-  const whole = survives === designed ? '' : ` With all of them up it survives ${designed}.`;
+  const whole = survives === designed ? '' : ` With all voters up, the cluster survives ${designed}.`;
   if (survives > 0) {
     return { tone: 'good', headline: `Survives ${count(survives, 'more failure')}`, detail: `${have}${whole}` };
   }
   const toCome = yetToJoin(voters, machines);
-  const why = whole || (toCome === undefined ? ' Three voters survive one.' : ` ${toCome}.`);
+  const why = whole || (toCome === undefined ? ' Three voters survive one failure.' : ` ${toCome}.`);
   return { tone: 'warning', headline: 'Survives no failure', detail: `${have} The next failure stops writes.${why}` };
 }
 

@@ -21,7 +21,7 @@ function Certificates({ status: { certificates, failedRenewals } }: { readonly s
   return (
     <div>
       <dt>Certificates</dt>
-      <dd class="value">{first === undefined ? 'none can be read' : `${count(first.daysLeft, 'day')} left`}</dd>
+      <dd class="value">{first === undefined ? 'unreadable' : `${count(first.daysLeft, 'day')} left`}</dd>
       {first !== undefined && (
         <dd>
           The first to expire is <code>{first.path}</code> on {first.machine}.
@@ -45,12 +45,12 @@ function Backups({ backups: { isKnown, lastSuccess, failures, running, schedule,
       </dd>
       <dd>
         {lastSuccess !== undefined && `${bytes(lastSuccess.sizeBytes)} by ${lastSuccess.machine}. `}
-        Made at <code>{schedule}</code> UTC, kept in {places.join(' and ')}.
-        {running.length > 0 && ` ${running.join(', ')}: making one now.`}
+        Scheduled at <code>{schedule}</code> UTC, kept in {places.join(' and ')}.
+        {running.length > 0 && ` ${running.join(', ')}: backup in progress.`}
       </dd>
       {failures.map(({ machine, error }) => (
         <dd key={machine} class="bad">
-          The last attempt of {machine} failed: {error}
+          The last attempt on {machine} failed: {error}
         </dd>
       ))}
     </div>
@@ -66,7 +66,7 @@ function Rehearsal({ backups: { isKnown, rehearsal } }: Pick<Status, 'backups'>)
   if (rehearsal === undefined) {
     return (
       <div>
-        <dt>Restore rehearsed</dt>
+        <dt>Last restore rehearsal</dt>
         <dd class="value">{nothingWord(isKnown, 'never')}</dd>
         <dd>
           <code>quorate etcd snapshot rehearse latest</code> shows whether the newest backup can be restored.
@@ -77,14 +77,14 @@ function Rehearsal({ backups: { isKnown, rehearsal } }: Pick<Status, 'backups'>)
   const { outcome, ageMs, restoreMs, archive, error } = rehearsal;
   return (
     <div>
-      <dt>Restore rehearsed</dt>
+      <dt>Last restore rehearsal</dt>
       <dd class="value">{age(ageMs)} ago</dd>
       {outcome === 'ok' ? (
         <dd>
           {archive} was restored{restoreMs !== undefined && ` in ${formatDuration(restoreMs)}`}.
         </dd>
       ) : (
-        <dd class="bad">It failed: {error ?? 'it did not say why'}</dd>
+        <dd class="bad">The rehearsal failed: {error ?? 'no reason was recorded'}</dd>
       )}
     </div>
   );

@@ -17,7 +17,7 @@ export function BlockedConnections() {
           <h2 id="blocked">Blocked connections, last 10 minutes</h2>
           <Problems connections={data} error={error} />
           {data.blocked.length === 0 ? (
-            <p class="note">{data.isReady ? 'None.' : 'Asking the nodes…'}</p>
+            <p class="note">{data.isReady ? 'None.' : 'Querying the nodes…'}</p>
           ) : (
             <ul class="blocked">
               {data.blocked.map((row) => (
@@ -84,7 +84,7 @@ function Minutes({ perMinute }: Pick<Blocked, 'perMinute'>) {
   const most = Math.max(1, ...perMinute);
   return (
     <svg class="minutes" width={perMinute.length * (WIDTH + 2)} height={HEIGHT} aria-hidden="true">
-      <title>{`Packets a minute: ${perMinute.join(', ')}`}</title>
+      <title>{`Packets per minute: ${perMinute.join(', ')}`}</title>
       {perMinute.map((packets, index) => {
         const height = packets === 0 ? 1 : Math.max(3, (packets / most) * HEIGHT);
         return (

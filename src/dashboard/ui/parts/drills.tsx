@@ -112,9 +112,9 @@ export function StartDrill({ entry: { name, title, radius }, cluster, close }: S
     <dialog ref={dialog} onClose={close} aria-labelledby="drill-title">
       <form onSubmit={start}>
         <h3 id="drill-title">{title}</h3>
-        <p>Hits {radius.targets.join('; ')}.</p>
+        <p>Targets: {radius.targets.join('; ')}.</p>
         <p>{leftWords(radius)}</p>
-        <p>It passes if:</p>
+        <p>The drill passes if:</p>
         <ul>
           {radius.clients.map((text) => (
             <li key={text}>{text}</li>
@@ -150,9 +150,9 @@ export function StartDrill({ entry: { name, title, radius }, cluster, close }: S
 }
 
 function leftWords({ toleranceLeft }: DrillEntry['radius']): string {
-  if (toleranceLeft < 0) return 'Meanwhile the quorum is lost.';
-  if (toleranceLeft === 0) return 'Meanwhile the cluster survives no failure.';
-  return `Meanwhile the cluster survives ${count(toleranceLeft, 'more failure')}.`;
+  if (toleranceLeft < 0) return 'During the drill, etcd loses its quorum.';
+  if (toleranceLeft === 0) return 'During the drill, the cluster survives no failure.';
+  return `During the drill, the cluster survives ${count(toleranceLeft, 'more failure')}.`;
 }
 
 /** Returns why it was not started. */
@@ -165,6 +165,6 @@ async function post(request: DrillRequest): Promise<string | undefined> {
     });
     return answer.ok ? undefined : await refusal(answer);
   } catch {
-    return 'the dashboard does not answer';
+    return 'the dashboard is unreachable';
   }
 }

@@ -37,7 +37,7 @@ function Run({ run }: { readonly run: RunSummary }) {
         <summary>
           <b>{verb}</b>
           <OutcomeWord outcome={outcome} />
-          <span class="fact">{`${steps} steps, ${formatDuration(durationMs)}`}</span>
+          <span class="fact">{`${steps === 0 ? '' : `${steps} ${steps === 1 ? 'step' : 'steps'}, `}${formatDuration(durationMs)}`}</span>
           <Moment ms={startedMs} />
         </summary>
         {isOpen && <Phases id={id} version={`${outcome} ${steps}`} />}

@@ -19,7 +19,7 @@ export function Diagram({ picture, width }: { readonly picture: Picture; readonl
   return (
     <svg class="diagram" width={width} height={scene.height} role="img" aria-labelledby="diagram-title diagram-desc">
       <title id="diagram-title">Topology of {picture.status.cluster}</title>
-      <desc id="diagram-desc">The table below has the same as text.</desc>
+      <desc id="diagram-desc">The table below has the same information as text.</desc>
       <Clients width={width} />
       <Balancers placed={scene.balancers} picture={picture} />
       <Rows rows={scene.controlPlanes} />
@@ -46,7 +46,7 @@ function Balancers({ placed, picture }: { readonly placed: PlacedBalancers; read
   const { x, y, width, height, places } = placed;
   const address = endpoint.url.replace('https://', '');
   const kind = places.length === 0 ? 'Load balancer outside the cluster' : 'Load balancer';
-  const word = endpoint.ready ? 'answers' : 'does not answer';
+  const word = endpoint.ready ? 'reachable' : 'unreachable';
   const wordRoom = wordWidth(word);
   return (
     <g class={endpoint.ready ? 'balancers' : 'balancers down'}>

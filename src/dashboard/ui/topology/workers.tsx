@@ -69,7 +69,7 @@ function Filter({ text, setText, state, setState }: FilterProps) {
   return (
     <search class="filter">
       <fieldset>
-        <legend class="sr">Show workers that are</legend>
+        <legend class="sr">Filter workers by state</legend>
         {FILTERS.map(([value, label]) => (
           <button key={value} type="button" aria-pressed={state === value} onClick={() => setState(value)}>
             {label}

@@ -46,7 +46,7 @@ function Page({ report }: { readonly report: DrillReport }) {
   return (
     <div id="app">
       <a class="skip" href="#results">
-        To the results
+        Skip to the results
       </a>
       <header class="top">
         <p class="cluster">
@@ -96,7 +96,7 @@ function Figures({ report }: { readonly report: DrillReport }) {
     <section>
       <dl class="figures">
         <Figure name="Scenarios passed" value={`${pass} of ${pass + fail + unknown}`}>
-          {skipped} skipped; each profile counts
+          {skipped} skipped; counted once per profile
         </Figure>
         <Figure name="Acknowledged writes lost" value={thousands(lost)} isBad={lost > 0}>
           of {thousands(acknowledged)}, in {count(runs.length, 'repetition')}
@@ -149,7 +149,7 @@ function Results({ groups }: { readonly groups: ReturnType<typeof groupScenarios
         <h2>Scenarios</h2>
         <search class="filter" hidden>
           <fieldset>
-            <legend class="sr">Show scenarios that</legend>
+            <legend class="sr">Filter scenarios by verdict</legend>
             {FILTERS.map(([value, label]) => (
               <button key={value} type="button" data-filter={value}>
                 {label}
@@ -162,7 +162,7 @@ function Results({ groups }: { readonly groups: ReturnType<typeof groupScenarios
       </div>
       <Table
         title="Scenarios"
-        columns={['Verdict', 'Scenario', 'Profile', '#Repetitions', '#Worst outage', 'What did not hold']}
+        columns={['Verdict', 'Scenario', 'Profile', '#Repetitions', '#Worst outage', 'Unmet expectations']}
       >
         {groups.flatMap((group, index) =>
           group.reports.map((report) => (

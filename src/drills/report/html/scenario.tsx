@@ -191,8 +191,8 @@ function Repetitions({ report: { spreads, runs, profile } }: { readonly report: 
   const columns = ['#No.', 'Verdict', '#Worst outage', ...titles, 'Did not pass', '#Seed', '#Took', '#Probes', 'Run'];
   return (
     <details>
-      <summary>All repetitions in numbers</summary>
-      <p class="note">Probes: their share of a core, and how late their timers were at worst.</p>
+      <summary>Measurements of all repetitions</summary>
+      <p class="note">Probes: CPU usage as a share of one core, and the worst timer lag.</p>
       <Table title={`Repetitions, ${profile}`} columns={columns}>
         {runs.map((run) => (
           <tr key={`${run.run} ${run.repetition}`}>
@@ -231,7 +231,7 @@ function SeriesTable({ run: { series, repetition } }: { readonly run: DrillRunRe
   const columns = ['Series', '#Operations', '#Failed', '#p50', '#p99', '#Outages', '#Longest', 'Most frequent errors'];
   return (
     <details>
-      <summary>Every series of repetition {repetition} in numbers</summary>
+      <summary>Measurements of each series in repetition {repetition}</summary>
       <Table title={`Series of repetition ${repetition}`} columns={columns}>
         {series.map(({ name, title, operations, failed, p50Ms, p99Ms, outages, outageMs }) => {
           const [worst] = [...outages].sort((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs));

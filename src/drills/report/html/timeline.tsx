@@ -22,7 +22,7 @@ export function Timeline({ run, title }: { readonly run: DrillRunReport; readonl
   return (
     <figure>
       <figcaption>
-        {title}: <span class="note">{`number ${repetition}, ${verdict}, seed ${seed}, ${moment(startedAt)}`}</span>
+        {title}: <span class="note">{`repetition ${repetition}, ${verdict}, seed ${seed}, ${moment(startedAt)}`}</span>
       </figcaption>
       {error !== undefined && <p class="bad">{error}</p>}
       <div class="timeline" data-zero={axis.zeroMs} data-end={axis.endMs}>
@@ -40,7 +40,7 @@ export function Timeline({ run, title }: { readonly run: DrillRunReport; readonl
         {series.map((one) => (
           <SeriesRow key={one.name} series={one} axis={axis} />
         ))}
-        {moved.length > 0 && <h4>What moved</h4>}
+        {moved.length > 0 && <h4>State changes</h4>}
         {moved.map((track) => (
           <TrackRow key={track.title} track={track} axis={axis} machines={machines} />
         ))}
@@ -207,13 +207,13 @@ export function Legend() {
   );
   return (
     <section>
-      <h2>How to read the pictures</h2>
+      <h2>How to read the timelines</h2>
       <ul class="legend">
         <li>{band('ok', 'M0 7h40')} every request succeeded</li>
         <li>{band('fail', 'M0 7h40')} at least one failed</li>
         <li>{band('info', 'M0 1.5h40m-40 11h40')} unclear: it may have taken effect</li>
         <li>
-          <i class="key out" /> an outage: from the last success to the first of three in a row
+          <i class="key out" /> an outage: from the last success to the first of three consecutive successes
         </li>
         <li>
           <i class="key fault" /> a fault; pale while it is injected or healed

@@ -41,7 +41,7 @@ case $1 in
     command -v prepare >/dev/null || exit 0
     ;;
   heal) mkdir -p "$FAULT_DIR" ;;
-  *) [ -e "$FAULT_DIR/heal.sh" ] || { echo "it has been healed already" >&2; exit 1; } ;;
+  *) [ -e "$FAULT_DIR/heal.sh" ] || { echo "the fault is already healed" >&2; exit 1; } ;;
 esac
 # The function may call `exit`, and what it starts in the background must not inherit the lock.
 (set -eu; "$1") 9>&-

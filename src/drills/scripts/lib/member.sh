@@ -9,7 +9,7 @@ stop_member() {
     [ "$quiet" -lt 10 ] || return 0
     sleep 0.1
   done
-  echo "etcd does not end" >&2
+  echo "etcd did not stop" >&2
   return 1
 }
 

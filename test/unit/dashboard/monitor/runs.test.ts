@@ -41,7 +41,7 @@ it('tells what a run does while its journal grows, whoever runs it, and nothing 
     targets: ['cp2'],
   };
   const whole = line('drill.fault', { ...fault, phase: 'injected' });
-  await eventually(() => expect(texts()).toEqual(['quorate drill run has begun']), POLL_MS);
+  await eventually(() => expect(texts()).toEqual(['quorate drill run started']), POLL_MS);
   appendFileSync(path, whole.slice(0, 30));
   appendFileSync(path, whole.slice(30) + line('run.finished', { outcome: 'ok', durationMs: 2_000 }));
   await eventually(() => expect(texts()).toHaveLength(3), POLL_MS);

@@ -21,12 +21,14 @@ describe('the verdict', () => {
   it('is bad when nobody answers at the endpoint, whatever etcd says', () => {
     const observed = { ...healthy.observed, endpoint: { ready: false, detail: 'connection refused' } };
     const { tone, headline, detail } = verdictOf(pictureOf({ ...healthy, observed }));
-    expect([tone, headline]).toEqual(['bad', 'The API does not answer']);
+    expect([tone, headline]).toEqual(['bad', 'The API is unreachable']);
     expect(detail).toContain('connection refused');
   });
 
   it('says what all voters together would survive, where some are down', () => {
-    expect(verdictOf(pictureOf(switchedOff(healthy, 'cp2'))).detail).toContain('With all of them up it survives 1.');
+    expect(verdictOf(pictureOf(switchedOff(healthy, 'cp2'))).detail).toContain(
+      'With all voters up, the cluster survives 1.',
+    );
     expect(verdictOf(pictureOf(healthy)).detail).toBe('3 of 3 etcd voters up, 2 needed.');
   });
 

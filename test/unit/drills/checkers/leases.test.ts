@@ -34,7 +34,7 @@ describe('a lease has not', () => {
     [
       'when another one takes it too early',
       [...renewed, cp2(18_000)],
-      'cp2 acquired kube-scheduler 1000 ms before the lease of cp1 was over (seen at 18.020 s)',
+      'cp2 acquired kube-scheduler 1000 ms before the lease of cp1 expired (seen at 18.020 s)',
     ],
     [
       'when transitions stay',

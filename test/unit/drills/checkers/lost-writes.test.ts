@@ -14,7 +14,7 @@ describe('acknowledged writes', () => {
     ).toEqual({
       check: 'lost-writes',
       verdict: 'pass',
-      detail: '2 acknowledged writes, none lost; of 2 uncertain ones, 1 are there',
+      detail: '2 acknowledged writes, none lost; of 2 uncertain writes, 1 took effect',
       counts: { acknowledged: 2, lost: 0, uncertain: 2, recovered: 1, phantoms: 0 },
     });
   });
@@ -23,7 +23,7 @@ describe('acknowledged writes', () => {
     const lost = [add(0, 1, 'a', { process: 1 }), add(2, 3, 'b', { process: 1 })];
     expect(check(...lost, add(4, 5, 'c'), final(20, ['c']))).toMatchObject({
       verdict: 'fail',
-      detail: '2 writes of 3 acknowledged ones lost, the first one "a", acknowledged at 0.001 s',
+      detail: '2 writes of 3 acknowledged writes lost, starting with "a", acknowledged at 0.001 s',
       counts: { acknowledged: 3, lost: 2 },
       anomaly: {
         t: 1,
@@ -39,9 +39,9 @@ describe('acknowledged writes', () => {
   it.each<[string, readonly HistoryRecord[], string]>([
     ['no client added it', [add(0, 1, 'a'), final(20, ['a', 'x'])], '"x" is in set, but no client added it'],
     [
-      'adding it had certainly failed',
+      'the request to add it definitely failed',
       [add(0, 1, 'a'), add(2, 3, 'x', { type: 'fail' }), final(20, ['a', 'x'])],
-      '"x" is in set, but adding it had certainly failed',
+      '"x" is in set, but the request to add it definitely failed',
     ],
   ])('are not invented: an element is there though %s', (_name, records, detail) => {
     expect(check(...records)).toMatchObject({ verdict: 'fail', detail, counts: { phantoms: 1, lost: 0 } });

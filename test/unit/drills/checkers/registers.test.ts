@@ -66,7 +66,7 @@ describe('a register is not', () => {
       /before it was written at 0\.002 s/,
     ],
     ['when a value is read that no client wrote', [write(0, 1, 'a'), read(2, 3, 'x')], /which no client wrote/],
-    ['when a write is read that had certainly failed', [write(0, 1, 'a', failed), read(2, 3, 'a')], /certainly failed/],
+    ['when a write is read that had certainly failed', [write(0, 1, 'a', failed), read(2, 3, 'a')], /definitely failed/],
     [
       'when a write that nobody can tell of is seen and then not any more',
       [write(0, 1, 'a', info), read(2, 3, 'a'), read(4, 5, null)],

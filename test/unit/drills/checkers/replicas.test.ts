@@ -26,8 +26,8 @@ describe('members of etcd', () => {
   it('cannot be compared behind different compactions, nor when nobody was asked', () => {
     expect(check(replica('cp1'), replica('cp2', { hash: '8', compactRevision: '60' }))).toMatchObject({
       verdict: 'unknown',
-      detail: 'cp2 was compacted at another revision than cp1',
+      detail: 'cp2 and cp1 were compacted at different revisions',
     });
-    expect(check()).toMatchObject({ verdict: 'unknown', detail: 'no etcd member was asked' });
+    expect(check()).toMatchObject({ verdict: 'unknown', detail: 'no etcd member was queried' });
   });
 });

@@ -26,7 +26,7 @@ describe('a target that was chosen by a role', () => {
   ])('had it, or nobody can tell what the drill shows: %s', (_name, target, words) => {
     expect(check(target, ...roles, hit('cp2'))).toMatchObject([{ verdict: 'pass', counts: { targets: 1 } }]);
     expect(check(target, ...roles, hit('cp1'))).toMatchObject([
-      { verdict: 'unknown', detail: `cp1 was hit as ${words}, but cp2 had that role at 1.000 s` },
+      { verdict: 'unknown', detail: `cp1 was targeted as ${words}, but cp2 had that role at 1.000 s` },
     ]);
   });
 

@@ -111,12 +111,12 @@ describe('a watch is not', () => {
     [
       'when a value is not what was written',
       [...three, watch(10, 'listed', 10), put(11, 11, 'v12')],
-      'stream delivered "v12" of r with revision 11 at 0.011 s, which is that of "v11" of r',
+      'stream delivered "v12" of r with revision 11 at 0.011 s, but that revision belongs to "v11" of r',
     ],
     [
       'when the event of a write has no value',
       [...three, watch(10, 'listed', 10), watch(11, 'put', 11, 'r')],
-      'stream delivered nothing of r with revision 11 at 0.011 s, which is that of "v11" of r',
+      'stream delivered nothing of r with revision 11 at 0.011 s, but that revision belongs to "v11" of r',
     ],
     [
       'when a value was never written',
@@ -134,7 +134,7 @@ describe('a watch is not', () => {
 
   it('when it is open and delivers no more, long before probing ends', () => {
     const records = [...three, watch(10, 'listed', 10), put(11, 11), mark(6_000, 'probing-ended')];
-    expect(check(...records).anomaly?.text).toContain('is open and delivers nothing after revision 11');
+    expect(check(...records).anomaly?.text).toContain('is open and delivered nothing after revision 11');
   });
 
   it('when it ended and was never opened again, though writes were acknowledged', () => {
@@ -147,7 +147,7 @@ describe('a watch is not', () => {
     ];
     expect(check(...records)).toMatchObject({
       verdict: 'fail',
-      detail: expect.stringContaining('stream has not been open since 0.011 s and delivers nothing after revision 11'),
+      detail: expect.stringContaining('stream has not been open since 0.011 s and delivered nothing after revision 11'),
     });
   });
 

@@ -68,7 +68,7 @@ describe('the host that the drill is run from', () => {
     const fleet = { ...tools.fleet, ...(provider === undefined ? {} : { provider }) };
     return faultNamed(fault).whyNot?.(silentContext(), { ...tools, fleet }, spec.machines.slice(0, 1), options);
   };
-  const isOwn = (fate: string) => `cp1: it is the host that this drill is run from, and would be ${fate}`;
+  const isOwn = (fate: string) => `cp1: this host runs the drill, and would be ${fate}`;
 
   it('is not restarted, frozen or cut off', async () => {
     expect(await whyNot('power-off')).toBe(isOwn('restarted'));

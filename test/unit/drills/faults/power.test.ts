@@ -32,7 +32,7 @@ it('a power cut is not imitated where Cilium would go on serving pods', async ()
       {},
     );
   };
-  expect(await whyNot(true, 'w1')).toMatch(/^w1: Cilium serves its pods past the firewall rules/);
+  expect(await whyNot(true, 'w1')).toMatch(/^w1: Cilium serves its pods despite the firewall rules/);
   expect(await whyNot(true, 'cp1')).toBeUndefined();
   expect(await whyNot(false, 'w1')).toBeUndefined();
 });

@@ -138,12 +138,12 @@ sleep() { :; }
     );
     try {
       expect(powerOff.title(['cp1'], {}, here.tools.fleet)).toBe(
-        'cp1 loses its power (silent, then restarted by force)',
+        'cp1 loses its power (simulated: packets dropped, then a forced reboot)',
       );
       await powerOff.prepare?.(silentContext(), here.tools, active());
       await powerOff.inject(silentContext(), here.tools, active());
       here.did();
-      expect(() => here.watchdog('r-1')).toThrow('it does not restart');
+      expect(() => here.watchdog('r-1')).toThrow('the machine did not restart');
       expect(here.did()).toEqual(['reboot --force --force --no-sync']);
     } finally {
       here.remove();

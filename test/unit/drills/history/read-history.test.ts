@@ -62,7 +62,7 @@ describe('a history', () => {
     ['has a time that is no number', text(header(), mark('now' as unknown as number, 'steady'))],
     ['has a write without a key', text(header(), op(0, 1, { name: 'write', value: 'a' }))],
     ['has a write without a value', text(header(), op(0, 1, { name: 'write', key: 'r' }))],
-    ['has an answered read without a value', text(header(), op(0, 1, { name: 'read', key: 'r' }))],
+    ['has a successful read without a value', text(header(), op(0, 1, { name: 'read', key: 'r' }))],
     ['has a lease that is none', text(header(), state(1, 'lease', 'kube-scheduler', '{"holder":"cp1"}'))],
   ])('that %s is refused', (_name, bad) => {
     expect(() => parseHistory(bad)).toThrow(invalid);

@@ -62,7 +62,7 @@ describe('a report', () => {
       'still running: 1 of 10 repetitions',
     ]);
     expect(assemble({ manifest: running, runs }).incomplete).toEqual([
-      'ended early: the operator was killed; 1 of 10 repetitions',
+      'ended early: quorate was killed; 1 of 10 repetitions',
     ]);
     const stopped = manifest({ outcome: 'stopped', reason: 'cp2 is gone', scenarios: [stored(A), stored(B, 'why')] });
     expect(assemble({ manifest: stopped, runs: [] }, { manifest: manifest({ id: 'r2' }), runs }).incomplete).toEqual([
@@ -78,7 +78,7 @@ describe('a report', () => {
     });
     expect(report.scenarios.map(({ scenario, verdict, skipped }) => [scenario, verdict, skipped])).toEqual([
       ['b', 'skipped', 'needs 2 zones'],
-      ['a', 'skipped', 'the run ended before its turn'],
+      ['a', 'skipped', 'the run ended before this scenario started'],
     ]);
     expect(report.verdict).toBe('unknown');
   });

@@ -227,7 +227,7 @@ describe('all repetitions of a scenario', () => {
     const merged = report.checks.find(({ check }) => check === 'lost-writes');
     expect(report.verdict).toBe('fail');
     expect(merged).toMatchObject({ verdict: 'fail', anomaly: second?.anomaly });
-    expect(merged?.detail).toBe(`1 of 2 repetitions, the first of them: ${second?.detail}`);
+    expect(merged?.detail).toBe(`1 of 2 repetitions; the first: ${second?.detail}`);
     expect(merged?.counts.acknowledged).toBe((first?.counts.acknowledged ?? 0) + (second?.counts.acknowledged ?? 0));
     expect(merged?.counts.lost).toBeGreaterThan(0);
     expect(report.checks.map(({ check }) => check)).toEqual(base.checks.map(({ check }) => check));

@@ -41,8 +41,8 @@ describe('the choice of scenarios', () => {
 
   it.each([
     [{ names: ['etcd-leader-kil'] }, 'DRILL_NOT_FOUND', 'did you mean etcd-leader-kill?'],
-    [{ families: ['databases'] }, 'DRILL_NOT_FOUND', 'there are: api-server, disk, etcd'],
-    [{ suites: ['nightly'] }, 'DRILL_NOT_FOUND', 'there are: ci'],
+    [{ families: ['databases'] }, 'DRILL_NOT_FOUND', 'valid values: api-server, disk, etcd'],
+    [{ suites: ['nightly'] }, 'DRILL_NOT_FOUND', 'valid values: ci'],
     [{ all: true, exclude: ['disk-ful'] }, 'DRILL_NOT_FOUND', 'did you mean disk-full?'],
     [{}, 'USAGE', expect.stringContaining('quorate drill list')],
     [{ names: ['disk-full'], exclude: ['disk-full'] }, 'USAGE', expect.stringContaining('quorate drill list')],
@@ -69,17 +69,17 @@ describe('the choice of scenarios', () => {
     const { host, port, authority, url } = named.endpoint;
     const withoutVip = makeSpec({ overrides: { endpoint: { host, port, authority, url } } });
     const external = makeSpec({ overrides: { loadBalancer: { type: 'external' } } });
-    const none = 'needs a virtual IP that machines of the cluster hold, and it has none';
+    const none = 'needs a virtual IP on cluster machines, the cluster has none';
     expect([lack({ vip: true }, withoutVip), lack({ vip: true }, external)]).toEqual([none, none]);
     expect([lack({ vip: 'control-plane' }, named), lack({ vip: true }, makeSpec({ loadBalancers: 2 }))]).toEqual([
       undefined,
       undefined,
     ]);
     expect(lack({ vip: 'control-plane' }, makeSpec({ loadBalancers: 2 }))).toBe(
-      'needs the virtual IP on control planes, and separate load balancers hold it',
+      'needs the virtual IP on control planes, but separate load balancers hold it',
     );
     expect(lack({ vip: true }, makeSpec({ controlPlanes: 1 }))).toBe(
-      'needs 2 machines that may hold the virtual IP, the cluster has 1',
+      'needs 2 machines that can hold the virtual IP, the cluster has 1',
     );
     const nginx = makeSpec({ overrides: { loadBalancer: { type: 'nginx' } } });
     expect(lack({ balancer: 'haproxy' }, nginx)).toBe('needs HAProxy, the cluster has NGINX');
@@ -171,7 +171,7 @@ describe('the blast radius', () => {
     expect([together.voters, together.targets, together.beyond]).toEqual([
       2,
       ['2 of cp1, cp2, cp3'],
-      '3 voters, quorum 2, tolerates 1 failure, and this may take 2',
+      '3 voters, quorum 2, tolerates 1 failure, and this scenario may take down 2',
     ]);
     const inTurn = radiusOf([fault(ONE), fault(ONE, { atMs: 40_000 })]);
     expect([inTurn.voters, inTurn.beyond]).toEqual([1, undefined]);
@@ -197,7 +197,7 @@ describe('the blast radius', () => {
     const majority = radiusOf([fault({ pick: 'majority', of: 'etcd' })]);
     expect([majority.toleranceLeft, majority.beyond]).toEqual([
       -1,
-      '3 voters, quorum 2, tolerates 1 failure, and this may take 2',
+      '3 voters, quorum 2, tolerates 1 failure, and this scenario may take down 2',
     ]);
     const single = makeSpec({ controlPlanes: 1, workers: 1 });
     expect(radiusOf([fault(ONE)], single).beyond).toBe('the cluster has a single control plane');
@@ -209,7 +209,7 @@ describe('the blast radius', () => {
       '2 voters, quorum 2, tolerates 0 failures',
     );
     expect(scenarioRadius(makeSpec(), makeScenario({ name: 's', beyondTolerance: true })).beyond).toBe(
-      'it takes more than any cluster tolerates',
+      'this scenario causes more failures than any cluster tolerates',
     );
   });
 
@@ -224,7 +224,7 @@ describe('the blast radius', () => {
     expect(radiusOf([lose], zoned(['a', 'a', 'b']))).toMatchObject({
       voters: 2,
       targets: ['1 zone of cp1, cp2, cp3'],
-      beyond: expect.stringContaining('may take 2'),
+      beyond: expect.stringContaining('may take down 2'),
     });
   });
 
@@ -264,7 +264,9 @@ describe('--target', () => {
   });
 
   it('says what to name instead, and which of several scenarios it fits', () => {
-    expect(() => check(ONE, 'w1')).toThrow(expect.objectContaining({ hint: 'name one of those: --target cp1' }));
+    expect(() => check(ONE, 'w1')).toThrow(
+      expect.objectContaining({ hint: 'choose one of these machines: --target cp1' }),
+    );
     const several = [
       makeScenario({ name: 'leader', faults: [fault({ pick: 'leader', of: 'etcd' })] }),
       makeScenario({ name: 'any', faults: [fault(ONE)] }),
@@ -272,7 +274,7 @@ describe('--target', () => {
     ];
     expect(() => checkNamedTarget(several, makeSpec(), 'cp1')).toThrow(
       expect.objectContaining({
-        message: '--target: leader does not hit one machine of your choice',
+        message: '--target: leader does not let you choose the target machine',
         hint: 'of these, --target cp1 fits: any, follower; run the others without it',
       }),
     );

@@ -64,7 +64,7 @@ it('the usual cluster on this host runs all but what needs clocks, a third worke
   const others = ['workers-majority-power-off', 'clock-forward', 'clock-back', 'clock-drift'];
   const ofCilium = ['cilium-agent-kill', 'cilium-agent-policy', 'cilium-operator-pause'];
   expect(skippedOn(MAIN).sort()).toEqual([...others, ...ofCilium].sort());
-  expect(lackOn(MAIN, 'cilium-agent-kill')).toBe('needs cilium as the pod network, and it has flannel');
+  expect(lackOn(MAIN, 'cilium-agent-kill')).toBe('needs cilium as the pod network, the cluster has flannel');
   expect(skippedOn({ ...MAIN, networking: { ...MAIN.networking, cni: 'cilium' } })).toEqual(others);
 });
 
@@ -73,7 +73,7 @@ it('etcd on machines of its own is drilled as well, and not where it has to fail
   expect(skippedOn(EXTERNAL).filter((name) => etcd.includes(name))).toEqual([]);
   expect(lackOn(EXTERNAL, 'control-plane-follower-power-off')).toBeUndefined();
   expect(lackOn(EXTERNAL, 'control-planes-two-power-off')).toBe(
-    'has to cost etcd its quorum, but takes only 0 of 3 voters here',
+    'must break the etcd quorum, but takes down only 0 of 3 voters here',
   );
   for (const { name, prepare } of SCENARIOS)
     if (prepare === 'gather-roles') expect(lackOn(EXTERNAL, name), name).toContain('needs etcd on control planes');
@@ -81,7 +81,7 @@ it('etcd on machines of its own is drilled as well, and not where it has to fail
 
 it('two of five zones are no loss of the quorum, and three of five control planes are', () => {
   expect(lackOn(FIVE_ZONES, 'zones-two-power-off')).toBe(
-    'has to cost etcd its quorum, but takes only 2 of 5 voters here',
+    'must break the etcd quorum, but takes down only 2 of 5 voters here',
   );
   expect(lackOn(FIVE_ZONES, 'control-planes-two-power-off')).toBeUndefined();
   const taken = (name: string) => votersLost(FIVE_ZONES, scenarioNamed(SCENARIOS, name));
@@ -96,6 +96,6 @@ it('a zone that may have every API server is beyond what the cluster tolerates',
     ),
   };
   const beyond = (spec: ClusterSpec) => scenarioRadius(spec, scenarioNamed(SCENARIOS, 'zone-power-off')).beyond;
-  expect(beyond(inOneZone)).toBe('it may take every control plane');
+  expect(beyond(inOneZone)).toBe('this scenario may take down every control plane');
   expect(beyond(FIVE_ZONES)).toBeUndefined();
 });

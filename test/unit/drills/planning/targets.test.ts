@@ -79,7 +79,7 @@ describe('targets', () => {
     expect(choose({ pick: 'follower', of: 'etcd' }, 1, { named: ['cp3'] })).toEqual(['cp3']);
     const refused = (target: Target, name: string) => () => choose(target, 1, { named: [name] });
     expect(refused({ pick: 'follower', of: 'etcd' }, 'cp2')).toThrow('an etcd follower: cp2 leads now');
-    expect(refused({ pick: 'vip-backup' }, 'cp1')).toThrow('a machine that can take the virtual IP: cp1 has it now');
+    expect(refused({ pick: 'vip-backup' }, 'cp1')).toThrow('a machine that can take the virtual IP: cp1 holds the virtual IP now');
   });
 
   it('says so when nobody is what it is looking for', () => {

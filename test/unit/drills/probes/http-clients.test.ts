@@ -103,7 +103,7 @@ describe.each([
 
   it('a certificate for another address: it certainly did not happen', async () => {
     const client = clientOf(await serve((socket) => socket.write(answer(200)), '127.0.0.2'), make);
-    expect(await outcome(WRITE, client)).toEqual({ type: 'fail', error: `the certificate is not for ${HOST}` });
+    expect(await outcome(WRITE, client)).toEqual({ type: 'fail', error: `the certificate is not valid for ${HOST}` });
   });
 
   it('a certificate of another authority: it certainly did not happen', async () => {

@@ -19,6 +19,6 @@ it('a process that cannot be started is an error of the drill, and is not waited
   unborn.emit('error', new Error('spawn node EAGAIN'));
   await expect(starting).rejects.toMatchObject({
     code: 'COMMAND_FAILED',
-    message: 'the process of the probes: spawn node EAGAIN',
+    message: 'the probe process failed: spawn node EAGAIN',
   });
 });

@@ -40,7 +40,7 @@ describe('a report on a terminal', () => {
       }));
       return renderDrillReport({ ...report, scenarios }, PLAIN_THEME);
     };
-    expect(withIdle(0.03)).toContain('the host of the probes had 3 % of its processor time left');
+    expect(withIdle(0.03)).toContain('the probe host had only 3 % idle CPU');
     expect(withIdle(0.4)).toBe(renderDrillReport(greenReport(), PLAIN_THEME));
   });
 

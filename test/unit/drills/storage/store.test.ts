@@ -82,8 +82,8 @@ describe('the store of drills', () => {
     await create('demo', minute(2));
     await expect(findRun('2026')).rejects.toMatchObject({
       code: 'DRILL_RUN_NOT_FOUND',
-      message: expect.stringContaining('beginning of 2 runs'),
-      hint: 'write more of its id, or latest',
+      message: expect.stringContaining('matches 2 runs'),
+      hint: 'give a longer prefix of the run id, or use latest',
     });
     await expect(findRun('../demo')).rejects.toMatchObject({
       code: 'DRILL_RUN_NOT_FOUND',
