@@ -1,4 +1,4 @@
-// The catalogue as one cluster can run it: `quorate drill list` and `quorate drill show`.
+// The scenario catalogue for one cluster: `quorate drill list` and `quorate drill show`.
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import type { Context } from '../core/context.ts';
@@ -10,7 +10,7 @@ import type { Scenario } from './scenarios/scenario.ts';
 import { openFaultJournal } from './storage/fault-journal.ts';
 
 export interface CatalogueOptions extends DriverOptions, PartsOptions, Pick<ScenarioChoice, 'families' | 'suites'> {
-  /** Also asks the machines what they lack, such as a kernel module. They have to run. */
+  /** Also checks the machines for prerequisites, such as a kernel module. The machines must be running. */
   readonly probe?: boolean;
 }
 
@@ -67,7 +67,7 @@ export interface ScenarioDetails {
   readonly skipped?: string;
 }
 
-/** By the cluster file alone. Throws DRILL_NOT_FOUND. */
+/** Uses only the cluster file. Throws DRILL_NOT_FOUND. */
 export function showScenario(spec: ClusterSpec, name: string, options: PartsOptions = {}): ScenarioDetails {
   const scenario = scenarioNamed(partsOf(options).scenarios, name);
   const skipped = lackOf(scenario, spec);

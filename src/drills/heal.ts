@@ -1,4 +1,4 @@
-// `quorate drill heal`, and what else cleans up after drills.
+// `quorate drill heal` and other cleanup after drills.
 import { changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
 import { refuseForeign } from '../change/engine/guard.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
@@ -40,7 +40,7 @@ export async function healDrills(ctx: Context, spec: ClusterSpec, options: HealO
   const store = openFaultJournal(spec.name);
   return changeCluster(ctx, spec, { verb: 'drill heal' }, async (change) => {
     const fleet = openFleet(ctx, spec, options);
-    // The API may be what has to be healed.
+    // The API itself may be down because of a fault.
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
     refuseForeign(spec, observed);
     return change.alone({ fleet, observed }, async (alone) => {
@@ -60,7 +60,7 @@ function warnOf(ctx: Context, failures: readonly unknown[]): void {
   for (const failure of failures) ctx.emit('warning', { text: `faults not healed: ${messageOf(failure)}` });
 }
 
-/** For a cluster that answers. */
+/** Requires a reachable cluster. */
 const CLEAN_UP_MS = 60_000;
 
 /**

@@ -1,4 +1,4 @@
-// What drills are made of. Tests replace some of it.
+// The injectable dependencies of drills. Tests replace some of them.
 import { observeWithRetries } from '../change/open-cluster.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';

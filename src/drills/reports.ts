@@ -38,7 +38,7 @@ export interface StoredOptions extends PartsOptions {
 
 export interface DrillCheck {
   readonly report: DrillReport;
-  /** The verdict when the run ended; absent if it was killed before. */
+  /** The verdict when the run ended; absent if the run was killed. */
   readonly former?: DrillReport['verdict'];
 }
 
@@ -75,7 +75,7 @@ async function judgeAgain(run: StoredRun, parts: DrillParts): Promise<JudgedRun>
   return { manifest, runs: await judgeAll(run, parts, isUnderWay), isUnderWay };
 }
 
-/** Files that the user wants a report in. */
+/** Output files for a report. */
 export interface ReportFiles {
   readonly html?: string;
   readonly junit?: string;

@@ -1,4 +1,4 @@
-// `quorate drill run`, from top to bottom: choose scenarios, refuse, ask; then run, judge and store each repetition.
+// `quorate drill run`: select scenarios, validate, confirm; then run, judge and store each repetition.
 import { randomInt } from 'node:crypto';
 import { cpus, release, totalmem, type } from 'node:os';
 import { join } from 'node:path';
@@ -45,19 +45,19 @@ export interface DrillOptions extends DriverOptions, ToolboxOptions, PartsOption
   readonly repeat?: number;
   /** Default: random. The same seed makes the same choices. */
   readonly seed?: number;
-  /** The machine to hit, for scenarios that leave the choice. */
+  /** The target machine, for scenarios that allow a choice. */
   readonly target?: string;
-  /** Also runs what takes more than the cluster tolerates. */
+  /** Also runs scenarios that cause more failures than the cluster tolerates. */
   readonly beyondTolerance?: boolean;
   /** Faults last at least this long, milliseconds. */
   readonly holdMs?: number;
-  /** Probes ask less often in every scenario. */
+  /** Lowers the probe rate in every scenario. */
   readonly lightProbes?: boolean;
   /** false: stop after the first repetition that does not pass. */
   readonly keepGoing?: boolean;
-  /** Gets what the drills may take away, before anything is broken. Throws to decline. */
+  /** Called with the blast radius before any fault is injected. Throws to decline. */
   readonly confirm: (radius: BlastRadius, seed: number) => Promise<void>;
-  /** Gets each repetition once it is judged. */
+  /** Called with each repetition once it is judged. */
   readonly onRun?: (run: DrillRunReport) => void;
   /** How long to wait for a healthy cluster after a repetition that failed, milliseconds. */
   readonly healthDeadlineMs?: number;
@@ -66,7 +66,7 @@ export interface DrillOptions extends DriverOptions, ToolboxOptions, PartsOption
 export interface DrillResult {
   readonly report: DrillReport;
   readonly directory: string;
-  /** Why not everything ran. */
+  /** Why the run stopped early. */
   readonly stopped?: string;
 }
 
@@ -94,7 +94,7 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
   }));
   if (target !== undefined) checkNamedTarget(chosen, spec, target);
   const sorted = sortByFile(spec, chosen, options);
-  // Without notes of the lock: a machine without power does not renew it, as intended.
+  // Suppresses notes about the lock: a powered-off machine is expected not to renew it.
   const quiet: Context = { ...ctx, emit: (code, data) => (code === 'note' ? undefined : ctx.emit(code, data)) };
   return changeCluster(quiet, spec, { verb: 'drill run' }, async (change) => {
     const store = openFaultJournal(spec.name);
@@ -118,7 +118,7 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
   });
 }
 
-/** Clients over SSH would lose their connection with the machine that carries it, and not with the API. */
+/** Probes tunnelled over SSH would measure the loss of the SSH host, not of the API. */
 function isNoClient({ name }: ClusterSpec): QuorateError {
   return new QuorateError('DRILL_IMPOSSIBLE', `this host reaches the API of ${name} only over SSH`, {
     hint: "run drills on a host in the cluster's network, such as its jump host: drills need a direct connection to the API",
@@ -132,7 +132,7 @@ interface Sorted {
   readonly skipped: readonly { readonly scenario: Scenario; readonly reason: string }[];
 }
 
-/** By the cluster file alone. Throws DRILL_BEYOND_TOLERANCE for a scenario that was asked for by name. */
+/** Uses only the cluster file. Throws DRILL_BEYOND_TOLERANCE for a scenario that was selected by name. */
 function sortByFile(spec: ClusterSpec, chosen: readonly Scenario[], options: DrillOptions): Sorted {
   const sorted = chosen.map((scenario) => {
     const { name } = scenario;
@@ -149,7 +149,7 @@ function sortByFile(spec: ClusterSpec, chosen: readonly Scenario[], options: Dri
   };
 }
 
-/** By what the machines lack. Throws DRILL_IMPOSSIBLE if nothing is left to run. */
+/** Skips scenarios whose prerequisites the machines lack. Throws DRILL_IMPOSSIBLE if nothing is left to run. */
 async function sortByMachines(
   ctx: Context,
   { tools, parts, options }: Pick<Drill, 'tools' | 'parts' | 'options'>,
@@ -184,7 +184,7 @@ function refuseUnhealthy(spec: ClusterSpec, observed: Observed): void {
   const lines = conditions.map(({ title, detail }) => `${title}: ${detail}`);
   throw new QuorateError('DRILL_NOT_STEADY', [`cluster ${spec.name} is not healthy:`, ...lines].join('\n'), {
     data: { conditions },
-    // If all machines are off, `quorate health` would say no more.
+    // If all machines are off, `quorate health` would add nothing.
     ...(poweredOffText(Object.values(observed.machines)) === undefined ? {} : { hint: 'run: quorate up' }),
   });
 }
@@ -236,7 +236,7 @@ async function runRepetitions(ctx: Context, drill: Drill): Promise<DrillResult> 
 interface Done {
   readonly run: StoredRun;
   readonly report: DrillRunReport;
-  /** Why no other repetition may follow. */
+  /** Why the run must stop after this repetition. */
   readonly stopped: string | undefined;
 }
 
@@ -250,7 +250,7 @@ async function runOne(
   const start = Date.now();
   const history = historyName(scenario.name, repetition);
   const begun: StoredRepetition = { repetition, seed, history };
-  // Stored first, so that the history is found even if the operator is killed.
+  // Stored first, so that the history is found even if quorate is killed.
   const stored = await saveRepetition(run, scenario.name, begun);
   const repeated = {
     ...{ scenario, repetition, seed, run: run.manifest.id, historyPath: join(run.directory, history) },
@@ -276,7 +276,7 @@ async function runOne(
   return { run: await saveRepetition(stored, scenario.name, ended), report, stopped };
 }
 
-/** After a wait that was in vain, milliseconds. */
+/** Timeout after an earlier wait has already timed out, milliseconds. */
 const LAST_LOOK_MS = 30_000;
 
 /** Heals, and waits for a healthy cluster. Returns what is still wrong. */

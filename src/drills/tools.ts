@@ -6,7 +6,7 @@ export interface DrillTools extends Toolbox {
   readonly store: FaultJournal;
 }
 
-/** Without those that cluster.yaml no longer has. */
+/** Omits machines that are no longer in cluster.yaml. */
 export function machinesNamed({ fleet }: Toolbox, names: readonly string[]): readonly MachineSpec[] {
   return fleet.machines.filter(({ name }) => names.includes(name));
 }

@@ -1,4 +1,4 @@
-// Looks at the cluster of a lab, and says which goals are reached.
+// Inspects the cluster of a lab and reports which goals are reached.
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';

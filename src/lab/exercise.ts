@@ -14,7 +14,7 @@ export interface Scene {
   readonly notes: Notes;
 }
 
-/** For changes of the machines. */
+/** What an exercise needs to change the machines. */
 export interface Workshop {
   readonly ctx: Context;
   readonly fleet: Fleet;
@@ -25,16 +25,16 @@ export interface Inspection extends Scene, Workshop {
   readonly observed: Observed;
 }
 
-/** A goal is about the cluster, never about the way to it. */
+/** A goal checks the state of the cluster, never how it was reached. */
 export interface Goal {
   readonly id: string;
   readonly title: string;
-  /** It breaks something for a moment, so all goals before it have to be reached. */
+  /** The check briefly breaks something, so all earlier goals must be reached first. */
   readonly isTrial?: true;
   readonly check: (inspection: Inspection) => ConditionResult | Promise<ConditionResult>;
 }
 
-/** A part of the solution, in the order of typing. */
+/** One step of the solution, in the order in which it is typed. */
 export interface SolutionStep {
   /** What the commands do. */
   readonly does: string;

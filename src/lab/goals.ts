@@ -19,17 +19,17 @@ export async function checkGoals(goals: readonly Goal[], inspection: Inspection)
   for (const { id, title, isTrial, check } of goals) {
     const isOpen = isTrial !== true || checked.every(({ state }) => state === 'ok');
     const result = isOpen ? await check(inspection) : skipped('tested once all goals above are reached');
-    // After --timeout, nothing answers.
+    // After --timeout, every request fails.
     throwIfAborted(inspection.ctx);
     checked.push({ id, title, ...result });
   }
   return checked;
 }
 
-/** What a control plane of three needs. */
+/** The conditions that three healthy control planes meet. */
 const WHOLE = ['etcd-members', 'api-servers', 'endpoint', 'nodes'] as const;
 
-/** Conditions of `quorate health`. Others are about parts that only quorate installs. */
+/** Conditions of `quorate health`, without those about components that only quorate installs. */
 export const WHOLE_CONDITIONS: readonly Condition[] = HEALTH_CONDITIONS.filter(({ id }) =>
   (WHOLE as readonly string[]).includes(id),
 );
@@ -44,7 +44,7 @@ export const WHOLE_CLUSTER: readonly Goal[] = WHOLE_CONDITIONS.map(({ id, title,
 /** A ConfigMap in the namespace default. Its UID shows that the cluster still has its data. */
 export const ORDERS = 'orders';
 
-/** A new cluster, or a new object with the same content, does not reach it. */
+/** A new cluster, or a new object with the same content, does not meet this goal. */
 export const ordersKept: Goal = {
   id: 'data',
   title: `the ConfigMap ${ORDERS} is the original object`,

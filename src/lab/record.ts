@@ -29,7 +29,7 @@ export interface Lab extends Scene {
 
 const recordPath = (exercise: Exercise) => join(clusterDir(clusterOf(exercise)), 'lab.json');
 
-/** Throws FOREIGN_MACHINE if the user has a cluster of this name that is no lab. */
+/** Throws FOREIGN_MACHINE if the user has a cluster of this name that is not a lab. */
 export async function findLab(exercise: Exercise): Promise<Lab | undefined> {
   const cluster = await readClusterRecord(clusterOf(exercise));
   if (cluster === undefined) return undefined;
@@ -42,7 +42,7 @@ export async function findLab(exercise: Exercise): Promise<Lab | undefined> {
   });
 }
 
-/** All that have machines on this host, in the order of the exercises. Ignores clusters that are no labs. */
+/** All labs with machines on this host, in exercise order. Ignores other clusters. */
 export async function labsOnHost(): Promise<readonly Lab[]> {
   const found = await Promise.all(EXERCISES.map((exercise) => findLab(exercise).catch(() => undefined)));
   return found.filter((lab) => lab !== undefined);
@@ -71,7 +71,7 @@ export async function chooseLab(exercise: Exercise | undefined): Promise<Lab> {
   });
 }
 
-/** The same for commands that need a complete lab. Throws MACHINE_FAILED for one whose start was interrupted. */
+/** Like chooseLab, but throws MACHINE_FAILED if the start of the lab was interrupted. */
 export async function chooseReadyLab(exercise: Exercise | undefined): Promise<Lab> {
   const lab = await chooseLab(exercise);
   if (lab.record.isReady) return lab;

@@ -34,7 +34,7 @@ export function phasesOf(exercise: Exercise): readonly Phase[] {
   return [...PREPARED_MACHINES, ...(exercise.begins === 'cluster' ? [kubeadmCluster()] : []), taskOf(exercise)];
 }
 
-/** Progress and journal must not tell what was broken. */
+/** Progress and journal must not reveal what was broken. */
 function taskOf({ setUp }: Exercise): Phase {
   return {
     id: 'lab-task',

@@ -1,4 +1,4 @@
-// Trials: a part fails on purpose while a client writes through the load balancer.
+// Trials: a component fails on purpose while a client writes through the load balancer.
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { type ConditionResult, describeConditions, evaluate, failed, ok } from '../cluster/health/condition.ts';
 import { applyObject } from '../cluster/kube/client.ts';
@@ -19,7 +19,7 @@ import type { Goal, Inspection, Workshop } from './exercise.ts';
 import { WHOLE_CONDITIONS } from './goals.ts';
 import { balancerOf } from './scene.ts';
 
-/** Something that fails for a while. Both functions can run again. */
+/** A temporary failure. Both functions are idempotent. */
 export interface Outage {
   /** `cp1 has no power`. */
   readonly title: string;
@@ -29,7 +29,7 @@ export interface Outage {
 
 /** The cluster has to recover without help. A busy host takes many times longer than an idle one. */
 const DEADLINE_MS = 90_000;
-/** More than any load balancer sends past a dead server by chance: of three servers, in 1 of 100 cases. */
+/** Enough requests that a load balancer misses a dead server (of three) by chance in only 1 of 100 cases. */
 const IN_A_ROW = 12;
 /** For ending an outage after Ctrl-C. */
 const END_DEADLINE_MS = 120_000;
@@ -52,7 +52,7 @@ export async function outlast(
   };
   try {
     await outage.begin(ctx);
-    // Not earlier: a program that has failed may have renewed its lease just before.
+    // Not earlier: a component that has failed may have renewed its lease just before.
     const sinceMs = Date.now();
     await waitFor(ctx, options, async () => {
       const result = await write(sinceMs);
@@ -70,7 +70,7 @@ export async function outlast(
   }
 }
 
-/** One outage after the other, until the first that clients notice. The cluster recovers after each. */
+/** Runs the outages in turn, and stops at the first that clients notice. The cluster recovers after each. */
 async function outlastAll(inspection: Inspection, outages: readonly Outage[]): Promise<ConditionResult> {
   const { ctx, fleet } = inspection;
   // The machine that has the file may be the one that fails.
@@ -84,7 +84,7 @@ async function outlastAll(inspection: Inspection, outages: readonly Outage[]): P
   return outages.length === 1 ? last : ok(`${outages.length} tests passed; last test: ${last.detail}`);
 }
 
-/** Over a new connection, so that no answer comes from an old one. New pods have to be scheduled, too. */
+/** Uses a new connection, so that no response comes from an old one. New pods must be scheduled, too. */
 async function writeAnew({ ctx, fleet }: Workshop, kubeconfig: string, sinceMs: number): Promise<ProbeResult> {
   const kube = await connectTo(ctx, fleet, kubeconfig, fleet.spec.endpoint);
   const metadata = { namespace: 'default', name: 'lab-client' };
@@ -94,7 +94,7 @@ async function writeAnew({ ctx, fleet }: Workshop, kubeconfig: string, sinceMs: 
   return idle.length === 0 || `no ${idle.join(' and no ')} is active`;
 }
 
-/** Waits until the control plane has all of its parts. Throws WAIT_TIMED_OUT with those that are missing. */
+/** Waits for all control plane components. Throws WAIT_TIMED_OUT with the missing components. */
 export async function awaitWhole({ ctx, fleet }: Workshop): Promise<void> {
   const options = { condition: 'the control plane is complete', deadlineMs: WHOLE_DEADLINE_MS, intervalMs: 2_000 };
   await waitFor(ctx, options, async () => {

@@ -1,4 +1,4 @@
-// Makes the picture that people see.
+// Composes the picture that the dashboard shows.
 
 import { situationsOf } from '../../cluster/health/situations.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';

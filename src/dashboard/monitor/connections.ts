@@ -10,23 +10,23 @@ import type { Fleet } from '../../machines/fleet.ts';
 
 /** GET /api/connections; null where none are recorded. */
 export interface Connections {
-  /** False until the first answers are there. */
+  /** False until the first responses have arrived. */
   readonly isReady: boolean;
   /** Why nothing can be read. */
   readonly problem?: string;
   readonly blocked: readonly Blocked[];
-  /** How many more there are. */
+  /** How many more connections are not listed. */
   readonly others: number;
   readonly silent: readonly UnreachableNode[];
 }
 
 export interface ConnectionWatch {
-  /** Reads on for half a minute. */
+  /** Also keeps the reader running for another 30 s. */
   look(): Connections;
   close(): void;
 }
 
-/** Pages ask every five seconds. */
+/** Pages poll every five seconds. */
 const IDLE_MS = 30_000;
 const POLICIES_MS = 30_000;
 /** Agents answer within a second or two. */
@@ -73,7 +73,7 @@ class Reading {
   #controller = new AbortController();
   #startMs = Date.now();
 
-  /** `problem`: of the attempt before this one, until this one has succeeded. */
+  /** `problem`: the error of the previous attempt, shown until this attempt succeeds. */
   constructor(ctx: Context, hubble: Hubble, problem: string | undefined) {
     this.problem = problem;
     const own = { ...ctx, signal: AbortSignal.any([ctx.signal, this.#controller.signal]) };
@@ -84,7 +84,7 @@ class Reading {
         (policies) => {
           this.#policies = policies;
         },
-        // The earlier ones are better than none.
+        // Keep the earlier data: stale is better than none.
         () => {},
       );
     };

@@ -1,4 +1,4 @@
-// Brings a whole look at the cluster up to date with later, cheaper looks.
+// Updates a full inspection of the cluster with later, cheaper probes.
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedEtcd, ObservedMember } from '../../cluster/etcd/types.ts';
 import type { Observed, ObservedMachine } from '../../cluster/observe/observed.ts';
@@ -13,11 +13,11 @@ const FORGET_KUBE_MS = 10_000;
 /** An election takes a second or two. After this long without a leader the quorum counts as lost. Milliseconds. */
 const ELECTION_MS = 5_000;
 
-/** The cheap looks. For absent parts the whole look counts. */
+/** Results of the cheap probes. Where one is absent, the full inspection applies. */
 export interface InspectionRequests {
   /** Milliseconds since the epoch. */
   readonly nowMs: number;
-  /** As the driver reports it; empty for machines of others. */
+  /** As the driver reports it; empty for machines that quorate did not create. */
   readonly power: Readonly<Record<string, PowerState>>;
   readonly machines: Readonly<Record<string, MachineSample | 'silent'>>;
   readonly api: ApiSample;
@@ -51,7 +51,7 @@ function machineNow(machine: ObservedMachine, looks: InspectionRequests): Observ
   if (power !== undefined && power !== 'running') return { name, state: power };
   if (looks.machines[name] === 'silent') return { name, state: 'unreachable' };
   const sample = sampleOf(looks, name);
-  // Its facts come with the next whole look.
+  // The machine's facts come with the next full inspection.
   if (facts === undefined) return power === 'running' || sample !== undefined ? { name, state: 'running' } : machine;
   return sample?.backends === undefined ? machine : { ...machine, facts: { ...facts, backends: sample.backends } };
 }
@@ -110,7 +110,7 @@ interface Seen {
 }
 
 interface Leader {
-  /** `0`: there is none. */
+  /** `0`: there is no leader. */
   readonly id: string;
   /** The former leader, while members elect a new one. */
   readonly isElecting: boolean;

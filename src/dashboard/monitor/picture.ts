@@ -7,12 +7,12 @@ import type { StatusReport } from '../../cluster/status.ts';
 /** The cluster as last seen. Times are milliseconds since the epoch. */
 export interface Picture {
   readonly takenAtMs: number;
-  /** When `status.quorum.survives` last changed; absent when it has not changed since the watcher began. */
+  /** When `status.quorum.survives` last changed; absent if it has not changed since the watcher started. */
   readonly survivesSinceMs?: number;
   readonly status: StatusReport;
   /** Load balancers; empty with an external one. */
   readonly balancers: readonly string[];
-  /** Problems and their fixes, the gravest first. */
+  /** Problems and their fixes, the most severe first. */
   readonly situations: readonly Situation[];
   /** Absent without monitoring, or when Prometheus does not answer. */
   readonly alerts?: readonly Alert[];
@@ -29,11 +29,9 @@ export interface Alert {
   readonly runbookUrl?: string;
 }
 
-/** Curves that are drawn. Each has a value for every machine that it is about, or one for the whole cluster. */
+/** The charted series. Each has one value per machine, or one for the whole cluster. */
 export type SeriesId =
-  /**
-   * Time of the last WAL syncs of a member: mean since the sample before, ms (etcd_disk_wal_fsync_duration_seconds).
-   */
+  /** A member's mean WAL fsync time since the previous sample, ms (etcd_disk_wal_fsync_duration_seconds). */
   | 'etcd-fsync'
   /** Leader changes that a member has seen since it started (etcd_server_leader_changes_seen_total). */
   | 'etcd-leader-changes'
@@ -42,14 +40,14 @@ export type SeriesId =
   /** A linearizable read through the endpoint as this host sees it, ms; null: no answer. */
   | 'api-latency';
 
-/** One point: when, and values by machine (or by `endpoint`). null: it did not answer. */
+/** One point: when, and values by machine (or by `endpoint`). null: no response. */
 export interface Point {
   readonly t: number;
   readonly series: SeriesId;
   readonly values: Readonly<Record<string, number | null>>;
 }
 
-/** A step of a drill or another run, as it happens; text is that of the terminal. */
+/** A live step of a drill or another run, with the same text as on the terminal. */
 export interface Activity {
   readonly t: number;
   readonly run: string;
@@ -59,10 +57,7 @@ export interface Activity {
   readonly fault?: 'injected' | 'healed';
 }
 
-/**
- * What travels over the event stream: a whole picture whenever anything in it has changed, points as they are taken,
- * activity as it happens.
- */
+/** An event on the stream: the whole picture after any change, new points, or new activity. */
 export type Update =
   | { readonly type: 'picture'; readonly data: Picture }
   | { readonly type: 'points'; readonly data: readonly Point[] }

@@ -11,15 +11,15 @@ export interface Recording {
   readonly activity?: readonly Activity[];
 }
 
-/** A source that does what it is told. */
+/** A source that its caller controls. */
 export interface Replay extends PictureSource {
-  /** Shows the next picture; after the last one the first. */
+  /** Shows the next picture, and wraps around after the last. */
   next(): void;
-  /** Tells anything else: points, activity, runs, or a picture that was not recorded. */
+  /** Emits any other update: points, activity, runs, or a picture that was not recorded. */
   tell(update: Update): void;
 }
 
-/** A source of recorded states, which stands still until it is told to go on. */
+/** A source of recorded states that advances only on request. */
 export function replay({ pictures, points = [], activity = [] }: Recording): Replay {
   const { subscribe, tell } = makeListeners();
   let [current] = pictures;

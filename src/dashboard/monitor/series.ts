@@ -8,30 +8,27 @@ export const SERIES_MS = 15 * 60_000;
 /** Adds points and drops those that are too old. */
 export function appendPoints(series: readonly Point[], points: readonly Point[], nowMs: number): readonly Point[] {
   const oldest = nowMs - SERIES_MS;
-  // They are in order: mostly nothing or one round is dropped.
+  // Points are in order, so usually at most one round is dropped.
   const from = series.findIndex(({ t }) => t >= oldest);
   return [...(from < 0 ? [] : series.slice(from)), ...points];
 }
 
-/**
- * What one round of looks was: the samples of the machines that carry members, and the last read through the
- * endpoint.
- */
+/** One round of probes: the samples of the etcd machines, and the last read through the endpoint. */
 export interface Round {
   readonly t: number;
-  /** By machine; undefined: it does not answer, or has no member that does. */
+  /** By machine; undefined if the machine or its member does not respond. */
   readonly members: Readonly<Record<string, MemberSample | undefined>>;
   /** Milliseconds; null: no answer. */
   readonly latencyMs: number | null;
 }
 
-/** The member in a sample, where it is one that answers. */
+/** The member in a sample, if the member responded. */
 export function memberIn(sample: MachineSample | 'silent' | undefined): MemberSample | undefined {
   const member = sample === 'silent' ? undefined : sample?.member;
   return member === 'down' ? undefined : member;
 }
 
-/** The points of a round; the one before it is needed for what is a mean over the time between. */
+/** The points of a round. Means are computed against the previous round. */
 export function pointsOf(round: Round, before: Round | undefined): readonly Point[] {
   const values = (series: SeriesId, read: (member: MemberSample, name: string) => number | undefined): Point => ({
     t: round.t,

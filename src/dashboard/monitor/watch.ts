@@ -1,5 +1,5 @@
-// Keeps a picture of a cluster fresh at little cost: a whole look once a minute and after each change, and cheap
-// looks in between (docs/guides/dashboard.md has the costs). Parts that are down never throw.
+// Keeps a picture of a cluster fresh at little cost: a full inspection each minute and after each change, and cheap
+// probes in between (docs/guides/dashboard.md has the costs). Components that are down never throw.
 
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -16,18 +16,18 @@ import { followRuns, type RunFollower } from './runs/follow.ts';
 import { appendPoints, memberIn, pointsOf, type Round } from './series.ts';
 import { makeListeners, type PictureSource } from './source.ts';
 
-/** How often machines are asked for a sign of life, milliseconds. The rest is counted in these beats. */
+/** Heartbeat interval for machines, milliseconds. The other intervals are counted in heartbeats. */
 const BEAT_MS = 1_000;
 const SAMPLE_BEATS = 2;
 const NODES_BEATS = 6;
 const ALERTS_BEATS = 5;
 /** How often numbers are sent while nothing else changes. */
 const REFRESH_BEATS = 5;
-/** Answers within this time make one picture. */
+/** Responses within this time are batched into one picture. */
 const SOON_MS = 100;
-/** A whole look costs each machine some 100 ms of processor time, and the API 25 requests. Milliseconds. */
+/** A full inspection costs each machine about 100 ms of CPU time, and the API 25 requests. Milliseconds. */
 const WHOLE_MS = 60_000;
-/** The same after a change. */
+/** The interval between full inspections after a change. */
 const WHOLE_AFTER_CHANGE_MS = 10_000;
 
 /** Runs until it is closed or its context aborts. */
@@ -35,7 +35,7 @@ export interface Watch extends PictureSource {
   close(): void;
 }
 
-/** Throws only ABORTED. */
+/** Throws only ABORTED: components that are down are reported in the picture. */
 export async function watchCluster(ctx: Context, fleet: Fleet): Promise<Watch> {
   const controller = new AbortController();
   // Commands that run every second are not worth an event.
@@ -73,7 +73,7 @@ class Watcher {
   #beat = 0;
   #timer: NodeJS.Timeout | undefined;
   #showing: NodeJS.Timeout | undefined;
-  /** Something has changed since the last whole look. */
+  /** Something has changed since the last full inspection. */
   #isStale = false;
 
   constructor(ctx: Context, fleet: Fleet, whole: Observed) {
@@ -119,7 +119,7 @@ class Watcher {
     return { ...looks, leaderSeenMs: this.#leaderSeenMs };
   }
 
-  /** Tells listeners when something has changed, or always with `isRefresh`. */
+  /** Notifies listeners when something has changed, or always with `isRefresh`. */
   #show(isRefresh = false): void {
     if (this.#ctx.signal.aborted) return;
     const { spec } = this.#fleet;
@@ -164,12 +164,12 @@ class Watcher {
       this.#whole = { ...(etcd === undefined ? {} : { etcd }), ...seen };
       if (this.#api.look().endpoint?.ready !== true) await this.#api.renew();
     } catch {
-      // The next look tries again.
+      // The next inspection tries again.
     } finally {
       this.#isLooking = false;
       this.#wholeAtMs = Date.now();
     }
-    // Its own findings are no reason to look again.
+    // Changes that the inspection itself found do not trigger another inspection.
     const isStale = this.#isStale;
     this.#show();
     this.#isStale = isStale;

@@ -15,7 +15,7 @@ export function makeKeys(): AccessKeys {
   return { token: secret(), session: secret() };
 }
 
-/** Takes the same time wherever they differ. */
+/** Constant-time comparison. */
 export function isSame(given: string, expected: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(given), digest(expected));
@@ -51,7 +51,7 @@ export function signedIn({ token, session }: AccessKeys, instance: string): Midd
       return c.redirect('/', 303);
     }
     if (isSame(getCookie(c, cookieName(instance)) ?? '', session)) return next();
-    // After a link on another site, browsers withhold a strict cookie once. Our own page then asks again.
+    // After a link on another site, browsers withhold a strict cookie once. Our own page then reloads.
     if (c.req.path === '/' && c.req.header('sec-fetch-site') === 'cross-site')
       return c.html('<!doctype html><title>quorate</title><p>One moment.', 200, { refresh: '0; url=/' });
     return c.text('Not signed in. Open the address that quorate dashboard printed, with its token.\n', 401);

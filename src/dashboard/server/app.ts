@@ -1,4 +1,4 @@
-// The routes of the dashboard. All are read-only but one, which starts drills if that is allowed.
+// The dashboard's routes. All are read-only except the route that starts drills, if that is allowed.
 import { type Context, Hono } from 'hono';
 import { compress } from 'hono/compress';
 import type { StatusCode } from 'hono/utils/http-status';
@@ -14,7 +14,7 @@ export interface DashboardParts {
   readonly cluster: string;
   readonly source: PictureSource;
   readonly records: Records;
-  /** Absent for clusters that record none. */
+  /** Absent for clusters that record no connections. */
   readonly connections?: Pick<ConnectionWatch, 'look'>;
   readonly assets: ReadonlyMap<string, Asset>;
   readonly keys: AccessKeys;
@@ -79,7 +79,7 @@ function sendAsset(c: Context, asset: Asset | undefined): Response | Promise<Res
   return c.body(asset.bodies[coding], 200, { ...headers, ...encoded, 'content-type': asset.type });
 }
 
-/** All others are 500. */
+/** All other error codes map to 500. */
 const STATUS: Readonly<Record<string, StatusCode>> = {
   USAGE: 400,
   CONFIRMATION_NEEDED: 400,
@@ -93,7 +93,7 @@ const STATUS: Readonly<Record<string, StatusCode>> = {
   LOCKED: 409,
 };
 
-/** As `-o json`. */
+/** Same format as `-o json`. */
 function sendError(c: Context, thrown: unknown): Response {
   const { code, message, hint, family } = toQuorateError(thrown);
   c.status(STATUS[code] ?? 500);

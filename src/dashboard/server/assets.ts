@@ -36,12 +36,12 @@ async function pack(type: string, content: Uint8Array): Promise<Asset> {
   return { type, etag, bodies: { br: own(br), gzip: own(zipped), identity: own(content) } };
 }
 
-/** A response takes only an array with its own memory. */
+/** A response accepts only an array with its own buffer. */
 function own(content: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(content);
 }
 
-/** The smallest one that `Accept-Encoding` allows. */
+/** The smallest encoding that `Accept-Encoding` allows. */
 export function codingFor(accepted: string): 'br' | 'gzip' | 'identity' {
   const codings = accepted.split(',').map((coding) => coding.trim());
   const takes = (name: string) => codings.some((coding) => coding === name || coding.startsWith(`${name};`));

@@ -4,7 +4,7 @@ import { streamSSE } from 'hono/streaming';
 import type { Activity, Picture, Point, Update } from '../monitor/picture.ts';
 import type { PictureSource } from '../monitor/source.ts';
 
-/** After this silence a comment is sent, which shows both sides whether the connection still works. */
+/** After this idle time a keep-alive comment is sent, so that both sides notice a dead connection. */
 const HEARTBEAT_MS = 10_000;
 
 /**
@@ -35,11 +35,11 @@ export function streamUpdates(c: Context, source: PictureSource): Response {
   });
 }
 
-/** Beyond these the oldest are dropped. */
+/** Queue limit: the oldest entries are dropped. */
 const MAX_POINTS = 4_000;
 const MAX_ACTIVITIES = 500;
 
-/** Updates that one browser has not been sent yet. A slow one gets only the newest picture. */
+/** Updates that one browser has not been sent yet. A slow browser gets only the newest picture. */
 export class Outbox {
   #picture: Picture | undefined;
   #points: readonly Point[] = [];
@@ -55,7 +55,7 @@ export class Outbox {
     this.#wake();
   }
 
-  /** At most one picture is among them. */
+  /** The pending updates include at most one picture. */
   take(): readonly Update[] {
     const updates: Update[] = [
       ...(this.#picture === undefined ? [] : [{ type: 'picture', data: this.#picture } as const]),

@@ -94,8 +94,8 @@ export const LOOPBACK = '127.0.0.1';
 const EVERYWHERE = ['0.0.0.0', '::'];
 
 /**
- * The dashboard speaks plain HTTP, so other hosts may reach it only if that is wanted, and never if it can start
- * drills: its token could be read on the way. Throws DASHBOARD_EXPOSED, and USAGE for a host name.
+ * The dashboard uses plain HTTP, so other hosts may reach it only if that is wanted, and never if it can start
+ * drills: its token could be intercepted. Throws DASHBOARD_EXPOSED, and USAGE for a host name.
  */
 export function refuseReachable(
   { address = LOOPBACK, mayBeReached = false }: ListenOptions,
@@ -114,7 +114,7 @@ export function refuseReachable(
   if (!mayBeReached) throw new QuorateError('DASHBOARD_EXPOSED', why);
 }
 
-/** The hosts of its URLs: one, or all of this host. */
+/** The hosts for the dashboard's URLs: the bind address, or all addresses of this host. */
 export function openableHosts(address: string): readonly [string, ...string[]] {
   const inUrl = (host: string) => (isIP(host) === 6 ? `[${host}]` : host);
   const [first = LOOPBACK, ...others] = EVERYWHERE.includes(address) ? ownAddresses(isIP(address)) : [address];

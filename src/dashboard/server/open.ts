@@ -24,12 +24,12 @@ export interface DashboardOptions {
 export interface OpenDashboard {
   /** With the token. */
   readonly urls: readonly string[];
-  /** On this host. Failures are warnings. */
+  /** Opens a browser on this host. Failures are warnings. */
   openBrowser(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Throws what `watch` and startDashboard throw. */
+/** Throws the errors of `watch` and startDashboard. */
 export async function openDashboard(
   ctx: Context,
   spec: ClusterSpec,

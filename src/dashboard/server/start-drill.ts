@@ -9,11 +9,11 @@ import { sleep } from '../../core/wait.ts';
 import { showScenario } from '../../drills/catalogue.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
-/** A drill that fails, does so before this time. */
+/** A drill that cannot start fails within this time. */
 const BEGIN_MS = 15_000;
 const PAUSE_MS = 200;
 
-/** One at a time. */
+/** Allows one drill at a time. */
 export function drillStarter(spec: ClusterSpec, argv: DrillCommand): (scenario: string) => Promise<void> {
   let running: Detached | undefined;
   return async (scenario) => {
@@ -53,7 +53,7 @@ async function waitForRun(spec: ClusterSpec): Promise<undefined> {
     await sleep(PAUSE_MS, { signal: new AbortController().signal });
 }
 
-/** The error that `-o json` printed. A failed drill is none. */
+/** The error that `-o json` printed. A failed drill is not an error. */
 function errorIn(stdout: string, exitCode: number): QuorateError | undefined {
   if (exitCode === 0) return undefined;
   try {

@@ -10,7 +10,7 @@ import { useLive } from './parts/hooks.ts';
 import { Runs } from './parts/runs.tsx';
 import { Topology } from './topology/section.tsx';
 
-/** In the order in which people ask: does it hold, what is where, can it be restored, what was done. */
+/** Sections by importance: fault tolerance, topology, backups, past runs. */
 export function App() {
   const live = useLive();
   const { picture, link, points, activity, runs } = live;

@@ -5,7 +5,7 @@ import type { Point, Update } from '../monitor/picture.ts';
 import { type LinkState, type Live, NOTHING, withUpdate } from './model/live.ts';
 
 const RETRY_MS = 2000;
-/** Updates come every few seconds. After this silence the connection may be dead. */
+/** Updates come every few seconds. After this long without an update, the connection may be dead. */
 const SILENT_MS = 30_000;
 
 /** Throws an Error with the server's message. */
@@ -27,7 +27,7 @@ export async function refusal(answer: Response): Promise<string> {
 
 /**
  * Calls `onChange` at most once a frame. Reconnects until the server no longer knows this page's session. Returns a
- * function that ends it.
+ * function that disconnects.
  */
 export function connect(onChange: (live: Live) => void): () => void {
   let live = NOTHING;

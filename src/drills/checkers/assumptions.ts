@@ -56,7 +56,7 @@ function checkProcesses({ operations }: History): CheckResult {
   return judge('processes', detail, problems, { processes: former.size });
 }
 
-/** No register gets a value twice, the one at the beginning included. So a read names its write. */
+/** No register gets the same value twice, including its initial value, so each read identifies its write. */
 function checkValues({ header, operations }: History): CheckResult {
   const pairOf = (key: string, value: string) => JSON.stringify([key, value]);
   const writers = new Map(
@@ -83,7 +83,7 @@ function checkValues({ header, operations }: History): CheckResult {
 /** Timers may be later than this in half of all seconds: garbage collection and the kernel cause some. */
 const MAX_LAG_MS = 10;
 const MAX_LATE_SHARE = 0.5;
-/** The time-out of a client: a timer that is later hides any outage. Shorter ones matter in expectations.ts. */
+/** A client's timeout: a longer timer lag hides any outage. expectations.ts handles shorter lags. */
 const WORST_LAG_MS = 1_000;
 
 /** Timers were on time, so the figures are those of the cluster and not of this host. */

@@ -1,17 +1,17 @@
-// What all checkers share: the verdict from what was found, and records as lines for people.
+// Shared by all checkers: the verdict from their findings, and records as readable lines.
 import type { OperationRecord, StateRecord, WatchRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 
 interface Findings {
   readonly counts: CheckResult['counts'];
   readonly anomalies?: readonly Anomaly[];
-  /** Why it cannot be told. */
+  /** Why the evidence is insufficient. */
   readonly doubt?: string | undefined;
   /** What was checked. */
   readonly detail: string;
 }
 
-/** Fails with the earliest anomaly. Without one it is unknown if there is a doubt, and otherwise passes. */
+/** Fails with the earliest anomaly. Otherwise the verdict is unknown if there is a doubt, else pass. */
 export function conclude(check: string, { counts, anomalies = [], doubt, detail }: Findings): CheckResult {
   const [first] = [...anomalies].sort((a, b) => a.t - b.t);
   if (first !== undefined) {

@@ -8,9 +8,9 @@ import { type History, type LeaseValue, leaseOf, type StateRecord } from '../his
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { conclude, many, seconds, stateLine } from './evidence.ts';
 
-/** Times of one clock that differ by less count as the same: different programs round them differently. */
+/** Timestamps from one clock that differ by less are equal: components round them differently. */
 export const SAME_TIME_MS = 10;
-/** A Lease that was seen later after its acquisition: the watch was blind, and may have missed a release. */
+/** If a Lease is seen later than this after its acquisition, the watch may have missed a release. */
 export const SEEN_WITHIN_MS = 250;
 
 interface Seen extends LeaseValue {
@@ -27,7 +27,7 @@ interface Judged {
 /** How far to trust the times in a Lease, which its holders write. */
 interface Clocks {
   readonly skewMs: number;
-  /** From the first step of a clock on, times prove nothing. */
+  /** After the first clock step, timestamps prove nothing. */
   readonly steppedAt: number;
 }
 
@@ -119,7 +119,7 @@ function uncounted(holding: Seen, lease: Seen): Anomaly {
   return anomaly([holding, lease], text);
 }
 
-/** How long before the end of the former holder's time a Lease was acquired; negative: afterwards. */
+/** How long before the former holder's lease expired the Lease was acquired; negative: after it expired. */
 function earliness(holding: Seen, lease: Seen): number {
   return holding.renewMs + holding.durationSeconds * 1000 - lease.acquireMs;
 }

@@ -4,7 +4,7 @@ import type { FinalRecord, History, OperationRecord } from '../history/history.t
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { conclude, many, operationLine, quoted, seconds } from './evidence.ts';
 
-/** Lost elements in an excerpt. */
+/** Most lost elements shown in an excerpt. */
 const SHOWN = 5;
 
 interface SetOutcome {

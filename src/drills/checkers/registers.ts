@@ -9,11 +9,11 @@ import { conclude, many, operationLine, quoted, seconds } from './evidence.ts';
 
 interface Register {
   readonly key: string;
-  /** null: it did not exist. */
+  /** null: the register did not exist. */
   readonly initial: string | null;
   /** By value. */
   readonly writes: Map<string, OperationRecord>;
-  /** The answered ones. */
+  /** Only the reads that got a response. */
   readonly reads: OperationRecord[];
 }
 
@@ -59,7 +59,7 @@ function registersOf(history: History): readonly Register[] {
   return [...registers.values()];
 }
 
-/** It began when probing had ended, at some time before it was recorded. */
+/** The final read began after probing ended, at some time before it was recorded. */
 function finalRead({ key, t, present }: FinalRecord, probingEndMs: number): OperationRecord {
   const asked = { kind: 'op', series: 'final reading', process: 0, name: 'read', key } as const;
   return { ...asked, value: present[0] ?? null, invoke: Math.min(probingEndMs, t), complete: t, type: 'ok' };
@@ -141,9 +141,9 @@ function completionOf({ type, complete }: OperationRecord): number {
   return type === 'info' ? Number.POSITIVE_INFINITY : complete;
 }
 
-/** Neither value can have been there, with all of its reads, before the other. */
+/** Two values that cannot be ordered either way, given their reads. */
 interface Conflict {
-  /** It was seen again after the other one. */
+  /** The value that was seen again after the other value. */
   readonly stale: Zone;
   readonly other: Zone;
 }

@@ -1,9 +1,9 @@
-// At the end all etcd members hold the same data. A client asks only one, which may be the only one with its write.
+// At the end all etcd members hold the same data. A client reads from one member, so it cannot see divergence.
 import type { History, ReplicaRecord } from '../history/history.ts';
 import type { CheckResult } from '../judging/report-model.ts';
 import { conclude, many, seconds } from './evidence.ts';
 
-/** Compares the hashes that etcd's own corruption check uses. They differ between members compacted differently. */
+/** Compares the hashes of etcd's own corruption check. Hashes differ if compaction revisions differ. */
 export function checkReplicas({ replicas }: History): CheckResult {
   const counts = { members: replicas.length };
   const [first, ...others] = replicas;

@@ -8,20 +8,20 @@ interface Written {
   /** In the order of their revisions. */
   readonly acknowledged: readonly (OperationRecord & { readonly revision: number })[];
   readonly byRevision: ReadonlyMap<number, OperationRecord>;
-  /** All values of each key, but for writes that certainly failed. */
+  /** All values of each key, except from writes that definitely failed. */
   readonly possible: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 interface Stream {
   readonly series: SeriesInfo;
   readonly records: readonly WatchRecord[];
-  /** It owes the revisions from here, exclusive, up to `upTo`; undefined: it never began. */
+  /** The stream must deliver the revisions after this one, up to `upTo`; undefined: the stream never began. */
   readonly from: number | undefined;
   readonly upTo: number;
   readonly delivered: ReadonlyMap<number, WatchRecord>;
   /** Revisions that a new list skipped: exclusive, inclusive. */
   readonly jumped: readonly (readonly [number, number])[];
-  /** Whether it has to deliver writes to this key. */
+  /** Whether the stream must deliver writes to this key. */
   readonly owes: (key?: string) => boolean;
   readonly rewinds: readonly Anomaly[];
 }
@@ -71,14 +71,14 @@ function followStream(series: SeriesInfo, watch: readonly WatchRecord[]): Stream
   const jumped: [number, number][] = [];
   const rewinds: Anomaly[] = [];
   let from: number | undefined;
-  /** Everything up to its revision was delivered or skipped. */
+  /** Everything up to this revision was delivered or skipped. */
   let position: WatchRecord | undefined;
   for (const record of records) {
     const { event, revision } = record;
     if (revision === undefined) continue;
     const before = position?.revision ?? Number.NEGATIVE_INFINITY;
     const isEvent = event === 'put' || event === 'delete';
-    // It delivers nothing itself, and what follows must not leave a gap.
+    // This record delivers no event, and later events must not leave a gap.
     if (event === 'opened' && position !== undefined) continue;
     if (position !== undefined && (isEvent ? revision <= before : revision < before)) {
       rewinds.push(rewind(position, record));
@@ -95,7 +95,7 @@ function followStream(series: SeriesInfo, watch: readonly WatchRecord[]): Stream
   return { series, records, from, upTo, delivered, jumped, owes, rewinds };
 }
 
-/** The keys that a series names, or else those that it ever delivered. */
+/** The keys that a series declares, or else all keys that it delivered. */
 function owedBy({ keys }: SeriesInfo, delivered: readonly WatchRecord[]): Stream['owes'] {
   const seen = new Set(delivered.map(({ key }) => key));
   if (keys === undefined) return (key) => seen.has(key);
@@ -110,7 +110,7 @@ function rewind(position: WatchRecord, record: WatchRecord): Anomaly {
   return { t: record.t, text, excerpt: [position, record].map(watchLine) };
 }
 
-/** Writes acknowledged so long before the end of probing must have been delivered. */
+/** Writes acknowledged at least this long before the end of probing must have been delivered. */
 const SETTLING_MS = 5_000;
 
 /** Streams that ended, and were not opened again in time. */

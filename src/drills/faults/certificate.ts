@@ -10,7 +10,7 @@ import { type ActiveFault, type Fault, type FaultOptions, textOption } from './f
 import { componentOf, componentVariables } from './process.ts';
 import { directory, scriptFault } from './script-fault.ts';
 
-/** Without .crt and .key. Also etcd's peer certificate, or the member would still vote. */
+/** Paths without .crt and .key. Includes etcd's peer certificate, or the member would still vote. */
 const SERVED: Readonly<Record<string, readonly string[]>> = {
   'kube-apiserver': ['/etc/kubernetes/pki/apiserver'],
   etcd: ['/etc/kubernetes/pki/etcd/server', '/etc/kubernetes/pki/etcd/peer'],

@@ -16,7 +16,7 @@ import { scriptFault } from './script-fault.ts';
 
 const ofEtcd = (machine: MachineSpec) => componentVariables('etcd', machine);
 
-/** The member must never run with older data: that would break its promises to the others. So it is replaced. */
+/** The member is replaced afterwards: running with older data would break Raft's guarantees. */
 export const diskFull = thenReplaced(
   scriptFault({
     name: 'disk-full',
@@ -59,10 +59,7 @@ function thenReplaced(fault: Fault): Fault {
   };
 }
 
-/**
- * As `quorate etcd member replace`, with the same gate. Skips members that run and vote, because healing may be
- * repeated.
- */
+/** Like `quorate etcd member replace`, with the same safety check. Idempotent: skips healthy voters. */
 async function replaceLostMembers(ctx: Context, tools: Toolbox, { targets }: ActiveFault): Promise<void> {
   const { fleet } = tools;
   for (const { name } of targets) {

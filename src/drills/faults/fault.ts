@@ -1,4 +1,4 @@
-// A fault: how to do it, how to undo it, and what to call it.
+// A fault: how to inject it, how to heal it, and its title.
 
 import type { Toolbox } from '../../change/toolbox.ts';
 import type { Context } from '../../core/context.ts';
@@ -12,23 +12,23 @@ export interface ActiveFault {
   readonly id: string;
   readonly targets: readonly MachineSpec[];
   readonly options: FaultOptions;
-  /** The machine heals itself this long after the preparation if the operator does not. */
+  /** The machine heals itself this long after the preparation if quorate does not heal it. */
   readonly watchdogSeconds: number;
 }
 
-/** Healing is idempotent and needs only the ActiveFault, so anybody who finds it in the journal can do it. */
+/** Healing is idempotent and needs only the ActiveFault, so any process can heal a fault from the journal. */
 export interface Fault {
   readonly name: string;
   /** `kube-apiserver of cp2 gets SIGKILL`. May depend on the driver. */
   title(targets: readonly string[], options: FaultOptions, fleet: Pick<Fleet, 'provider'>): string;
-  /** Why these machines cannot have it; undefined: they can. */
+  /** Why the fault cannot be injected on these machines; undefined if it can. */
   whyNot?(
     ctx: Context,
     tools: Toolbox,
     targets: readonly MachineSpec[],
     options: FaultOptions,
   ): Promise<string | undefined>;
-  /** What takes time but does no harm yet, so that the injection takes only a moment. */
+  /** Slow but harmless setup, so that the injection itself is quick. */
   prepare?(ctx: Context, tools: Toolbox, fault: ActiveFault): Promise<void>;
   /** The preparation restarts something, so the cluster has to recover before the drill goes on. */
   readonly isPreparationFelt?: boolean;
@@ -38,13 +38,13 @@ export interface Fault {
   heal(ctx: Context, tools: Toolbox, fault: ActiveFault): Promise<void>;
 }
 
-/** On all targets at the same time. Throws the first failure, but only when all have ended. */
+/** Runs on all targets in parallel. Waits for all of them, then throws the first failure. */
 export async function onEach({ targets }: ActiveFault, work: (machine: MachineSpec) => Promise<void>): Promise<void> {
   const ended = await Promise.allSettled(targets.map(work));
   for (const result of ended) if (result.status === 'rejected') throw result.reason;
 }
 
-/** Throws if the scenario does not set it. */
+/** Throws if the scenario does not set the option. */
 export function textOption(options: FaultOptions, name: string): string {
   const value = options[name];
   if (typeof value !== 'string') throw new TypeError(`the fault needs the option ${name}`);

@@ -1,4 +1,4 @@
-// Faults of the network.
+// Network faults.
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Constants } from '../../node/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -26,7 +26,7 @@ export function packetVariables(
   { machines, spec }: Fleet,
 ): Constants {
   const others = machines.filter(({ name }) => !targets.some((target) => target.name === name));
-  // The virtual IP counts as one of the others, because one of them may hold it.
+  // The virtual IP counts as a peer, because one of the other machines may hold it.
   const vip = spec.endpoint.vip === undefined ? [] : [spec.endpoint.vip];
   const peers = options.peers === 'all' ? [] : [...others.map(({ address }) => address), ...vip];
   return {

@@ -1,4 +1,4 @@
-// Keeps faults away from the host that the operator runs on.
+// Keeps faults away from the host that quorate runs on.
 import { processIdentity } from '../../core/process.ts';
 import { renderScript } from '../../node/script.ts';
 import ownHostScript from '../scripts/own-host.sh';

@@ -20,7 +20,7 @@ const ASK_DEADLINE_MS = 15_000;
 const losePower = (targets: readonly string[]): string =>
   `${targets.join(', ')} ${targets.length === 1 ? 'loses its' : 'lose their'} power`;
 
-/** For machines without a provider. */
+/** Simulates a power cut on machines without a provider. */
 const silence = scriptFault({
   name: 'power-off',
   title: losePower,
@@ -29,7 +29,7 @@ const silence = scriptFault({
 });
 
 /**
- * Without kube-proxy, Cilium's programs answer clients of Services before netfilter sees a packet. So a silenced
+ * Without kube-proxy, Cilium's programs answer clients of Services before netfilter sees a packet. So a firewalled
  * machine would go on serving its pods, and the drill would measure no outage.
  */
 function answersAnyway({ fleet: { provider, spec } }: Toolbox, targets: readonly MachineSpec[]): string | undefined {
@@ -39,7 +39,7 @@ function answersAnyway({ fleet: { provider, spec } }: Toolbox, targets: readonly
   return first && `${first.name}: Cilium serves its pods despite the firewall rules that simulate a power cut`;
 }
 
-/** All targets at the same moment, without a goodbye to their peers. */
+/** Powers off all targets at the same moment, without closing their connections. */
 export const powerOff: Fault = {
   name: 'power-off',
   title: (targets, _options, { provider }) =>
@@ -56,8 +56,7 @@ export const powerOff: Fault = {
   },
   heal: async (ctx, tools, fault) => {
     if (tools.fleet.provider === undefined) {
-      // The connection ends with the machine; whether it has been restarted is seen the second time, which also
-      // clears up.
+      // The connection dies with the machine. The second call verifies the reboot and cleans up.
       await silence.heal(ctx, tools, fault).catch(() => {});
       await startAll(ctx, tools, fault);
       await silence.heal(ctx, tools, fault);
@@ -101,7 +100,7 @@ async function reboot(ctx: Context, tools: Toolbox, name: string): Promise<void>
   );
 }
 
-/** A machine that is still shutting down answers, too. */
+/** A machine that is still shutting down also responds. */
 async function untilBack(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const wait = { condition: `${name} is reachable again`, deadlineMs: REBOOT_DEADLINE_MS, intervalMs: 2_000 };
   await waitFor(ctx, wait, async () => {

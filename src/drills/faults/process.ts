@@ -1,4 +1,4 @@
-// Faults of programs: killed, stopped, frozen.
+// Process faults: killed, stopped, frozen.
 import { CONFIG_DIR } from '../../node/addons/cilium/config.ts';
 import type { Constants } from '../../node/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -10,7 +10,7 @@ import { type Fault, type FaultOptions, textOption } from './fault.ts';
 import { unlessOwnHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
 
-/** Components in pods, and an argument that no pod of a user has. All others are systemd units. */
+/** Components in pods, each with an argument that no user pod has. All other components are systemd units. */
 const ARGUMENTS: Readonly<Partial<Record<ScenarioComponent, (machine: MachineSpec) => string>>> = {
   etcd: ({ name }) => `--name=${name}`,
   'kube-apiserver': ({ address }) => `--advertise-address=${address}`,

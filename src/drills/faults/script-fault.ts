@@ -1,4 +1,4 @@
-// Faults inside a machine: a script in ../scripts/ injects and heals them. If the operator does not come back, a timer
+// Faults inside a machine: a script in ../scripts/ injects and heals them. If quorate does not come back, a timer
 // on the machine heals.
 import type { Toolbox } from '../../change/toolbox.ts';
 import type { Context } from '../../core/context.ts';
@@ -26,11 +26,11 @@ const SCRIPT_TIMEOUT_MS = 120_000;
 export interface ScriptFault extends Pick<Fault, 'name' | 'title' | 'isPreparationFelt'> {
   /** Shell functions that ../scripts/lib/fault.sh runs. */
   readonly script: string;
-  /** Other variables of the script than those of all faults. */
+  /** Script variables in addition to the variables that all faults get. */
   readonly variables?: (machine: MachineSpec, fault: ActiveFault, fleet: Fleet) => Constants;
 }
 
-/** A fault whose script has more functions, for the time that it is in effect. */
+/** A fault whose script has extra functions to call while the fault is active. */
 export interface ScriptedFault extends Fault {
   /** Throws DRILL_FAULT_FAILED if the machine has been healed. */
   run(ctx: Context, tools: Toolbox, fault: ActiveFault, machine: string, what: string): Promise<void>;
@@ -79,7 +79,7 @@ export function directory({ id }: ActiveFault): string {
   return `${FAULTS_DIR}/${id}`;
 }
 
-/** What a script prints if it is asked `why_not`, from the first machine where it prints anything. */
+/** The first non-empty output of the script's `why_not` function on any machine. */
 export async function askMachines(
   ctx: Context,
   { fleet }: Toolbox,
@@ -94,7 +94,7 @@ export async function askMachines(
   return undefined;
 }
 
-/** Does nothing until the timer starts. Runs the script every ten seconds until it has worked. */
+/** The watchdog units. Once the timer starts, the healing script runs every ten seconds until it succeeds. */
 function watchdogFiles(fault: ActiveFault, script: string): readonly FileContent[] {
   const path = `${UNITS_DIR}/quorate-drill-${fault.id}`;
   const service = `[Unit]

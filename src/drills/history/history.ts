@@ -4,10 +4,10 @@
 import { z } from 'zod';
 import { QuorateError } from '../../core/errors.ts';
 
-/** Raised when older readers cannot understand a history any more. */
+/** Incremented when older releases can no longer read a history. */
 export const HISTORY_VERSION = 1;
 
-/** The type of a schema, all of it read-only. */
+/** The deeply read-only type of a schema. */
 type Of<S extends z.ZodType> = ReadOnly<z.infer<S>>;
 type ReadOnly<T> = T extends (infer Item)[]
   ? readonly ReadOnly<Item>[]
@@ -26,11 +26,11 @@ const SERIES = z.object({
   title: z.string(),
   /** new: one connection for each operation. reused: one for all. stream: a watch. */
   connection: z.enum(['new', 'reused', 'stream']),
-  /** The machine that is asked directly, past the load balancers. */
+  /** The machine that is probed directly, bypassing the load balancers. */
   machine: z.string().exactOptional(),
   /** Time between operations: an outage cannot be measured more precisely. */
   intervalMs: z.number(),
-  /** Keys that a stream has to deliver; `set-*` stands for all that begin so. Absent: those that it delivered. */
+  /** Keys that a stream must deliver; `set-*` matches a prefix. Absent: the keys that it delivered. */
   keys: z.array(z.string()).exactOptional(),
 });
 /** One kind of request, repeated all the time. */
@@ -174,7 +174,7 @@ const COST = z.object({
   /** How late timers were at worst since then: times can be wrong by this much. */
   lagMs: z.number(),
   rssBytes: z.number(),
-  /** Idle time of all processors of this host, 0 to 1. */
+  /** Idle time of all CPUs of this host, 0 to 1. */
   hostIdle: z.number().exactOptional(),
 });
 
@@ -192,7 +192,7 @@ export const RECORD = z.discriminatedUnion('kind', [
 ]);
 export type HistoryRecord = Of<typeof RECORD>;
 
-/** A whole history by kinds, each in the order of time. */
+/** A whole history, grouped by record kind and sorted by time. */
 export interface History {
   readonly header: HeaderRecord;
   readonly operations: readonly OperationRecord[];

@@ -1,4 +1,4 @@
-// Reads histories. A line that makes no sense is an error: half a history proves nothing.
+// Reads histories. An invalid line is an error: a partial history proves nothing.
 import { readFile } from 'node:fs/promises';
 import { QuorateError } from '../../core/errors.ts';
 import { firstLine, parseJson } from '../../core/text.ts';
@@ -40,7 +40,7 @@ function parseRecord(line: string, place: string): HistoryRecord {
   return record;
 }
 
-/** What an operation lacks that checkers need. */
+/** The field that checkers need and this operation lacks. */
 function problemOf({ name, key, value, type }: OperationRecord): string | undefined {
   if (name === 'ask') return undefined;
   if (key === undefined) return `${name} without a key`;

@@ -26,7 +26,7 @@ export interface RecordOrigin {
   readonly epochMs: number;
 }
 
-/** Lines are written together: one write each would be a third of the cost of a record (measured). */
+/** Lines are batched: one write per line would be a third of the cost of a record (measured). */
 const FLUSH_MS = 100;
 
 export function sinceOrigin({ monotonicNs }: RecordOrigin): number {

@@ -1,4 +1,4 @@
-// From stored runs to one report: of one run, or of several, on both profiles or on different days.
+// Builds one report from one or more stored runs, across profiles and days.
 import { join } from 'node:path';
 import { messageOf } from '../../core/errors.ts';
 import type { History } from '../history/history.ts';
@@ -50,7 +50,7 @@ export async function judgeAll(
   return reports;
 }
 
-/** Scenarios take turns, so it is the last one with the highest number. One with an error has ended. */
+/** Scenarios take turns, so this is the last entry with the highest number. An entry with an error has ended. */
 function begunLast({ scenarios }: RunManifest): StoredRepetition | undefined {
   const all = scenarios.flatMap(({ repetitions }) => repetitions);
   const highest = Math.max(0, ...all.map(({ repetition }) => repetition));
@@ -74,7 +74,7 @@ function unjudged(
 export interface JudgedRun {
   readonly manifest: RunManifest;
   readonly runs: readonly DrillRunReport[];
-  /** Its operator still runs. Otherwise, a run without an end was killed. */
+  /** The quorate process of the run is still alive. If not, a run without an end time was killed. */
   readonly isUnderWay?: boolean;
 }
 
@@ -124,7 +124,7 @@ function incompleteOf({ manifest, runs, isUnderWay = false }: JudgedRun, isOneOf
   return [isOneOfMany ? `${id}: ${text}` : text];
 }
 
-/** Those of the catalogue in its order, then those that it no longer has. */
+/** Scenarios in catalogue order, then scenarios that are no longer in the catalogue. */
 function definitionsOf(manifests: readonly RunManifest[], catalogue: readonly Scenario[]): readonly Scenario[] {
   const stored = new Map(
     manifests.flatMap(({ scenarios }) => scenarios).map(({ definition }) => [definition.name, definition]),

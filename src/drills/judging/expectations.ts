@@ -24,10 +24,7 @@ function within({ atMost, atLeast }: Limits, high: number | undefined, low: numb
   return isWithin ? 'pass' : 'fail';
 }
 
-/**
- * Judges one repetition. What did not happen within its limit fails; what cannot be told is unknown. So is a short
- * outage if late probes may have missed a longer one.
- */
+/** Judges one repetition: fail if a limit was missed, unknown if evidence is lacking or probes were too late. */
 export function judgeExpectation(history: History, expectation: Expectation): ExpectationResult {
   const { metric } = expectation;
   const limits = limitsFor(expectation, history.header.profile);
@@ -39,7 +36,7 @@ export function judgeExpectation(history: History, expectation: Expectation): Ex
   return { expectation, ...limits, measurement: { metric, unit: unitOf(metric), value }, verdict };
 }
 
-/** Limits are written for probes that ask at least this often; light probes may ask less often. */
+/** Limits assume at most this probe interval; light probes may have a longer one. */
 const USUAL_INTERVAL_MS = 1_000;
 
 /** Whether an outage beyond the limit could have gone unnoticed. Probes see no more than their interval allows. */
@@ -52,7 +49,7 @@ function isBlindFor(history: History, metric: MetricQuery, { atMost }: Limits, m
   return longestGap(history, metric) - intervalMs > Math.max(atMost, intervalMs);
 }
 
-/** undefined: it cannot be told. */
+/** undefined: the evidence is insufficient. */
 export function figureOf({ measurement: { value }, verdict }: ExpectationResult): Figure | undefined {
   return value ?? (verdict === 'fail' ? 'never' : undefined);
 }

@@ -31,7 +31,7 @@ const NOT_HIT: CheckResult = { check: 'faults', verdict: 'unknown', detail: 'no 
 /** Judges one repetition. Throws DRILL_HISTORY_INVALID. */
 export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
   const { run, repetition, seed, cluster, profile, originMs, series } = history.header;
-  // A repetition that ended before its fault was injected met no expectation, above all not by the lack of an outage.
+  // A repetition that ended before its fault was injected must not pass merely because no outage occurred.
   const wasHit = scenario.faults.length === 0 || lastInjected(history) !== undefined;
   const checks = [...checkHistory(history), ...checkRoles(history, scenario.faults), ...(wasHit ? [] : [NOT_HIT])];
   const expectations = wasHit ? scenario.expects.map((expectation) => judgeExpectation(history, expectation)) : [];
@@ -59,7 +59,7 @@ export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
   };
 }
 
-/** Until the last record. */
+/** The time of the last record. */
 function durationOf({ operations, watch, states, faults, marks, finals, costs }: History): number {
   const lasts = [watch, states, faults, marks, finals, costs].map((records) => records.at(-1)?.t ?? 0);
   return operations.reduce((latest, { complete }) => Math.max(latest, complete), Math.max(...lasts));
@@ -107,7 +107,7 @@ function slotsOf(operations: readonly OperationRecord[], durationMs: number): re
   return slots;
 }
 
-/** Values that changed, and the first of each subject. Of a lease only the holder counts. */
+/** The first value of each subject, and each change. For a lease, only the holder counts. */
 function changeMarks({ states }: History): readonly ChangeMark[] {
   const last = new Map<string, string>();
   return states.flatMap((record) => {

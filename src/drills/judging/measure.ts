@@ -1,4 +1,4 @@
-// Numbers from a history, as MetricQuery describes them. What cannot be told is undefined, never 0.
+// Computes a MetricQuery from a history. Without sufficient evidence the result is undefined, never 0.
 import type { History, OperationRecord, SeriesInfo } from '../history/history.ts';
 import type { MetricQuery } from './report-model.ts';
 import {
@@ -28,7 +28,7 @@ import {
 type Query<Name extends MetricQuery['name']> = Extract<MetricQuery, { readonly name: Name }>;
 type OutageQuery = Query<'outage'>;
 
-/** undefined: it did not happen, or cannot be told. Also works while the history is being written. */
+/** undefined: it did not happen, or is unknown. Also works while the history is being written. */
 export function measure(history: History, query: MetricQuery): number | undefined {
   switch (query.name) {
     case 'outage':
@@ -60,7 +60,7 @@ export function measure(history: History, query: MetricQuery): number | undefine
     case 'changes':
       return changesOf(history, query.what);
     default: {
-      // From the start of the injection: a machine falls silent before the last of its processes is dead.
+      // From the start of the injection: a machine becomes unreachable before its last process is dead.
       const fault = lastInjected(history);
       const seen = fault === undefined ? undefined : signOf(query)(history, fault)?.at;
       return fault === undefined || seen === undefined ? undefined : Math.max(0, seen - fault.injectingMs);
@@ -80,10 +80,7 @@ function signOf(query: Query<'leader' | 'vip' | 'backend' | 'node' | 'pods'> | Q
   return signs[query.name];
 }
 
-/**
- * How long something that did not happen was waited for. undefined: it is not something to wait for, or nobody could
- * have seen it.
- */
+/** How long the drill waited for an event that never came. undefined: not an event, or not observable. */
 export function waitedInVain(history: History, query: MetricQuery): number | undefined {
   const from = waitsFrom(history, query);
   return from === undefined ? undefined : probingEnd(history) - from;
@@ -97,7 +94,7 @@ function waitsFrom(history: History, query: MetricQuery): number | undefined {
     case 'failed':
     case 'changes':
       return undefined;
-    // Probing ends when the cluster is healthy, or is given up. A repetition that ended before proves nothing.
+    // Probing ends when the cluster is healthy or the wait times out. An earlier end proves nothing.
     case 'healthy':
       return history.marks.some(({ mark }) => mark === 'probing-ended') ? recoversFrom(history) : undefined;
     case 'back':
@@ -122,7 +119,7 @@ function recoversFrom(history: History): number | undefined {
   return lastOf(history, 'healing') ?? lastInjected(history)?.injectingMs;
 }
 
-/** The series of a query: one, or those of all machines on one side of the faults. */
+/** The series that a query selects: a single series, or the series of all targets or all other machines. */
 export function seriesMeant(
   { header, faults }: History,
   { series, on }: Pick<OutageQuery, 'series' | 'on'>,
@@ -136,7 +133,7 @@ export function seriesMeant(
   return header.series.filter(isMeant).map(({ name }) => name);
 }
 
-/** undefined if any of them is. */
+/** undefined if any input is undefined. */
 function greatest(values: readonly (number | undefined)[]): number | undefined {
   const known = values.filter((value) => value !== undefined);
   return known.length === 0 || known.length < values.length ? undefined : Math.max(...known);
@@ -172,7 +169,7 @@ function isWithin(history: History, during: OutageQuery['during']): (span: Span)
     toMs > steady && (during === undefined || (during === 'return') === (healing !== undefined && fromMs >= healing));
 }
 
-/** How long an outage may really have been: late timers record the last answer before it too late. */
+/** Upper bound of an outage: late timers record the last response before the outage too late. */
 export function longestPossibleOutage(history: History, query: OutageQuery): number {
   const lagAt = (at: number) => history.costs.find(({ t }) => t >= at)?.lagMs ?? 0;
   const possible = seriesMeant(history, query).flatMap((series) =>
@@ -183,7 +180,7 @@ export function longestPossibleOutage(history: History, query: OutageQuery): num
   return Math.max(0, ...possible);
 }
 
-/** The longest time without a pending operation, before the last one began: probes see nothing then. */
+/** The longest time without a pending operation, up to the last operation. Probes are blind in such a gap. */
 export function longestGap(history: History, { during, ...query }: OutageQuery): number {
   const healing = healingAt(history);
   const from = during === 'return' && healing !== undefined ? healing : steadyAt(history);
@@ -200,7 +197,7 @@ export function longestGap(history: History, { during, ...query }: OutageQuery):
   return longest;
 }
 
-/** Operations that began while the last fault was there. */
+/** Operations that began while the last fault was active. */
 function askedMeanwhile(history: History, series: string, graceMs = 0) {
   const fault = lastInjected(history);
   const from = (fault?.injectedMs ?? Number.POSITIVE_INFINITY) + graceMs;
@@ -208,7 +205,7 @@ function askedMeanwhile(history: History, series: string, graceMs = 0) {
   return { to, operations: askedOf(history, series).filter(({ invoke }) => invoke >= from && invoke <= to) };
 }
 
-/** They have to end during the fault, too: one that waited until it was healed does not count. */
+/** Operations must also end during the fault: waiting until the fault is healed does not count. */
 function acknowledgedDuring(history: History, query: Query<'acknowledged'>): number | undefined {
   const asked = seriesMeant(history, query).map((series) => askedMeanwhile(history, series, query.graceMs));
   if (asked.every(({ operations }) => operations.length === 0)) return undefined;

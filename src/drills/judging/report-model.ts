@@ -3,7 +3,7 @@
 import type { OperationType, SeriesInfo, StateRecord } from '../history/history.ts';
 import type { Elected, Expectation, Family, Profile } from '../scenarios/scenario.ts';
 
-/** unknown: it cannot be told, so it never counts as a pass (ADR 0005). */
+/** unknown: the evidence is insufficient. It never counts as a pass (ADR 0005). */
 export type Verdict = 'pass' | 'fail' | 'unknown';
 
 export function worst(verdicts: readonly Verdict[]): Verdict {
@@ -20,7 +20,7 @@ export interface CheckResult {
   readonly detail: string;
   /** `{ acknowledged: 14210, lost: 0 }`: added up over repetitions. */
   readonly counts: Readonly<Record<string, number>>;
-  /** The first one, and the records that show it. */
+  /** The first anomaly, and the records that show it. */
   readonly anomaly?: Anomaly;
 }
 
@@ -79,7 +79,7 @@ export interface ExpectationResult extends Limits {
   readonly measurement: {
     readonly metric: MetricQuery;
     readonly unit: MetricUnit;
-    /** undefined: it did not happen, or cannot be told. */
+    /** undefined: it did not happen, or is unknown. */
     readonly value: number | undefined;
   };
   readonly verdict: Verdict;
@@ -110,10 +110,10 @@ export interface SeriesTimeline extends SeriesInfo {
   readonly failed: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** The metric `outage`; 0 if nothing was asked. */
+  /** The metric `outage`; 0 if no request was sent. */
   readonly outageMs: number;
   readonly outages: readonly OutageWindow[];
-  /** The worst result in each of many equal slots; null: nothing was asked. */
+  /** The worst result in each of many equal slots; null: no request was sent. */
   readonly slots: readonly (OperationType | null)[];
 }
 
@@ -137,19 +137,19 @@ export interface DrillRunReport {
   readonly expectations: readonly ExpectationResult[];
   readonly series: readonly SeriesTimeline[];
   readonly changes: readonly ChangeMark[];
-  /** What probing took: the mean share of a core, the latest timer, the most memory. */
+  /** The cost of probing: mean share of a core, worst timer lag, peak memory. */
   readonly cost: {
     readonly cpu: number;
     readonly lagMs: number;
     readonly rssBytes: number;
-    /** Idle time of all processors of the host, 0 to 1. */
+    /** Idle time of all CPUs of the host, 0 to 1. */
     readonly hostIdle?: number;
   };
-  /** Why it ended early; then it did not pass. */
+  /** Why the repetition ended early; it cannot pass then. */
   readonly error?: string;
 }
 
-/** never: it was waited for beyond its limit, and did not happen. */
+/** never: the event did not happen, although the drill waited beyond its limit. */
 export type Figure = number | 'never';
 
 /** One expectation over all repetitions. Percentiles are measured values (nearest rank). */
@@ -181,7 +181,7 @@ export interface ScenarioReport {
   readonly runs: readonly DrillRunReport[];
 }
 
-/** One run, or several as one. */
+/** One run, or several runs merged. */
 export interface DrillReport {
   readonly runs: readonly string[];
   readonly cluster: string;

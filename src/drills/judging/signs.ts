@@ -45,10 +45,7 @@ function statesFrom(history: History, what: StateRecord['what'], t: number): rea
 /** Empty: the lease was released. */
 export const holderIn = (record: StateRecord): string => leaseOf(record).holder;
 
-/**
- * All holders in turn, from the reports of witnesses, which have different delays. A witness that names a holder whom
- * another has already reported has only caught up.
- */
+/** The sequence of holders, merged from witnesses with different delays. Late duplicates are ignored. */
 function succession(reports: readonly { readonly witness: string; readonly holder: string }[]): readonly string[] {
   const sequence: string[] = [];
   const positions = new Map<string, number>();
@@ -99,14 +96,14 @@ export interface Sighting {
   readonly at: number | undefined;
 }
 
-/** Looks for a sign after a fault. undefined: it cannot be told, because the state before the fault is unknown. */
+/** Looks for a reaction to a fault. undefined: the state before the fault is unknown. */
 export type Sign = (history: History, fault: InjectedFault) => Sighting | undefined;
 
 function firstTime(records: readonly StateRecord[], matches: (record: StateRecord) => boolean): Sighting {
   return { at: records.find(matches)?.t };
 }
 
-/** A member names another etcd leader than most of them did before. */
+/** A member reports an etcd leader other than the one that most members reported before. */
 export const otherLeader: Sign = (history, { injectingMs }) => {
   const former = mostNamed([...statesBefore(history, 'etcd-leader', injectingMs).values()]);
   if (former === undefined) return undefined;
@@ -119,7 +116,7 @@ export function mostNamed(names: readonly string[]): string | undefined {
   return [...named].sort((a, b) => votes(b) - votes(a))[0];
 }
 
-/** The lease has another holder. A restarted program counts as another, unless `on` says where it has to be. */
+/** The lease has a new holder. A restarted component counts as new, unless `on` requires another machine. */
 export function otherHolder(
   history: History,
   { injectingMs, targets }: InjectedFault,
@@ -153,7 +150,7 @@ export const backendTakenOut: Sign = (history, { injectingMs, targets }) =>
 export const nodeNotReady: Sign = (history, { injectingMs, targets }) =>
   firstLost(history, 'node', injectingMs, 'Ready', (subject) => targets.includes(subject));
 
-/** The first subject that had a good value before the fault and loses it. */
+/** The first subject that was healthy before the fault and becomes unhealthy. */
 function firstLost(
   history: History,
   what: 'backend' | 'node',
@@ -173,7 +170,7 @@ export const podsElsewhere: Sign = (history, { injectingMs, targets }) => {
   const total = (isMeant: (node: string) => boolean) =>
     [...ready].reduce((sum, [node, pods]) => (isMeant(node) ? sum + pods : sum), 0);
   const wanted = total(() => true);
-  // A fault that hits none of the pods tells nothing.
+  // A fault that hits none of the pods proves nothing.
   if (!targets.some((target) => (ready.get(target) ?? 0) > 0)) return undefined;
   return firstTime(statesFrom(history, 'pods', injectingMs), ({ subject, value }) => {
     ready.set(subject, Number(value));

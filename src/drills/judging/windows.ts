@@ -1,11 +1,11 @@
-// When a series did not work. An outage lasts from the last success to the first of three in a row.
+// Outage windows. An outage lasts from the last success to the first of three consecutive successes.
 import type { History, OperationRecord, WatchRecord } from '../history/history.ts';
 import type { OutageWindow } from './report-model.ts';
 
 /** A single success between failures is luck. */
 const IN_A_ROW = 3;
 
-/** An unclear result is no success: a client would have to retry. */
+/** An unclear result is not a success: a client would have to retry. */
 export const isSuccess = ({ type }: OperationRecord): boolean => type === 'ok';
 
 export function probingEnd({ marks, operations }: History): number {
@@ -34,7 +34,7 @@ export interface SeriesRecords {
 
 export type Span = Pick<OutageWindow, 'fromMs' | 'toMs'>;
 
-/** Outages, and waits for answers that came. */
+/** Outages, and waits for responses that did arrive. */
 export function timesWithoutAnswer(records: SeriesRecords, endMs: number): readonly Span[] {
   const waits = records.operations
     .filter(isSuccess)

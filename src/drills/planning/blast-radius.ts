@@ -1,4 +1,4 @@
-// What a drill may take away, and what is left then. Users see it before anything is broken. Pure.
+// The blast radius: what a drill may take down, and what remains. Shown before any fault is injected. Pure.
 import { describeQuorum, quorum, tolerance } from '../../cluster/quorum.ts';
 import { count } from '../../core/terminal/format.ts';
 import { formatDuration } from '../../core/wait.ts';
@@ -18,7 +18,7 @@ export interface ScenarioRadius {
   readonly mayHit: readonly string[];
   /** `one of cp1, cp2, cp3` */
   readonly targets: readonly string[];
-  /** Most voters that are away at the same time. */
+  /** Most voters that are down at the same time. */
   readonly voters: number;
   /** Voters that may fail in addition; below 0: the quorum is lost. */
   readonly toleranceLeft: number;
@@ -30,27 +30,27 @@ export interface ScenarioRadius {
   readonly beyond?: string;
 }
 
-/** What a run of drills may do: the user agrees to this. */
+/** What a run of drills may do. The user confirms this. */
 export interface BlastRadius {
   readonly cluster: string;
   /** `3 voters, quorum 2, tolerates 1 failure` */
   readonly quorum: string;
   readonly scenarios: readonly ScenarioRadius[];
   readonly repeat: number;
-  /** How long clients are watched, without the time to settle and recover; milliseconds. */
+  /** How long the probes run, excluding the time to settle and recover; milliseconds. */
   readonly atLeastMs: number;
   readonly atMostMs: number;
 }
 
 /** A killed component is back within moments, milliseconds. */
 const SELF_HEAL_MS = 10_000;
-/** These make things slow, and a slow member still votes. */
+/** Faults that only slow a member down; a slow member still votes. */
 const SLOW_ONLY = ['api-flood', 'cpu-hog'];
-/** These affect neither members of etcd nor the network between them. */
+/** Faults that affect neither etcd members nor the network between them. */
 const BESIDE_VOTES = ['vip-removed', 'vip-conflict', 'network-delay', 'clock-step'];
 /** Percent of lost packets that TCP can handle. */
 const BEARABLE_LOSS = 10;
-/** etcd votes without these. */
+/** Components that etcd does not need in order to vote. */
 const BESIDE_ETCD = [
   ...['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'haproxy', 'keepalived'],
   ...['cilium-agent', 'cilium-operator'],
@@ -59,7 +59,7 @@ const BESIDE_ETCD = [
 const GATHERING =
   'kube-scheduler and kube-controller-manager on the other control planes are frozen for a few seconds, and restarted if they were the leader';
 
-/** `named`: what --target says. */
+/** `named`: the value of --target. */
 export function blastRadius(
   spec: ClusterSpec,
   scenarios: readonly Scenario[],
@@ -152,16 +152,16 @@ export function hitOf(spec: ClusterSpec, { target }: FaultCall, named: readonly 
   return targetHit(spec, target);
 }
 
-/** Voters that a scenario takes in any case, whatever the seed chooses. */
+/** Voters that a scenario always takes down, whatever the seed chooses. */
 export function votersLost(spec: ClusterSpec, { faults }: Scenario): number {
   const hits = faults.map((call) => hitOf(spec, call, []));
   return votersAway(spec, faults, hits, 'least');
 }
 
-/** Of what the seed may choose: the worst, or the mildest. */
+/** The worst or the mildest case that the seed can choose. */
 type Bound = 'most' | 'least';
 
-/** Voters that are away at the worst moment. */
+/** Voters that are down at the worst moment. */
 function votersAway(spec: ClusterSpec, faults: readonly FaultCall[], hits: readonly Hit[], bound: Bound): number {
   const all = etcdMachines(spec).map(({ name }) => name);
   const each = faults.map((fault, index) => {
@@ -191,7 +191,7 @@ function keepsVotes({ fault, options: { component, operation, port, percent = 10
   );
 }
 
-/** Of the zones with most voters, or with fewest: a zone may have none. */
+/** Counts in the zones with the most or the fewest voters; a zone may have none. */
 function votersOfZones(spec: ClusterSpec, zoneCount: number, bound: Bound): number {
   const voters = etcdMachines(spec);
   const zones = new Set(spec.machines.flatMap(({ zone }) => zone ?? []));

@@ -1,4 +1,4 @@
-// Which scenarios a command line means, which of them this cluster can run, and in which order. Pure.
+// Selects scenarios from the command line, checks which this cluster can run, and orders them. Pure.
 
 import { createHash } from 'node:crypto';
 import { tolerance } from '../../cluster/quorum.ts';
@@ -10,7 +10,7 @@ import { type ClusterSpec, controlPlanes, etcdMachines, loadBalancers, machinesO
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import { votersLost } from './blast-radius.ts';
 
-/** What was asked for: everything that is named, without `exclude`. */
+/** The selection: everything that is named, minus `exclude`. */
 export interface ScenarioChoice {
   readonly names?: readonly string[];
   readonly families?: readonly string[];
@@ -58,12 +58,12 @@ function notFound(what: string, word: string, known: readonly string[]): Quorate
   const meant = didYouMean(word, known);
   const all = [...new Set(known)].sort().join(', ');
   const hint = meant === undefined ? `valid values: ${all}` : `did you mean ${meant}?`;
-  // All scenarios would be too many: the error's own hint names the command that lists them.
+  // There are too many scenarios to list; the default hint names the command that lists them.
   const isLong = what === 'scenario' && meant === undefined;
   return new QuorateError('DRILL_NOT_FOUND', `unknown ${what} "${word}"`, isLong ? {} : { hint });
 }
 
-/** What the cluster lacks for a scenario to make sense, by its file alone; undefined: nothing. */
+/** The prerequisite that the cluster file lacks for a scenario; undefined if there is none. */
 export function lackOf(scenario: Scenario, spec: ClusterSpec): string | undefined {
   const { needs } = scenario;
   const zones = new Set(spec.machines.flatMap(({ zone }) => zone ?? [])).size;
@@ -145,7 +145,7 @@ export interface PlannedRepetition {
 /** Seeds are below 2^32: short enough to type, and exact in JSON. */
 export const SEED_LIMIT = 2 ** 32;
 
-/** Independent of what else runs. */
+/** The seed of a repetition does not depend on which other scenarios run. */
 export function derivedSeed(seed: number, scenario: string, repetition: number): number {
   return createHash('sha256').update(`${seed} ${scenario} ${repetition}`).digest().readUInt32BE(0);
 }

@@ -1,4 +1,4 @@
-// What keeps a scenario from running on this cluster, found out before anything is broken.
+// Finds out why a scenario cannot run on this cluster, before any fault is injected.
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
@@ -9,7 +9,7 @@ import { hitOf } from './blast-radius.ts';
 import { lackOf } from './select.ts';
 import { chooseAllTargets, createRandom, rolesOf } from './targets.ts';
 
-/** Asks each machine that the scenario might hit. `named`: what --target says. Undefined: it can run. */
+/** Checks each possible target. `named`: the value of --target. Undefined: the scenario can run. */
 export async function whyNot(
   ctx: Context,
   tools: DrillTools,

@@ -1,4 +1,4 @@
-// From the words of a scenario ("the leader", "a majority") to machines. Pure: chance comes from the seed.
+// Resolves a scenario's targets ("the leader", "a majority") to machines. Pure: random choices use the seed.
 
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { quorum, tolerance } from '../../cluster/quorum.ts';
@@ -26,7 +26,7 @@ export function rolesOf(spec: ClusterSpec, observed: Observed): RoleView {
   };
 }
 
-/** Choices that the same seed makes again. */
+/** Random choices that the same seed reproduces. */
 export interface Random {
   /** 0 or more, below 1. */
   next(): number;
@@ -55,17 +55,17 @@ export function createRandom(seed: number): Random {
   };
 }
 
-/** How many of which machines a fault hits. */
+/** The candidate machines of a fault, and how many of them it hits. */
 export interface Hit {
   readonly count: number;
   readonly among: readonly string[];
   /** What `count` counts, if not machines. */
   readonly noun?: 'zone';
-  /** `the etcd leader`: decides which one it is. */
+  /** The role that determines the machine, such as `the etcd leader`. */
   readonly role?: string;
 }
 
-/** For these, --target decides which machine is hit. */
+/** Target kinds for which --target chooses the machine. */
 export const LEAVES_CHOICE: readonly Target['pick'][] = ['one', 'follower', 'vip-backup'];
 
 const namesOf = (machines: ClusterSpec['machines']): readonly string[] => machines.map(({ name }) => name);
@@ -105,7 +105,7 @@ export interface TargetChoice {
   readonly spec: ClusterSpec;
   readonly roles: RoleView;
   readonly random: Random;
-  /** What --target says. */
+  /** The value of --target. */
   readonly named?: readonly string[];
   /** Targets of other faults, which are not chosen again. */
   readonly taken?: readonly string[];
@@ -124,7 +124,7 @@ export function chooseAllTargets(
   });
 }
 
-/** Throws DRILL_NO_TARGET if there is none, or if the one that --target names has a role that rules it out. */
+/** Throws DRILL_NO_TARGET if no machine fits, or if the role of the --target machine rules it out. */
 export function chooseTargets(target: Target, choice: TargetChoice): readonly string[] {
   const names = chosen(target, choice);
   if (names.length > 0) return names;
@@ -149,7 +149,7 @@ function chosen(target: Target, { spec, roles, random, named, taken = [] }: Targ
   return named?.filter(isMeant) ?? random.some(among.filter(isMeant), count);
 }
 
-/** Who has the role that a target is about. */
+/** The current holder of the role that a target refers to. */
 function holderOf(target: Target, roles: RoleView): string | undefined {
   if (target.pick === 'vip-holder' || target.pick === 'vip-backup') return roles.vipHolder;
   if (target.pick !== 'leader' && target.pick !== 'follower') return undefined;
@@ -188,10 +188,10 @@ export function targetWords(target: Target): string {
   }
 }
 
-/** One name cannot stand for these. */
+/** Target kinds that a single machine name cannot replace. */
 const SEVERAL: readonly Target['pick'][] = ['minority', 'majority', 'all', 'zones'];
 
-/** Throws MACHINE_NOT_FOUND, and USAGE for a machine that a scenario does not hit, or not by choice. */
+/** Throws MACHINE_NOT_FOUND, and USAGE if a scenario does not allow this machine as its target. */
 export function checkNamedTarget(scenarios: readonly Scenario[], spec: ClusterSpec, name: string): void {
   if (!spec.machines.some((machine) => machine.name === name)) {
     const known = namesOf(spec.machines).join(', ');

@@ -13,7 +13,7 @@ import { INTERVALS, type Running, type Series } from './ticker.ts';
 export const NAMESPACE = DRILL_NAMESPACE;
 export const API_REGISTERS = ['r1', 'r2', 'r3', 'r4', 'r5'] as const;
 export const CONFIG_MAPS = `/api/v1/namespaces/${NAMESPACE}/configmaps`;
-/** Names of sets begin with it, and nothing else does. */
+/** Prefix of set names; no other name has it. */
 export const SET_PREFIX = 'set-';
 const SET_LABEL = 'quorate/drill-set';
 const FIELD_MANAGER = 'fieldManager=quorate-drill';
@@ -141,7 +141,7 @@ export function reads(keys: readonly string[], ask: (key: string) => Asked) {
 const ELEMENTS_PER_SET = 100;
 const CREATE_DEADLINE_MS = 2_000;
 
-/** Adds elements that are never removed, so that every acknowledged one can be looked for at the end. */
+/** Adds elements that are never removed, so that every acknowledged one can be checked at the end. */
 export interface Ledger extends Running {
   /** The next addition; undefined until the first set exists. */
   next(): Operation | undefined;
@@ -151,7 +151,7 @@ export interface Ledger extends Running {
 
 export const setName = (prefix: string, number: number): string => `${SET_PREFIX}${prefix}-${number}`;
 
-/** Creates the next set once half of the last one is used. While the API does not answer, the old one is used on. */
+/** Creates the next set when the current set is half full. Keeps using the current set while the API is down. */
 export function createLedger(prefix: string, client: Client): Ledger {
   const names: string[] = [];
   let count = 0;
@@ -165,7 +165,7 @@ export function createLedger(prefix: string, client: Client): Ledger {
     const name = setName(prefix, names.length + 1);
     while (!isStopped) {
       const reply = await client.ask(createSetQuestion(name), CREATE_DEADLINE_MS);
-      // 409: an earlier attempt worked, and its answer was lost.
+      // 409: an earlier attempt worked, and its response was lost.
       if (reply.kind === 'answer' && (reply.status < 300 || reply.status === 409)) {
         names.push(name);
         break;

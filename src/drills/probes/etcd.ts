@@ -19,11 +19,11 @@ import { type Client, OPERATION_DEADLINE_MS, type Operation, type Question } fro
 import type { WriteState } from './states.ts';
 import { ETCD_ADDS_AT_ONCE, ETCD_ADDS_PER_SECOND, INTERVALS, type Running, type Series } from './ticker.ts';
 
-/** Everything that drills write into etcd is below it. */
+/** Everything that drills write into etcd is under this prefix. */
 export const ETCD_PREFIX = '/quorate-drill/';
 const REGISTERS = `${ETCD_PREFIX}register/`;
 const SETS = `${ETCD_PREFIX}set/`;
-/** Shared by all members. One history has these and the registers of the API, so their names differ. */
+/** Shared by all members. A history also contains the API's registers, so the names must differ. */
 export const ETCD_REGISTERS = ['etcd-r1', 'etcd-r2', 'etcd-r3'] as const;
 /** The set that all members add to. */
 export const ETCD_SET = 'etcd-set';
@@ -80,7 +80,7 @@ export function readMembers(body: string): Readonly<Record<string, string>> {
 /** On every member's certificate (kubeadm). */
 const HOST = '127.0.0.1';
 
-/** The identity of kubeadm's health checks, from the first machine that has it. Throws ETCD_UNAVAILABLE. */
+/** The client certificate of kubeadm's health checks, from the first machine that has it. Throws ETCD_UNAVAILABLE. */
 export async function readEtcdIdentity(ctx: Context, fleet: Fleet): Promise<tls.SecureContext> {
   const paths = [
     certificatePath('etcd/ca'),
@@ -153,7 +153,7 @@ export function etcdSeries(spec: ClusterSpec, clients: ReadonlyMap<string, Clien
   return [...registers, ...additions];
 }
 
-/** State `etcd-leader`, as one member sees it. One that does not answer knows no leader. */
+/** Records `etcd-leader` as one member sees it. An unreachable member counts as having no leader. */
 export function followLeader(link: Http2Link, member: string, write: WriteState): Running {
   let names: Readonly<Record<string, string>> = {};
   let isAsking = false;
@@ -185,7 +185,7 @@ export function followLeader(link: Http2Link, member: string, write: WriteState)
   return { stop: async () => clearInterval(timer) };
 }
 
-/** Values of all registers that exist. Throws ETCD_UNAVAILABLE, as the functions below. */
+/** Values of all existing registers. This function and the following ones throw ETCD_UNAVAILABLE. */
 export async function readEtcdRegisters(ctx: Context, fleet: Fleet): Promise<Readonly<Record<string, string>>> {
   const { kvs = [] } = JSON.parse(await run(ctx, fleet, 'get', '--prefix', REGISTERS, '-w', 'json')) as {
     kvs?: { key: string; value?: string }[];
@@ -210,7 +210,7 @@ export interface Replica extends HashKV {
   readonly revision: string;
 }
 
-/** The hash of each member at one revision. Waits until all are compacted alike. Also throws WAIT_TIMED_OUT. */
+/** Each member's hash at one revision. Waits for equal compaction revisions. Also throws WAIT_TIMED_OUT. */
 export async function readReplicas(ctx: Context, fleet: Fleet): Promise<readonly Replica[]> {
   const revision = /"revision":(\d+)/.exec(await run(ctx, fleet, 'endpoint', 'status', '-w', 'json'))?.[1] ?? '0';
   let replicas: readonly Replica[] = [];

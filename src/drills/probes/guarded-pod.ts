@@ -110,7 +110,7 @@ export async function changePolicy(ctx: Context, tools: ProbeTools): Promise<voi
   await applyObject(await tools.kube(ctx), policy('new'));
 }
 
-/** Of an earlier repetition. Throws API_UNREACHABLE, KUBE_FAILED. */
+/** Removes the pod of an earlier repetition. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function removeGuardedPod(kube: KubeClient): Promise<void> {
   const core = kube.api(kube.library.CoreV1Api);
   await kube.request('delete the NetworkPolicy test pod', () => core.deleteCollectionNamespacedPod(OURS));
@@ -121,7 +121,7 @@ export interface GuardedPod {
   readonly nodePorts: Readonly<Record<string, number | undefined>>;
 }
 
-/** undefined: this drill has none. Throws API_UNREACHABLE, KUBE_FAILED. */
+/** undefined: this drill has no such pod. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function findGuardedPod(kube: KubeClient): Promise<GuardedPod | undefined> {
   const core = kube.api(kube.library.CoreV1Api);
   const { items } = await kube.request('look for the NetworkPolicy test pod', () => core.listNamespacedPod(OURS));
@@ -137,7 +137,7 @@ export async function findGuardedPod(kube: KubeClient): Promise<GuardedPod | und
   };
 }
 
-/** A node may always reach its own pods, so another one has to forward the connection. */
+/** A node may always reach its own pods, so another node has to forward the connection. */
 function clientOf({ machines }: ClusterSpec, { node, nodePorts }: GuardedPod, name: Port): Client {
   const other = machines.find((machine) => isNode(machine) && machine.name !== node);
   if (other === undefined)

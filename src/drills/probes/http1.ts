@@ -1,5 +1,5 @@
-// HTTP/1.1 over connections of our own. Node's client needs three times the processor time (measured: 0.41 instead of
-// 0.13 ms), and does not say whether a question was sent before it failed.
+// HTTP/1.1 over connections of our own. Node's client needs three times the CPU time (measured: 0.41 instead of
+// 0.13 ms), and does not say whether a request was sent before it failed.
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
@@ -72,10 +72,10 @@ export function destroyQuietly(stream: Duplex): void {
   stream.destroy();
 }
 
-/** Every question on a connection of its own. */
+/** Opens a new connection for each request. */
 export const newConnections = (dial: Dial, host: string): Client => pooled(dial, host, 0);
 
-/** Keeps one connection. A question that finds it busy opens another; the first to answer is kept. */
+/** Keeps one connection. If it is busy, a request opens another, and the first to respond is kept. */
 export const reusedConnection = (dial: Dial, host: string): Client => pooled(dial, host, 1);
 
 function pooled(dial: Dial, host: string, keep: number): Client {
@@ -135,7 +135,7 @@ export interface ParsedAnswer {
   readonly isKept: boolean;
 }
 
-/** Reads an answer from all bytes so far; undefined if it is incomplete. Throws on what is not HTTP. */
+/** Parses a response from the bytes so far; undefined if it is incomplete. Throws on invalid HTTP. */
 export function parseAnswer(bytes: Buffer, hasEnded = false): ParsedAnswer | undefined {
   const end = bytes.indexOf(HEAD_END);
   if (end < 0) return undefined;
@@ -174,7 +174,7 @@ function unchunk(bytes: Buffer): string | undefined {
   }
 }
 
-/** Asks on an open connection. Never throws. */
+/** Sends a request on an open connection. Never throws. */
 function exchange(
   stream: Duplex,
   text: string,

@@ -1,5 +1,4 @@
-// HTTP/2 in two ways: a link that notices silence quickly, for watching the cluster, and a connection as client-go
-// keeps it, which is what clients have.
+// Two HTTP/2 clients: a link that detects dead peers quickly, and a connection that behaves like client-go's.
 import http2, { type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { type Dial, destroyQuietly } from './http1.ts';
@@ -11,9 +10,9 @@ const CONNECT_DEADLINE_MS = 2_000;
 
 type Listener = (session: ClientHttp2Session | undefined, reason: string) => void;
 
-/** A connection that is made again whenever it breaks. */
+/** A connection that reconnects whenever it breaks. */
 export interface Http2Link extends Client {
-  /** A stream for an answer without end; undefined while there is no connection. */
+  /** A stream for a streaming response; undefined while there is no connection. */
   stream(path: string): ClientHttp2Stream | undefined;
   /** Called with each new connection, and with the reason when it breaks. Set it before `start`. */
   onChange(listener: Listener): void;
@@ -82,7 +81,7 @@ function begin(
   }
 }
 
-/** Never throws. A question without an answer in time is cancelled, and the session continues. */
+/** Never throws. A request that times out is cancelled, and the session continues. */
 function askOn(session: ClientHttp2Session, question: Question, deadlineMs: number): Promise<Reply> {
   const stream = begin(session, question);
   if (stream === undefined) return Promise.resolve(notSent('the connection was closed'));
@@ -96,7 +95,7 @@ function askOn(session: ClientHttp2Session, question: Question, deadlineMs: numb
       resolve(reply);
     };
     const lose = (error: string) => {
-      // Streams with an answer close, too.
+      // Streams with a response close, too.
       if (isSettled) return;
       settle({ kind: 'none', wasSent: true, error });
       stream.close(http2.constants.NGHTTP2_CANCEL);
@@ -117,9 +116,9 @@ function askOn(session: ClientHttp2Session, question: Question, deadlineMs: numb
   });
 }
 
-/** When a silent connection is given up. */
+/** Timeouts after which an unresponsive connection is closed. */
 export interface WaitLimits {
-  /** Milliseconds after the last answer until a ping is sent. */
+  /** Milliseconds after the last response until a ping is sent. */
   readonly idleMs: number;
   /** Milliseconds until that ping has to be answered. */
   readonly pongMs: number;
@@ -134,17 +133,14 @@ interface Kept {
   heard(): void;
 }
 
-/**
- * One connection for all questions, until it breaks, the server goes away, or a ping has no answer. A question that
- * times out does not end it: while it hangs, everybody waits.
- */
+/** One shared connection until it breaks, gets GOAWAY or misses a ping. A request timeout does not close it. */
 export function keptConnection(authority: string, dial: Dial, patience: WaitLimits = CLIENT_GO): Client {
   let kept: Kept | undefined;
   let isClosed = false;
   const isUsable = () => kept !== undefined && !kept.session.closed && !kept.session.destroyed;
   const connect = async (deadlineMs: number): Promise<void> => {
     const socket = await dial(deadlineMs);
-    // Questions without a connection each dial one, and the first one serves them all (Go's net/http).
+    // Requests without a connection each dial one, and the first one serves them all (Go's net/http).
     if (isClosed || isUsable()) destroyQuietly(socket);
     else kept = keep(authority, socket, patience);
   };
@@ -169,7 +165,7 @@ export function keptConnection(authority: string, dial: Dial, patience: WaitLimi
   };
 }
 
-/** When the server goes away, Node closes the session once pending questions are answered. */
+/** When the server goes away, Node closes the session once pending requests are answered. */
 function keep(authority: string, socket: Duplex, { idleMs, pongMs }: WaitLimits): Kept {
   const session = http2.connect(authority, { createConnection: () => socket });
   let waiting: NodeJS.Timeout | undefined;
@@ -183,7 +179,7 @@ function keep(authority: string, socket: Duplex, { idleMs, pongMs }: WaitLimits)
     waiting = setTimeout(() => session.destroy(new Error('no answer to pings')), pongMs);
     session.ping((error) => error === null && heard());
   }, idleMs);
-  // The streams of pending questions report errors.
+  // The streams of pending requests report errors.
   session.on('error', () => {});
   session.on('close', () => {
     clearTimeout(idle);

@@ -1,4 +1,4 @@
-// What a client asks, what it gets, and how the operation ended (history.ts).
+// A probe's request, its response, and how the operation ended (history.ts).
 import type { OperationName, OperationRecord } from '../history/history.ts';
 
 export interface Question {
@@ -10,7 +10,7 @@ export interface Question {
   readonly accept?: string;
 }
 
-/** The whole answer, or none. `wasSent`: a server may have read the question. */
+/** The complete response, or none. `wasSent`: a server may have read the request. */
 export type Reply =
   | { readonly kind: 'answer'; readonly status: number; readonly body: string }
   | { readonly kind: 'none'; readonly wasSent: boolean; readonly error: string };
@@ -18,7 +18,7 @@ export type Reply =
 export interface Client {
   /** Never throws, and replies within `deadlineMs`. */
   ask(question: Question, deadlineMs: number): Promise<Reply>;
-  /** Closes all connections at once; pending questions get no answer. */
+  /** Closes all connections at once; pending requests get no response. */
   close(): void;
 }
 
@@ -36,17 +36,17 @@ export const OPERATION_DEADLINE_MS = 1_000;
 export interface Operation {
   readonly name: OperationName;
   readonly key?: string;
-  /** Of a write and an add. */
+  /** Set for write and add operations. */
   readonly value?: string;
   readonly question: Question;
-  /** Reads a successful answer. Throws if it makes no sense. */
+  /** Parses a successful response. Throws if it is invalid. */
   readonly read: (body: string) => Pick<OperationRecord, 'value' | 'revision'>;
 }
 
 /** The request may have taken effect: the server, or etcd's gateway, gave up after it had begun (gRPC: Canceled). */
 const UNDECIDED = new Set([408, 499]);
 
-/** ok, fail or info. What changes nothing (read, ask) is never unclear. */
+/** ok, fail or info. Read-only operations (read, ask) are never info. */
 export function judge(
   { name, read }: Operation,
   reply: Reply,

@@ -1,4 +1,4 @@
-// Runs the probes in a process of their own, so that the operator's work does not delay them. A thread is not enough:
+// Runs the probes in a process of their own, so that quorate's other work does not delay them. A thread is not enough:
 // while one thread starts a command, all others wait for the memory map (measured: a tenth of a second).
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -38,12 +38,12 @@ export interface ProbeProcess extends Pick<PreparedProbes, 'series' | 'registers
 
 /** Beside this file in the bundle (scripts/build.mjs). */
 const ENTRY = fileURLToPath(new URL('./probe-main.js', import.meta.url));
-/** For a process that hangs: stopping takes three seconds at most. */
+/** Timeout for a hung process: a normal stop takes three seconds at most. */
 const ANSWER_DEADLINE_MS = 10_000;
 /** Thousands of elements, from a cluster that has just recovered. */
 const FINALS_DEADLINE_MS = 60_000;
 
-/** Returns when the probes are prepared. Throws as prepareProbes, and COMMAND_FAILED if no process can be started. */
+/** Returns when the probes are prepared. Throws the errors of prepareProbes, and COMMAND_FAILED if spawn fails. */
 export async function startProbeProcess(ctx: Context, spec: ClusterSpec, options: ProbeOptions): Promise<ProbeProcess> {
   const child = fork(ENTRY, {
     // Compiling in the background would take a second core from the cluster.
@@ -117,7 +117,7 @@ function connect(child: ChildProcess): Link {
   let reason = new QuorateError('INTERNAL', 'the probe process exited');
   const exited = new Promise<void>((resolve) => {
     child.once('exit', () => resolve());
-    // It could not be started or killed. Without a listener this would end the operator.
+    // The process could not be started or killed. Without a listener, this error would crash quorate.
     child.on('error', (cause) => {
       const hint = 'free processes and memory on this host';
       reason = new QuorateError('COMMAND_FAILED', `the probe process failed: ${cause.message}`, { hint, cause });

@@ -1,4 +1,4 @@
-// All probes of one history: prepare them, start them, stop them, and read what is left at the end.
+// All probes of one history: prepare them, start them, stop them, and read the final state.
 import type tls from 'node:tls';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
@@ -67,7 +67,7 @@ export interface Probing {
   readFinals(ctx: Context): Promise<void>;
 }
 
-/** Names of Kubernetes objects are made of it (RFC 1123). */
+/** The prefix becomes part of Kubernetes object names (RFC 1123). */
 const PREFIX = /^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?$/;
 /** How soon a watch notices that it has ended silently (http2.ts). */
 const WATCH_INTERVAL_MS = 1_000;
@@ -188,7 +188,7 @@ function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder):
     ...series.map((one, index) => startTicking(one, recorder, numbers, (one.info.intervalMs * index) / series.length)),
   ];
   return async () => {
-    // A missing operation would look as if it had never been asked, so all are waited for.
+    // A missing operation would look as if it had never been sent, so all are awaited.
     await Promise.all(running.map((each) => each.stop()));
     isOver = true;
     await ledger.stop();

@@ -16,7 +16,7 @@ import { RECONNECT_MS } from './http2.ts';
 import type { InformerHandler, WatchedObject } from './informer.ts';
 import { INTERVALS } from './ticker.ts';
 
-/** Writes a value unless it was the last one of that subject, in the same term. */
+/** Writes a value unless it equals the subject's last value in the same term. */
 export type WriteState = (what: StateRecord['what'], subject: string, value: string, term?: number) => void;
 
 export function stateWriter(recorder: Recorder): WriteState {
@@ -31,10 +31,10 @@ export function stateWriter(recorder: Recorder): WriteState {
 }
 
 export interface LinesHandler {
-  /** It runs: the stream takes its standard input. */
+  /** The command has started; the stream is its standard input. */
   started?(stream: Duplex): void;
   line(text: string): void;
-  /** It ended, or could not be started; it is tried again soon. */
+  /** The command exited or failed to start; it is retried soon. */
   gone?(error: unknown): void;
 }
 
@@ -85,7 +85,7 @@ function readLines(stream: Duplex, line: (text: string) => void, ended: (error: 
   stream.on('close', () => ended(problem));
 }
 
-/** Stands between the addresses that exist and later changes. */
+/** Separates the existing addresses from later changes. */
 const LISTED = 'listed';
 const ADDRESS_SCRIPT = renderScript(watchAddresses, { END_OF_LIST: LISTED });
 
@@ -130,7 +130,7 @@ export function readServerLine(line: string): { readonly server: string; readonl
   return { server, isUp: state === '2' };
 }
 
-/** State `backend` of each HAProxy, asked through one connection to its socket. NGINX does not tell. */
+/** State `backend` of each HAProxy, read over one connection to its socket. NGINX does not report it. */
 export function followBackends(ctx: Context, fleet: Fleet, write: WriteState): readonly Lines[] {
   if (fleet.spec.loadBalancer.type !== 'haproxy') return [];
   return loadBalancers(fleet.spec).map(({ name }) =>

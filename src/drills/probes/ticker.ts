@@ -1,4 +1,4 @@
-// Asks each series at its own rate, whatever becomes of the answers, and records what that costs.
+// Sends the requests of each series at a fixed rate, regardless of responses, and records the cost.
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
@@ -6,7 +6,7 @@ import type { Recorder } from '../history/recorder.ts';
 import { type Client, judge, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
 
 /**
- * Milliseconds between operations of a series; `stateMs`: between looks at etcd's leader and at load balancers. Twice
+ * Milliseconds between operations of a series; `stateMs`: between polls of etcd's leader and of load balancers. Twice
  * as many operations took a whole core of two that ran a cluster (measured), and so were a fault of their own.
  */
 export const INTERVALS = {
@@ -22,16 +22,16 @@ export const INTERVALS = {
 export const API_ADDS_PER_SECOND = 5;
 /** Elements added to etcd directly, by all members together: the more, the stronger the proof. */
 export const ETCD_ADDS_PER_SECOND = 45;
-/** Three on one connection cost as much as one and a half apart: most of it is waking up (measured). */
+/** Three adds at once on one connection cost as much as 1.5 separate adds: wake-ups dominate (measured). */
 export const ETCD_ADDS_AT_ONCE = 3;
 
-/** Enough for the deadline at five a second. */
+/** Enough pending operations to cover the timeout at five per second. */
 const MAX_OUTSTANDING = 12;
 
 export interface Series {
   readonly info: SeriesInfo;
   readonly client: Client;
-  /** The next operation; undefined if there is nothing to ask now. */
+  /** The next operation; undefined if there is nothing to send now. */
   readonly next: () => Operation | undefined;
   /** Operations that start together; default 1. */
   readonly atOnce?: number;
@@ -39,7 +39,7 @@ export interface Series {
   readonly idleTimeoutMs?: number;
 }
 
-/** Asks up to five times less often. Histories record the interval, so verdicts know what probes could miss. */
+/** Lowers the rate by up to five times. Histories record the interval, so verdicts know what probes could miss. */
 export function lighten(series: Series): Series {
   const { info, idleTimeoutMs = Number.POSITIVE_INFINITY } = series;
   // A request sent while the server closes the connection would count as an outage.
@@ -62,7 +62,7 @@ export function processNumbers(): ProcessNumbers {
   };
 }
 
-/** Starts after `phaseMs`. A client that waits is replaced by another; one whose operation is unclear stays unused. */
+/** Starts after `phaseMs`. A busy client is replaced by another; a client with an unclear result is retired. */
 export function startTicking(series: Series, recorder: Recorder, numbers: ProcessNumbers, phaseMs: number): Running {
   const { info, atOnce = 1 } = series;
   const free: number[] = [];
@@ -111,10 +111,10 @@ async function perform(
 }
 
 const COST_EVERY_MS = 1_000;
-/** A timer of this length runs all the time; what it takes longer is the lag. Costs half a percent of a core. */
+/** A timer of this length runs continuously, and its overrun is the lag. Costs half a percent of a core. */
 const RESOLUTION_MS = 10;
 
-/** Writes a cost record every second: processor time of this thread, late timers, memory, and how idle the host is. */
+/** Writes a cost record every second: CPU time of this thread, late timers, memory, and how idle the host is. */
 export function startCost(recorder: Recorder): Running {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();

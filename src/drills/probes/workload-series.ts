@@ -33,13 +33,13 @@ export async function readPlace(kube: KubeClient): Promise<ServicePlace> {
   return { clusterIp: spec.clusterIP, port: port.port, nodePort: port.nodePort };
 }
 
-/** Machines that run the workload: those that take any, or every node where none does. */
+/** Machines that run the workload: those that accept workloads, or every node if none does. */
 export function carriers(spec: ClusterSpec): readonly MachineSpec[] {
   const machines = workloadMachines(spec);
   return machines.length > 0 ? machines : spec.machines.filter(isNode);
 }
 
-/** Uses one client until it does not answer, then the next: a user who knows several addresses. */
+/** Uses one client until it fails, then the next, like a user who knows several addresses. */
 export function firstThatAnswers(clients: readonly Client[]): Client {
   let index = 0;
   return {
@@ -103,7 +103,7 @@ function dialInside(ctx: Context, machine: Machine, { clusterIp, port }: Service
   };
 }
 
-/** Asks from inside a machine, on a new connection each time. */
+/** Sends requests from inside a machine, on a new connection each time. */
 function insideClient(ctx: Context, machine: Machine, { clusterIp, port }: ServicePlace): Client {
   const waiting = new Map<string, (reply: Reply) => void>();
   const none = (error: string): Reply => ({ kind: 'none', wasSent: true, error });

@@ -18,11 +18,11 @@ export const HEALTH_PATH = '/health';
 export const HEALTH_IDLE_TIMEOUT_MS = 5_000;
 const LABELS = { app: WORKLOAD };
 const SELECTOR = `app=${WORKLOAD}`;
-/** Of CoreDNS' plugins. The pod may not bind ports below 1024. */
+/** Ports of CoreDNS' plugins. The pod may not bind ports below 1024. */
 const HEALTH_PORT = 8080;
 const READY_PORT = 8181;
 
-/** All objects in the order of their creation. Registers have no value here, so that applying them keeps theirs. */
+/** All objects in creation order. Registers have no value here, so applying them keeps their current values. */
 export function workloadObjects(spec: ClusterSpec): readonly KubeObject[] {
   const named = (kind: string, name: string) => ({ apiVersion: 'v1', kind, metadata: { name, namespace: NAMESPACE } });
   const corefile = `.:1053 {\n    health :${HEALTH_PORT}\n    ready :${READY_PORT}\n}\n`;
@@ -147,7 +147,7 @@ async function spreadPods(kube: KubeClient, workers: number): Promise<string | t
   return 'its pods are being spread over the workers';
 }
 
-/** Such a namespace accepts changes, and then loses them. */
+/** A terminating namespace accepts changes, and then loses them. */
 async function isBeingRemoved(kube: KubeClient): Promise<boolean> {
   const core = kube.api(kube.library.CoreV1Api);
   const { items } = await kube.request('look for the drill namespace', () =>

@@ -12,7 +12,7 @@ import { limits, metricName, roundAmount, stayWords } from './numbers.ts';
 /** Longer lines of prose are hard to read. */
 const PROSE_WIDTH = 100;
 const PICTURE_WIDTH = 40;
-/** On narrower terminals the words stand above their part of the picture. */
+/** On narrower terminals, each label is printed above its bar. */
 const BESIDE_FROM = 120;
 
 export interface ScenarioRow extends Pick<Scenario, 'name' | 'title' | 'family' | 'proves' | 'tags'> {
@@ -20,7 +20,7 @@ export interface ScenarioRow extends Pick<Scenario, 'name' | 'title' | 'family' 
   readonly skipped?: string;
 }
 
-/** Scenarios below the headings of their families. `isPart`: the suites are not complete, so they are left out. */
+/** Scenarios grouped by family. `isPart`: the list is filtered, so the suite counts are omitted. */
 export function renderScenarioList(rows: readonly ScenarioRow[], theme: Theme, { isPart = false } = {}): string {
   const { style, glyphs } = theme;
   const sorted = Object.keys(FAMILIES).flatMap((family) => rows.filter((row) => row.family === family));
@@ -110,7 +110,7 @@ function expectationColumns({ glyphs, style }: Theme): Column<Expectation>[] {
   ];
 }
 
-/** Faults as bars over time, each with its words, and how long clients are watched. */
+/** Faults as labelled bars over time, and how long the probes run. */
 function picture(scenario: Scenario, { glyphs, style, width }: Theme): string[] {
   const { faults, observeMs, deadlineMs } = scenario;
   const lastMs = Math.max(0, ...faults.map(({ atMs, forMs = 0 }) => atMs + forMs));

@@ -50,7 +50,7 @@ export function limits({ atMost, atLeast, unit }: Pick<Spread, 'atMost' | 'atLea
   return parts.join(', ') || '-';
 }
 
-/** A metric in one word: `outage.api-write-new.return`, `leader`. Unique in a scenario. */
+/** A metric's identifier: `outage.api-write-new.return`, `leader`. Unique in a scenario. */
 export function metricName(metric: MetricQuery): string {
   const parts: Readonly<Record<string, unknown>> = { ...metric };
   return ['name', 'series', 'lease', 'what', 'from', 'during', 'on'].flatMap((part) => parts[part] ?? []).join('.');

@@ -1,4 +1,4 @@
-// What all reports pick out: the worst repetition, the worst outage, how many scenarios passed.
+// Summaries that all reports share: the worst repetition, the worst outage, how many scenarios passed.
 import { count } from '../../core/terminal/format.ts';
 import type {
   DrillReport,
@@ -20,7 +20,7 @@ export function worstEnding(endings: readonly Ending[]): Ending {
   return WORST_FIRST.find((ending) => endings.includes(ending)) ?? 'unknown';
 }
 
-/** How many scenarios ended how. One that ran on two profiles counts twice. */
+/** Counts scenarios by outcome. A scenario that ran on two profiles counts twice. */
 export function tally({ scenarios }: Pick<DrillReport, 'scenarios'>): Readonly<Record<Ending, number>> {
   const of = (ending: Ending) => scenarios.filter(({ verdict }) => verdict === ending).length;
   return { pass: of('pass'), fail: of('fail'), unknown: of('unknown'), skipped: of('skipped') };
@@ -45,8 +45,8 @@ export interface WorstOutage {
 }
 
 /**
- * The longest outage of any repetition; undefined if nothing was asked. Requests to one machine count only if there
- * are no others: that a killed API server does not answer is the fault itself.
+ * The longest outage of any repetition; undefined if nothing was sent. Requests to one machine count only if there
+ * are no others: the outage of a killed API server is the fault itself.
  */
 export function worstOutage(runs: readonly DrillRunReport[]): WorstOutage | undefined {
   const all = runs.flatMap((run) => run.series.map((series) => ({ run, series })));
@@ -62,7 +62,7 @@ export function worstOutage(runs: readonly DrillRunReport[]): WorstOutage | unde
 /** A host with less idle time than this delays everything on it. */
 const BUSY_BELOW = 0.1;
 
-/** A warning if the host of the probes was too busy; undefined if it was not, or if that is unknown. */
+/** A warning if the probe host was too busy; undefined if it was not, or if its load is unknown. */
 export function busyHost(runs: readonly DrillRunReport[]): string | undefined {
   const least = Math.min(...runs.map(({ cost }) => cost.hostIdle ?? 1));
   if (least >= BUSY_BELOW) return undefined;

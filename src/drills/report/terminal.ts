@@ -17,10 +17,10 @@ import { busyHost, type Ending, tally, worstOutage } from './summary.ts';
 import { printable } from './text.ts';
 
 const INDENT = '     ';
-/** Records of an anomaly that a terminal shows; the HTML report has more. */
+/** Most records shown for an anomaly; the HTML report shows more. */
 const EXCERPT_LINES = 6;
 
-/** A block for each scenario, the sums last. Without a trailing newline. */
+/** A block for each scenario, then the totals. No trailing newline. */
 export function renderDrillReport(unsafe: DrillReport, theme: Theme): string {
   const report = printable(unsafe);
   const spreads = report.scenarios.flatMap((scenario) => scenario.spreads);

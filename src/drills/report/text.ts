@@ -1,6 +1,6 @@
-// Names, errors and records come from outside: they are made safe to print before anything is drawn.
+// Names, errors and records are untrusted input, so they are escaped before rendering.
 
-/** Control characters, overrides of the writing direction, halves of characters. */
+/** Control characters, bidirectional overrides and lone surrogates. */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\p{Noncharacter_Code_Point}]/gu;
 
 /** One line that terminals, XML and HTML can all show; `\u{1b}` stands for a character that they cannot. */
@@ -11,7 +11,7 @@ function visible(text: string): string {
     .replace(UNPRINTABLE, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`);
 }
 
-/** The same value with all of its texts safe to print. */
+/** A copy of the value with all strings escaped for printing. */
 export function printable<T>(value: T): T {
   if (typeof value === 'string') return visible(value) as T;
   if (Array.isArray(value)) return value.map(printable) as T;

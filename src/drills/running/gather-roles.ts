@@ -22,7 +22,7 @@ const LEASES = ['kube-controller-manager', 'kube-scheduler'] as const;
 
 /**
  * Moves them to the machine with the virtual IP, and returns the new roles. Throws WAIT_TIMED_OUT, and DRILL_NO_TARGET
- * if that machine is no control plane.
+ * if that machine is not a control plane.
  */
 export async function gatherRoles(ctx: Context, tools: DrillTools, run: string, roles: RoleView): Promise<RoleView> {
   const { fleet } = tools;
@@ -85,7 +85,7 @@ async function moveLease(
   }
 }
 
-/** As client-go's ReleaseOnCancel does. */
+/** Releases the lease like client-go's ReleaseOnCancel. */
 async function release(kube: KubeClient, name: string): Promise<void> {
   const coordination = kube.api(kube.library.CoordinationV1Api);
   const about = { name, namespace: 'kube-system' };
@@ -94,7 +94,7 @@ async function release(kube: KubeClient, name: string): Promise<void> {
   try {
     await kube.request(`release the lease ${name}`, () => coordination.replaceNamespacedLease({ ...about, body }));
   } catch (error) {
-    // 409: it has changed since it was read, so the next look decides.
+    // 409: the lease changed since it was read, so the next poll decides.
     if (httpStatus(error) !== 409) throw error;
   }
 }

@@ -36,7 +36,7 @@ export async function healFault(ctx: Context, tools: DrillTools, fault: Outstand
 
 export interface Healing {
   readonly healed: readonly OutstandingFault[];
-  /** A DRILL_HEAL_FAILED for each of the others, which stay in the journal. */
+  /** A DRILL_HEAL_FAILED for each fault that was not healed. These faults stay in the journal. */
   readonly failures: readonly unknown[];
 }
 
@@ -64,7 +64,7 @@ export async function healOutstanding(ctx: Context, tools: DrillTools): Promise<
   return { healed, failures };
 }
 
-/** All local machines ran when the drill started; a reboot of this host stops them. One that fails is a warning. */
+/** All local machines ran when the drill started, but a host reboot stops them. A failed start only warns. */
 async function startMachines(ctx: Context, { fleet: { provider, spec } }: DrillTools): Promise<void> {
   if (provider === undefined) return;
   const off = (await provider.status(ctx, spec)).filter(({ state }) => state === 'stopped').map(({ name }) => name);

@@ -4,7 +4,7 @@ import type { EventData } from '../../core/events.ts';
 import type { HistoryRecord } from '../history/history.ts';
 import type { FileRecorder } from '../history/recorder.ts';
 
-/** Failures in a row that make a series silent, as three successes end an outage. */
+/** Consecutive failures after which a series counts as not responding. */
 const SILENT_AFTER = 3;
 const EVERY_MS = 1_000;
 
@@ -31,7 +31,7 @@ export function reportProgress(
 
 type ProbePicture = Pick<EventData['drill.progress'], 'operations' | 'failed' | 'silent'>;
 
-/** Counts operations, and how long series have been silent. */
+/** Counts operations, and how long series have not responded. */
 export function createPicture(): { add(record: HistoryRecord): void; at(nowMs: number): ProbePicture } {
   /** `sinceMs`: the end of the last success, or the first request. */
   const series = new Map<string, { failuresInARow: number; sinceMs: number }>();

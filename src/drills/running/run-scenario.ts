@@ -41,13 +41,13 @@ export interface Repetition {
   readonly repetition: number;
   readonly seed: number;
   readonly historyPath: string;
-  /** What --target says. */
+  /** The value of --target. */
   readonly named?: readonly string[];
 }
 
 /** Between two repetitions the cluster may need this long to settle. */
 const STEADY_DEADLINE_MS = 60_000;
-/** A machine heals itself this long after the operator should have done it, delays before the injection included. */
+/** A machine heals itself this long after quorate should have healed it, including delays before the injection. */
 const WATCHDOG_GRACE_SECONDS = 60 + (STEADY_DEADLINE_MS + QUIET_DEADLINE_MS) / 1000;
 
 interface PlannedFault {
@@ -58,7 +58,7 @@ interface PlannedFault {
 }
 
 /**
- * Returns when the cluster is healthy again and all acknowledged writes were looked for. Heals in any case. Throws
+ * Returns when the cluster is healthy again and all acknowledged writes were checked. Heals in any case. Throws
  * DRILL_NOT_STEADY, DRILL_NO_TARGET, DRILL_FAULT_FAILED, DRILL_HEAL_FAILED, ABORTED, and WAIT_TIMED_OUT if the cluster
  * does not recover.
  */
@@ -68,7 +68,7 @@ export async function runScenario(ctx: Context, tools: DrillTools, repetition: R
   if (tools.fleet.spec.networking.cni === 'cilium') await removeGuardedPod(await tools.kube(ctx));
   const [result] = await Promise.allSettled([breakAndRecord(ctx, tools, repetition, roles)]);
   const { failures } = await healOutstanding(ctx, tools);
-  // A fault that is left is worse than whatever ended the repetition.
+  // An unhealed fault matters more than the error that ended the repetition.
   if (failures.length > 0) throw failures[0];
   if (result.status === 'rejected') throw result.reason;
 }
@@ -116,7 +116,7 @@ async function planFaults(
     const targets = chosen[index] ?? [];
     const options = call.options ?? {};
     const fault = faultNamed(call.fault);
-    // Fit for files, units and keys.
+    // Safe as a name for files, units and keys.
     const id = `${run}-${scenario.name}-${repetition}-${index + 1}`.toLowerCase().replace(/[^a-z0-9]+/g, '-');
     const title = fault.title(targets, options, fleet);
     const lasts = Math.ceil((call.atMs + (call.atMostMs ?? call.forMs ?? scenario.deadlineMs)) / 1000);
@@ -143,7 +143,7 @@ async function record(
   planned: readonly PlannedFault[],
 ): Promise<void> {
   const { spec } = tools.fleet;
-  // Objects are named by it, so it is short, and never used again.
+  // Part of object names, so it is short and never reused.
   const prefix = createHash('sha256').update(`${run} ${scenario.name} ${repetition}`).digest('hex').slice(0, 12);
   const probes = await startProbeProcess(ctx, spec, { prefix, isLight: scenario.lightProbes === true });
   const recorder = createRecorder(historyPath);
@@ -185,7 +185,7 @@ function mark(recorder: FileRecorder, word: 'steady' | 'healthy' | 'probing-ende
   recorder.write({ kind: 'mark', t: recorder.now(), mark: word });
 }
 
-/** Waits for the cluster, then reads everything back: above all if it did not recover, which is the error then. */
+/** Waits for the cluster, then reads all data back, even if the cluster did not recover (which is then thrown). */
 async function readEnd(ctx: Context, tools: DrillTools, recorder: FileRecorder, probing: Probing): Promise<void> {
   const { problem } = await awaitHealthy(ctx, tools.fleet, { condition: 'the cluster is healthy after the drill' });
   if (problem === undefined) mark(recorder, 'healthy');
@@ -200,7 +200,7 @@ async function readEnd(ctx: Context, tools: DrillTools, recorder: FileRecorder, 
   if (problem !== undefined) throw problem;
 }
 
-/** When one fails, the others are stopped and waited for: healing must not be overtaken by an injection. */
+/** If one fault fails, the others are stopped and awaited, so that no injection runs after the healing. */
 async function carryOutFaults(
   ctx: Context,
   tools: DrillTools,

@@ -59,13 +59,13 @@ export async function untilQuiet(ctx: Context, live: LiveHistory): Promise<void>
   });
 }
 
-/** For `observeMs`, and then until everything is measured, up to the deadline of the scenario. */
+/** Probes for `observeMs`, then until everything is measured, up to the scenario's deadline. */
 export async function watchOn(ctx: Context, live: LiveHistory, scenario: Scenario): Promise<void> {
   await sleep(scenario.observeMs, ctx);
   await untilMeasured(ctx, live, scenario, scenario.deadlineMs - scenario.observeMs);
 }
 
-/** For at most `forMs`. Before the healing, metrics that are counted from it are not waited for. */
+/** Waits for at most `forMs`. Before the healing, metrics that count from the healing are not awaited. */
 export async function untilMeasured(ctx: Context, live: LiveHistory, scenario: Scenario, forMs: number): Promise<void> {
   const end = live.now() + forMs;
   const isHealing = live.history().faults.some(({ phase }) => phase === 'healing');

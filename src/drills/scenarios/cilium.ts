@@ -1,4 +1,4 @@
-// The parts of Cilium. What an agent has loaded into the kernel works without it.
+// Scenarios for Cilium's components. eBPF programs keep working without the agent that loaded them.
 import { healthy, hit, NEVER_AWAY, newHolder, outage, outageMeanwhile, signal } from './common.ts';
 import type { Scenario, Target } from './scenario.ts';
 

@@ -1,4 +1,4 @@
-// What many scenarios share: faults, needs, and limits with their sources.
+// Faults, prerequisites and limits that many scenarios share.
 import type { Elected, Expectation, FaultCall, Limit, Needs, Profile, ScenarioComponent, Target } from './scenario.ts';
 
 /** A fault that begins at once. Without `forMs` it heals itself. */
@@ -55,7 +55,7 @@ export const outageMeanwhile = (series: string, atMost: Limit, source: string): 
   source,
 });
 
-/** Machines that the fault does not hit keep working: each is asked directly, past the load balancers. */
+/** Machines that are not targets keep working. Each is probed directly, bypassing the load balancers. */
 export const OTHERS_GO_ON: readonly Expectation[] = ['server-read-*-new', 'etcd-write-*'].map((series) => ({
   title: `longest outage of the other machines during the fault: ${SERIES[series]}`,
   metric: { name: 'outage', series, on: 'others', during: 'fault' },
@@ -78,7 +78,7 @@ export const outageOnReturn = (atMost: Limit): Expectation => ({
   source: 'quorate: a machine boots beside the others, on the same cores if they are local',
 });
 
-/** As apiOutage, with a limit of its own for the time in which the machine comes back. */
+/** Like apiOutage, with a separate limit for the time in which the machine comes back. */
 export const apiOutageMeanwhile = (newConnections: Limit, reused: Limit, source: string): readonly Expectation[] => [
   outageMeanwhile('api-write-new', newConnections, source),
   outageMeanwhile('api-read-new', newConnections, source),
@@ -154,7 +154,7 @@ export const noChanges = (...what: readonly (keyof typeof IN_CHARGE)[]): readonl
 export const NO_WRITES: readonly Expectation[] = ['api-write-new', 'api-write-reused', 'etcd-write-*'].map(
   (series) => ({
     title: `acknowledged without a quorum: ${SERIES[series]}`,
-    // The grace is for requests that were already under way.
+    // The grace period covers requests that were already in flight.
     metric: { name: 'acknowledged', series, graceMs: 2_000 },
     atMost: 0,
     source: 'etcd: a write needs a quorum',

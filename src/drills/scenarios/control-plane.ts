@@ -44,7 +44,7 @@ const apiServers: readonly Scenario[] = [
     proves: [ONE_FAILS],
     tags: ['ci'],
     faults: [signal(ONE_PLANE, 'kube-apiserver', 'TERM')],
-    // It exits 6 s after the signal (measured).
+    // The API server exits 6 s after the signal (measured).
     observeMs: 7_000,
     expects: [...NEVER_AWAY, healthy(90_000)],
   },
@@ -120,7 +120,7 @@ const apiServers: readonly Scenario[] = [
   },
 ];
 
-/** What each does with its lease on SIGTERM. */
+/** What each component does with its lease on SIGTERM. */
 const ON_TERM = {
   'kube-scheduler': {
     lease: 'the leader releases its lease, and another instance takes it on its next try.',

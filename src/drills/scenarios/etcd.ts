@@ -1,4 +1,4 @@
-// Members of etcd: killed, hung, damaged; and maintenance under load.
+// Killed, hung and damaged etcd members, and maintenance under load.
 import {
   apiOutage,
   by,
@@ -23,7 +23,7 @@ const ELECTION = 'etcd elects a new leader within seconds';
 const RECOVERY = 'etcd recovers from an unhealthy member';
 
 const base = { family: 'etcd', needs: { members: 3 }, observeMs: 4_000, deadlineMs: 40_000 } as const;
-/** With stacked etcd, its API server fails with it. */
+/** With stacked etcd, the API server on the same machine fails with the member. */
 const FOLLOWER_GONE = apiOutage(2_500, 4_000, 'one API server fails with its member');
 const LEADER_GONE = [
   outage(
@@ -37,7 +37,7 @@ const LEADER_GONE = [
     'one to two election timeouts, and a client that retries on a reused connection',
   ),
 ];
-/** Proof that the disk is slow: even the quickest write takes long. */
+/** Proof that the disk is slow: even the fastest write takes long. */
 const SLOW_DISK: Expectation = {
   title: 'fastest write to the member with the slow disk',
   metric: { name: 'quickest', series: 'etcd-write-*', on: 'targets' },

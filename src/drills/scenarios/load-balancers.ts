@@ -30,7 +30,7 @@ const base = {
 } as const;
 const HAPROXY = { ...base.needs, balancer: 'haproxy' } as const;
 
-/** HAProxy does not answer, and keepalived notices. */
+/** HAProxy does not respond, and keepalived notices. */
 const TWO_CHECKS: readonly Expectation[] = [
   ...apiOutage(4_500, 5_500, 'two checks, one second apart'),
   { ...newVipHolder, atMost: 4_500, source: 'keepalived checks every second, and gives up after two failures' },

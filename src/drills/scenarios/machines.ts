@@ -144,7 +144,7 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     needs: { members: 3, quorumLoss: true },
     beyondTolerance: true,
     faults: [
-      // Injected last, so that writes without a quorum are counted until it comes back.
+      // Injected last, so that writes without a quorum are counted until this machine is back.
       { ...powerOff(LEADER, 15_000), atMs: 8_000 },
       powerOff({ pick: 'minority', of: 'control-plane' }, 95_000),
     ],

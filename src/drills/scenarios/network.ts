@@ -1,4 +1,4 @@
-// Partitions, lost packets and delay, between clients and API servers and between members of etcd.
+// Partitions, lost packets and delay, between clients and API servers and between etcd members.
 import {
   apiOutage,
   by,
@@ -17,7 +17,7 @@ import type { FaultCall, Scenario, Target } from './scenario.ts';
 
 const MAJORITY = 'after a network partition the majority keeps working';
 
-/** Loses packets from and to the other machines; clients still get through. */
+/** Drops packets to and from the other machines; clients still get through. */
 const drop = (target: Target, options: FaultCall['options'], forMs = 12_000) =>
   hit('network-drop', target, { peers: 'others', ...options }, forMs);
 const isolate = (target: Target, forMs: number) => hit('network-drop', target, { peers: 'all' }, forMs);

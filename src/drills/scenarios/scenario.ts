@@ -3,7 +3,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { MetricQuery } from '../judging/report-model.ts';
 import type { FAMILIES } from './families.ts';
 
-/** The cluster's table of timings. */
+/** The cluster's timing profile. */
 export type Profile = ClusterSpec['failover'];
 
 export type ScenarioComponent =
@@ -18,7 +18,7 @@ export type ScenarioComponent =
   | 'cilium-agent'
   | 'cilium-operator';
 
-/** Programs that elect a leader. */
+/** Components that use leader election. */
 export type Elected = 'kube-scheduler' | 'kube-controller-manager' | 'cilium-operator';
 
 /**
@@ -26,14 +26,14 @@ export type Elected = 'kube-scheduler' | 'kube-controller-manager' | 'cilium-ope
  * chooses a machine that an earlier fault of its scenario has.
  */
 export type Target =
-  /** minority: as many as may fail. loadbalancer: the control planes, where no other machines balance. */
+  /** minority: as many as may fail. loadbalancer: the control planes, if there are no separate balancers. */
   | {
       readonly pick: 'one' | 'minority' | 'majority' | 'all';
       readonly of: 'control-plane' | 'worker' | 'etcd' | 'loadbalancer';
     }
   /** The machine of the etcd leader, or of the holder of a lease. */
   | { readonly pick: 'leader'; readonly of: 'etcd' | Elected }
-  /** One of the others. `on`: a control plane, even if etcd runs on machines of its own. */
+  /** A machine that is not the leader. `on`: a control plane, even with external etcd. */
   | {
       readonly pick: 'follower';
       readonly of: 'etcd' | Elected;
@@ -44,14 +44,14 @@ export type Target =
   | { readonly pick: 'zones'; readonly count: number };
 
 export interface FaultCall {
-  /** Its name in faults/index.ts. */
+  /** The fault's name in faults/index.ts. */
   readonly fault: string;
   readonly target: Target;
   /** Milliseconds after the steady state. */
   readonly atMs: number;
-  /** How long it lasts. Absent: it heals itself, as a killed process that is restarted. */
+  /** Duration. Absent: the fault heals itself, like a killed process that is restarted. */
   readonly forMs?: number;
-  /** It lasts until everything is measured, but no longer than this. */
+  /** The fault lasts until everything is measured, but no longer than this. */
   readonly atMostMs?: number;
   /** For the fault: `{ component: 'etcd', signal: 'KILL' }`. */
   readonly options?: Readonly<Record<string, string | number>>;
@@ -74,15 +74,15 @@ export type Family = keyof typeof FAMILIES;
 /** What a cluster needs for a scenario to make sense. */
 export interface Needs {
   readonly controlPlanes?: number;
-  /** Members of etcd, wherever they run. */
+  /** etcd members, stacked or external. */
   readonly members?: number;
   /** etcd on control planes: the limits assume that both fail together. */
   readonly stackedEtcd?: true;
-  /** The faults must cost etcd its quorum, whatever the seed chooses. */
+  /** The faults must break the etcd quorum, whatever the seed chooses. */
   readonly quorumLoss?: true;
   readonly workers?: number;
   readonly zones?: number;
-  /** A virtual IP that at least two machines can hold; control-plane: and those are control planes. */
+  /** A virtual IP that at least two machines can hold. control-plane: the holders must be control planes. */
   readonly vip?: true | 'control-plane';
   readonly balancer?: 'haproxy';
   readonly podNetwork?: 'cilium';
@@ -102,14 +102,14 @@ export interface Scenario {
   /** Claims that a pass proves: `one API server fails, requests still work`. */
   readonly proves: readonly string[];
   readonly needs: Needs;
-  /** Takes more than any cluster tolerates: runs only with --beyond-tolerance. */
+  /** Causes more failures than any cluster tolerates: runs only with --beyond-tolerance. */
   readonly beyondTolerance?: boolean;
   /** gather-roles: the virtual IP, the etcd leader and both leases are moved to one machine first. */
   readonly prepare?: 'gather-roles';
   readonly faults: readonly FaultCall[];
-  /** Probes ask less often, to leave CPU time for the cluster. */
+  /** Lowers the probe rate, to leave CPU time for the cluster. */
   readonly lightProbes?: boolean;
-  /** How long clients are watched after the last fault, at least; milliseconds. */
+  /** Minimum time to keep probing after the last fault, milliseconds. */
   readonly observeMs: number;
   /** How long to wait for metrics that have no value yet; milliseconds. */
   readonly deadlineMs: number;

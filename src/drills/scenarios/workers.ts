@@ -1,4 +1,4 @@
-// Workers as whole machines, and the programs that run their pods.
+// Workers as whole machines, and the components that run their pods.
 import {
   apiOutageMeanwhile,
   by,

@@ -3,7 +3,7 @@
 # connection. The credentials are the machine's own and never leave it.
 . lib/load.sh
 
-# Those of an administrator, which API Priority and Fairness limits, unlike those of super-admin.conf.
+# Uses admin.conf, which API Priority and Fairness limits, unlike super-admin.conf.
 prepare() {
   umask 077
   for end in certificate key; do

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Arguments: address:port and path. Reads ids and prints `id status`, 0 for no answer. One shell asks all questions: a
+# Arguments: address:port and path. Reads ids and prints `id status`, 0 for no response. One shell sends all requests: a
 # command for each would cost more than all other probes.
 ask() {
   status=$(printf 'GET %s HTTP/1.0\r\n\r\n' "$3" |

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Damages or deletes the data of a member of etcd.
+# Damages or deletes the data of an etcd member.
 . lib/component.sh
 . lib/delete.sh
 . lib/member.sh

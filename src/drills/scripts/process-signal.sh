@@ -1,5 +1,5 @@
 #!/bin/sh
-# A component gets $SIGNAL. KILL: the kernel resets all connections, so peers notice at once. TERM: it stops in order,
+# A component gets $SIGNAL. KILL: the kernel resets all connections, so peers notice at once. TERM: it stops gracefully,
 # and is restarted. STOP: the kernel still accepts connections, but no answer comes.
 . lib/component.sh
 

@@ -1,4 +1,4 @@
-// The faults that exist now: written before they are injected, removed after they are healed. If the operator is
+// The faults that exist now: written before they are injected, removed after they are healed. If quorate is
 // killed, `quorate drill heal` finds them here.
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,11 +6,11 @@ import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { ProcessIdentity } from '../../core/process.ts';
 import { clusterDrillsDir, writeDurably } from './store.ts';
 
-/** A fault that exists, or was about to. */
+/** A fault that is active, or was about to be injected. */
 export interface OutstandingFault {
   /** Unique on this host: `20261121t213600z-demo-etcd-leader-pause-1-1`. */
   readonly id: string;
-  /** Its name in faults/index.ts. */
+  /** The fault's name in faults/index.ts. */
   readonly fault: string;
   readonly targets: readonly string[];
   readonly options: Readonly<Record<string, string | number>>;
@@ -22,9 +22,9 @@ export interface OutstandingFault {
   readonly operator: ProcessIdentity;
 }
 
-/** Changes are on the disk when they return. All methods throw DRILL_JOURNAL_DAMAGED. */
+/** Changes are durable when a method returns. All methods throw DRILL_JOURNAL_DAMAGED. */
 export interface FaultJournal {
-  /** Replaces a fault of the same id. Throws DRILL_FAULTS_LEFT if that is of another run. */
+  /** Replaces a fault with the same id. Throws DRILL_FAULTS_LEFT if that fault belongs to another run. */
   add(fault: OutstandingFault): Promise<void>;
   remove(id: string): Promise<void>;
   /** The oldest first. */
@@ -67,7 +67,7 @@ export function faultsLeft(faults: readonly OutstandingFault[]): QuorateError {
   return new QuorateError('DRILL_FAULTS_LEFT', lines.join('\n'), { data: { faults } });
 }
 
-/** Removes machines that no longer exist, and faults that hit no others. Throws DRILL_JOURNAL_DAMAGED. */
+/** Removes deleted machines, and faults that have no other target. Throws DRILL_JOURNAL_DAMAGED. */
 export async function forgetTargets(cluster: string, machines: readonly string[]): Promise<void> {
   const path = fileOf(cluster);
   const faults = await read(path);

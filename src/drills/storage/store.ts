@@ -7,7 +7,7 @@ import { stateDir } from '../../core/paths.ts';
 import type { ProcessIdentity } from '../../core/process.ts';
 import type { Profile, Scenario } from '../scenarios/scenario.ts';
 
-/** Raised when older readers cannot understand a manifest any more. */
+/** Incremented when older releases can no longer read a manifest. */
 const MANIFEST_VERSION = 1;
 
 export interface StoredRepetition {
@@ -80,7 +80,7 @@ export const historyName = (scenario: string, repetition: number) => `${scenario
 export async function writeDurably(path: string, text: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await writeAtomic(path, text, 0o600);
-  // Its name is only safe once the directory is synced, too (fsync(2)).
+  // The rename is durable only once the directory is synced, too (fsync(2)).
   const directory = await open(dirname(path), 'r');
   try {
     await directory.sync();
@@ -116,7 +116,7 @@ export async function saveManifest({ directory, manifest }: StoredRun): Promise<
   await writeDurably(join(directory, RUN_FILES.manifest), `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
-/** Adds a repetition to the manifest, or replaces what was stored of it. */
+/** Adds a repetition to the manifest, or replaces its earlier entry. */
 export async function saveRepetition(run: StoredRun, scenario: string, added: StoredRepetition): Promise<StoredRun> {
   const scenarios = run.manifest.scenarios.map((stored) => {
     if (stored.definition.name !== scenario) return stored;
@@ -155,7 +155,7 @@ async function directoriesIn(path: string): Promise<string[]> {
   }
 }
 
-/** By id, by the beginning of one, or `latest`. Throws DRILL_RUN_NOT_FOUND, DRILL_RUN_DAMAGED. */
+/** Finds a run by id, id prefix or `latest`. Throws DRILL_RUN_NOT_FOUND, DRILL_RUN_DAMAGED. */
 export async function findRun(wanted: string, cluster?: string): Promise<StoredRun> {
   const runs = await locate(cluster);
   const exact = runs.filter(({ id }) => id === wanted);

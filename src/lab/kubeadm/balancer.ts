@@ -1,4 +1,4 @@
-// HAProxy in front of the API servers, as its owner would write it.
+// HAProxy in front of the API servers, configured as an administrator would do it by hand.
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
@@ -44,7 +44,7 @@ export async function balance(ctx: Context, { spec, machine }: Fleet, names?: re
   await host.exec(ctx, ['systemctl', 'restart', 'haproxy.service']);
 }
 
-/** Leaves HAProxy as the package installs it, and off. */
+/** Restores the package's HAProxy configuration and stops HAProxy. */
 export async function removeBalancer(ctx: Context, { spec, machine }: Fleet): Promise<void> {
   const host = machine(balancerOf(spec).name);
   await host.exec(ctx, ['systemctl', 'disable', '--now', 'haproxy.service']);

@@ -1,4 +1,4 @@
-// A machine as kubeadm's documentation wants it before `kubeadm init` or `kubeadm join`.
+// Prepares a machine for `kubeadm init` or `kubeadm join`, as kubeadm's documentation describes.
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
 import type { FileContent } from '../../core/file.ts';
@@ -35,7 +35,7 @@ export async function prepareForKubeadm(
   await host.exec(ctx, ['systemctl', 'daemon-reload'], options);
   const units = [network, podNetwork, containerd].flatMap((component) => component.units ?? []);
   await host.exec(ctx, ['systemctl', 'enable', '--now', ...units], options);
-  // It has no configuration yet.
+  // The kubelet has no configuration yet.
   await host.exec(ctx, ['systemctl', 'enable', 'kubelet.service'], options);
 }
 

@@ -1,4 +1,4 @@
-// Alerts of the cluster's Prometheus. It is asked from a control plane, which needs neither the API nor DNS.
+// Alerts of the cluster's Prometheus, queried from a control plane so that neither the API nor DNS is needed.
 
 import type { Context } from '../../../core/context.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
@@ -13,7 +13,7 @@ export function hasMonitoring(spec: ClusterSpec): boolean {
   return spec.monitoring.enabled;
 }
 
-/** Argument: the address. One answer has one line, which is JSON, or none. */
+/** Argument: the URL. Each response is one line of JSON, or empty. */
 const SCRIPT = renderScript(`while read -r _; do
   echo
   curl -s --max-time $((3 * TIME_FACTOR)) "$1" </dev/null && echo
@@ -21,10 +21,7 @@ const SCRIPT = renderScript(`while read -r _; do
 done
 `);
 
-/**
- * Answers each line with what Prometheus says of its alerts, for as long as the stream is there. Throws as
- * Machine.open.
- */
+/** Opens a stream that answers each line with Prometheus's alerts. Throws the errors of Machine.open. */
 export function openAlerts(ctx: Context, spec: ClusterSpec, machine: Machine) {
   const url = `http://${monitoringServiceIps(spec).prometheus}:${PROMETHEUS_PORT}/api/v1/alerts`;
   return machine.open(ctx, ['sh', '-c', SCRIPT, 'quorate-alerts', url]);
@@ -37,7 +34,7 @@ interface PrometheusAlert {
   readonly activeAt?: string;
 }
 
-/** Reads an answer; undefined when Prometheus did not give one. Critical ones first, the oldest of these first. */
+/** Parses a response; undefined if Prometheus sent none. Sorted by severity, then oldest first. */
 export function parseAlerts(lines: readonly string[]): readonly Alert[] | undefined {
   const text = lines.find((line) => line.startsWith('{'));
   try {
@@ -80,7 +77,7 @@ export interface AlertWatch {
   close(): void;
 }
 
-/** Uses the next control plane when one is silent. */
+/** Uses the next control plane when one is unreachable. */
 export function watchAlerts(ctx: Context, fleet: Fleet): AlertWatch {
   let alerts: readonly Alert[] | undefined;
   let turn = 0;

@@ -1,10 +1,10 @@
-// What the API answers, in the cheapest forms that it has: a lease, and nodes as the table that kubectl prints. Pure.
+// The cheapest API requests and their parsers: a Lease, and nodes as the table that kubectl prints. Pure.
 import type { KubeState } from '../../../cluster/kube/types.ts';
 
 /** A lease, as KubeState has it. */
 export type LeaseSample = KubeState['leases'][string];
 
-/** What of a node changes by itself. */
+/** The fields of a node that change on their own. */
 export interface NodeSample {
   readonly name: string;
   readonly ready: boolean;
@@ -12,26 +12,20 @@ export interface NodeSample {
   readonly version: string;
 }
 
-/**
- * Nodes as rows without their objects: a few hundred bytes each, of which 500 are read in no time. From the API
- * server's memory, not from etcd.
- */
+/** Nodes as table rows from the API server's cache: a few hundred bytes each, so 500 nodes are cheap. */
 export const NODES_QUESTION = {
   method: 'GET',
   path: '/api/v1/nodes?resourceVersion=0&includeObject=None',
   accept: 'application/json;as=Table;v=v1;g=meta.k8s.io',
 } as const;
 
-/**
- * A lease of a component's leader. Without a resourceVersion: from etcd, by a linearizable read, so that it also
- * tells whether etcd serves.
- */
+/** A component's leader Lease. Uncached, it is a linearizable read, which also shows whether etcd serves. */
 export function leaseQuestion(name: string, isCached: boolean) {
   const path = `/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/${name}${isCached ? '?resourceVersion=0' : ''}`;
   return { method: 'GET', path } as const;
 }
 
-/** Undefined for a body that is no lease. */
+/** Undefined for a body that is not a Lease. */
 export function parseLease(body: string): LeaseSample | undefined {
   const spec = parse<{ spec?: { holderIdentity?: string; renewTime?: string; leaseTransitions?: number } }>(body)?.spec;
   if (spec === undefined) return undefined;
@@ -42,7 +36,7 @@ export function parseLease(body: string): LeaseSample | undefined {
   };
 }
 
-/** Undefined for a body that is no table with the columns of nodes. */
+/** Undefined for a body that is not a table of nodes. */
 export function parseNodes(body: string): readonly NodeSample[] | undefined {
   const table = parse<{ columnDefinitions?: { name: string }[]; rows?: { cells: unknown[] }[] }>(body);
   const names = table?.columnDefinitions?.map(({ name }) => name) ?? [];

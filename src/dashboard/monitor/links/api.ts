@@ -1,5 +1,4 @@
-// Asks the API as clients do: through the endpoint, on one connection. If the endpoint fails, API servers are asked
-// directly.
+// Probes the API like a client: through the endpoint, on one connection. Falls back to each API server.
 
 import type tls from 'node:tls';
 import { apiRouteTo } from '../../../cluster/kube/api-route.ts';
@@ -24,41 +23,38 @@ import {
   parseNodes,
 } from './api-answers.ts';
 
-/** How long an answer may take, milliseconds. */
+/** Request timeout, milliseconds. */
 const DEADLINE_MS = 2_000;
-/**
- * A connection to a machine that has lost its power says nothing: it is given up after two seconds, so that the next
- * question finds the next machine.
- */
+/** A connection to a powered-off machine hangs. It is closed after 2 s, so the next request fails over. */
 const pings = (): WaitLimits => ({ idleMs: 500, pongMs: scaled(1_500) });
 
-/** What the API said last. */
+/** The latest API responses. */
 export interface ApiSample {
-  /** Absent before the first question. */
+  /** Absent before the first request. */
   readonly endpoint?: ApiProbe;
   /** How long the last linearizable read through the endpoint took, milliseconds; null: no answer. */
   readonly latencyMs: number | null;
   readonly leases: Readonly<Record<string, LeaseSample>>;
-  /** Absent before they were read. */
+  /** Absent until first read. */
   readonly nodes?: readonly NodeSample[];
   /** When any API server last answered, milliseconds since the epoch; 0: never. */
   readonly answeredAtMs: number;
 }
 
-/** Asks the API. */
+/** Polls the API. */
 export interface ApiWatch {
-  /** The newest answers. */
+  /** The newest responses. */
   look(): ApiSample;
-  /** One read of one lease, in turn. Never throws. */
+  /** Reads one lease; the leases take turns. Never throws. */
   askLease(): Promise<void>;
-  /** All nodes, from the memory of an API server. Never throws. */
+  /** All nodes, from the cache of an API server. Never throws. */
   askNodes(): Promise<void>;
   /** Reads the credentials again, because they expire. Never throws. */
   renew(): Promise<void>;
   close(): void;
 }
 
-/** Watches the API of a cluster. Nothing is asked before `renew`. */
+/** Watches the API of a cluster. No request is sent before `renew`. */
 export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   const { endpoint } = fleet.spec;
   const clients = new Map<string, Client>();
@@ -124,7 +120,7 @@ function dialApi(ctx: Context, fleet: Fleet, address: Address, secureContext: tl
     dialTls({ ...(await apiRouteTo(ctx, fleet, address)), secureContext, alpn: ['h2'] })(deadlineMs);
 }
 
-/** Of an answer that is one. */
+/** Only for a valid response. */
 function bodyOf(reply: Reply): string | undefined {
   return reply.kind === 'answer' && reply.status === 200 ? reply.body : undefined;
 }

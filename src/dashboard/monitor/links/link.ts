@@ -1,49 +1,42 @@
-// One persistent question-and-answer stream to a machine: cheap enough to ask every second, and its silence is an
-// answer too.
+// A persistent request/response stream to a machine: cheap to poll each second, and a timeout shows an outage.
 import type { Duplex } from 'node:stream';
 import { scaled } from '../../../core/time-factor.ts';
 
-/** The line that ends every answer. */
+/** The line that ends every response. */
 export const END_OF_ANSWER = 'end';
 
-/**
- * Pauses before a stream that broke, or could not be opened, is opened again, milliseconds: doubled each time up to
- * the limit.
- */
+/** Delay before reopening a failed stream, milliseconds. Doubles each time, up to the limit. */
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 10_000;
-/** No answer is longer; what is has lost its end. */
+/** Maximum response size; a longer response has lost its end marker. */
 const MAX_ANSWER = 4 * 1024 * 1024;
 
-/** A machine that is asked. */
+/** A polled machine. */
 export interface Link {
-  /** Sends a question (a word) unless one is under way. Opens the stream where there is none. */
+  /** Sends a one-word request unless one is in progress. Opens the stream if needed. */
   ask(question: string): void;
-  /**
-   * True once a question has had no word in return for longer than the link's patience, or the stream ended; until
-   * the next word.
-   */
+  /** True from a request timeout or the end of the stream until data arrives again. */
   isSilent(): boolean;
   close(): void;
 }
 
-/** How a link is opened and whom it tells. */
+/** How a link is opened, and its callbacks. */
 export interface LinkOptions {
   readonly open: () => Promise<Duplex>;
-  /** How long nothing may come back, milliseconds. */
+  /** Response timeout, milliseconds. */
   readonly patienceMs: number;
-  /** The lines of one answer. */
+  /** The lines of one response. */
   readonly onAnswer: (lines: readonly string[]) => void;
   /** Milliseconds since the epoch; for tests. */
   readonly now?: () => number;
 }
 
-/** A link to a machine. Nothing is opened before the first question, and nothing that breaks throws. */
+/** A link to a machine. Opens with the first request. Failures never throw. */
 export function openLink({ open, patienceMs, onAnswer, now = Date.now }: LinkOptions): Link {
   let stream: Duplex | undefined;
   let isOpening = false;
   let isClosed = false;
-  /** From the loss of a stream to the next word. */
+  /** True from the loss of a stream until data arrives again. */
   let isLost = false;
   let askedAtMs: number | undefined;
   let retryAtMs = 0;
@@ -98,7 +91,7 @@ export function openLink({ open, patienceMs, onAnswer, now = Date.now }: LinkOpt
   };
 }
 
-/** Calls `heard` for every sign of life, and `onAnswer` for each whole answer. */
+/** Calls `heard` for any data, and `onAnswer` for each complete response. */
 function readAnswers(stream: Duplex, heard: () => void, onAnswer: LinkOptions['onAnswer']): void {
   let rest = '';
   let lines: string[] = [];

@@ -1,5 +1,4 @@
-// The machines that carry etcd, API servers or load balancers, each on a stream of its own. Workers are seen through
-// the API.
+// Polls the machines that run etcd, API servers or load balancers, one stream each. The API reports on workers.
 import type { Context } from '../../../core/context.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { PowerState } from '../../../machines/machine.ts';
@@ -7,42 +6,30 @@ import { controlPlanes, etcdMachines, loadBalancers } from '../../../spec/types.
 import { type Link, openLink } from './link.ts';
 import { BEAT, LOOK, type MachineSample, openSampler, parseSample } from './sample.ts';
 
-/** A host that is asked every second and has lost its power is found silent within 2.5 s. Milliseconds. */
+/** With one poll per second, a powered-off host counts as unreachable within 2.5 s. Milliseconds. */
 const PATIENCE_MS = 1_500;
-/**
- * Where the driver tells whether a machine runs, silence only means one that hangs: a busy host may take its time.
- * Milliseconds.
- */
+/** Longer timeout if the driver reports power: it then only detects hangs, and a busy host is slow. In ms. */
 const PATIENCE_WITH_POWER_MS = 4_000;
-/**
- * A stream that ends is the first sign of a machine that is switched off; that it hangs is said only when the driver
- * has called it running so often since.
- */
+/** A stream also ends on power-off, so a machine counts as hung only after this many "running" reports. */
 const SILENT_BEATS = 3;
 
-/** What the machines say. */
+/** Polls the machines. */
 export interface MachineWatch {
-  /** Their power, where the driver has it, and their newest samples, by machine. */
+  /** By machine: the power state, if the driver reports it, and the newest sample. */
   look(): { readonly power: Record<string, PowerState>; readonly machines: Record<string, MachineSample | 'silent'> };
-  /**
-   * Asks all of them; `isWhole`: for a sample, else for a sign of life. Returns when the driver has told their power;
-   * answers come later.
-   */
+  /** Polls all machines for a sample (`isWhole`) or a heartbeat. Awaits only the driver's power states. */
   ask(isWhole: boolean): Promise<void>;
   close(): void;
 }
 
-/**
- * Watches the machines of a fleet; nothing is opened before the first question. `onSample` is called after each new
- * one.
- */
+/** Watches the machines of a fleet. Streams open with the first poll. Calls `onSample` after each sample. */
 export function watchMachines(ctx: Context, fleet: Fleet, onSample: () => void): MachineWatch {
   const { spec, provider } = fleet;
   const carriers = new Set([...etcdMachines(spec), ...controlPlanes(spec), ...loadBalancers(spec)]);
   const samples: Record<string, MachineSample> = {};
   let power: Record<string, PowerState> = {};
   const links = new Map<string, Link>();
-  /** For how many questions in a row each machine has been silent although it runs. */
+  /** For each running machine, the number of consecutive polls without a response. */
   const silentBeats = new Map<string, number>();
   const isSilent = (name: string, link: Link) =>
     provider === undefined ? link.isSilent() : (silentBeats.get(name) ?? 0) >= SILENT_BEATS;

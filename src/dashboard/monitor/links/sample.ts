@@ -1,5 +1,5 @@
-// What a machine is asked every other second, and its answer. A part that does not run is absent. The script takes
-// some ten milliseconds of processor time, so it starts few programs.
+// A machine's sample, taken every 2 s. Components that are not running are absent. The script takes
+// about 10 ms of CPU time, so it starts few programs.
 
 import { parseBackends } from '../../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../../core/context.ts';
@@ -9,31 +9,31 @@ import sample from '../../../node/scripts/sample.sh';
 import { type ClusterSpec, etcdMachines, loadBalancers, type MachineSpec } from '../../../spec/types.ts';
 import { END_OF_ANSWER } from './link.ts';
 
-/** What etcd's own metrics say of a member. Absent values were not there. */
+/** A member's own etcd metrics. Missing metrics are absent. */
 export interface MemberSample {
   /** Lower-case hexadecimal. */
   readonly id?: string;
-  /** It knows a leader. */
+  /** The member knows a leader. */
   readonly hasLeader: boolean;
   readonly isLeader: boolean;
   readonly isLearner: boolean;
   readonly leaderChanges?: number;
-  /** All syncs of its log since it started: how many, and the seconds that they took together. */
+  /** WAL fsyncs since the member started: their count, and their total duration in seconds. */
   readonly fsyncs?: number;
   readonly fsyncSeconds?: number;
   readonly dbSizeBytes?: number;
   readonly dbInUseBytes?: number;
-  /** The last entry of the log that it has applied. */
+  /** The last log entry that the member applied. */
   readonly appliedIndex?: number;
 }
 
-/** What one machine said when it was last asked. */
+/** The latest sample of one machine. */
 export interface MachineSample {
-  /** Absent where it never holds the virtual IP. */
+  /** Absent on machines that never hold the virtual IP. */
   readonly holdsVip?: boolean;
   /** Status of each API server in its HAProxy, if it answers. */
   readonly backends?: Readonly<Record<string, string>>;
-  /** down: its member does not answer. Absent where it carries none, or cannot ask. */
+  /** down: the etcd member does not respond. Absent if the machine has no member, or cannot query it. */
   readonly member?: MemberSample | 'down';
 }
 
@@ -43,7 +43,7 @@ export interface MachineSample {
  */
 const NO_ANSWER = ['7', '28', '52', '56'];
 
-/** undefined: a mere sign of life. */
+/** undefined: only a heartbeat. */
 export function parseSample(lines: readonly string[]): MachineSample | undefined {
   const at = lines.indexOf('haproxy');
   const [own, stat] = at < 0 ? [lines, []] : [lines.slice(0, at), lines.slice(at + 1)];
@@ -88,9 +88,9 @@ function nameAndValue(line: string): [string, number] {
   return [line.slice(0, space).replace(/\{.*/, ''), Number(line.slice(space + 1))];
 }
 
-/** Are you there? Nothing is looked at. */
+/** Requests a heartbeat, which collects nothing. */
 export const BEAT = 'beat';
-/** Everything that parseSample reads. */
+/** Requests everything that parseSample reads. */
 export const LOOK = 'look';
 
 /** Names of etcd's metrics that are wanted, without `etcd_`, as an extended regular expression. */
@@ -102,7 +102,7 @@ const METRICS = [
 
 export const SAMPLE_SCRIPT = renderScript(sample, { ETCD_METRICS: METRICS, END_OF_ANSWER });
 
-/** Runs the script on a machine for as long as the stream is there. Throws as Machine.open. */
+/** Runs the sampling script on a machine while the stream is open. Throws the errors of Machine.open. */
 export function openSampler(ctx: Context, spec: ClusterSpec, machine: Machine) {
   const isAmong = (machines: readonly MachineSpec[]) => machines.some(({ name }) => name === machine.name);
   const balances = isAmong(loadBalancers(spec));

@@ -1,4 +1,4 @@
-// What runs on this host do to a cluster, read from their journals.
+// Follows the journals of runs on this host that change a cluster.
 import { join } from 'node:path';
 import { JOURNAL_SUFFIX, runsDir } from '../../../change/engine/journal.ts';
 import { listRuns, runIds } from '../../../change/engine/runs.ts';
@@ -6,24 +6,21 @@ import type { Activity, Update } from '../picture.ts';
 import { tailJournal } from './tail.ts';
 import { activityWords } from './words.ts';
 
-/** How often the journals are looked at, milliseconds. */
+/** How often the journals are polled, milliseconds. */
 const POLL_MS = 1_000;
-/** What is kept for who comes later. */
+/** Activities kept for clients that connect later. */
 const KEPT_ACTIVITIES = 200;
-/** Runs of a list: what fits on a page. */
+/** Most runs in the list: what fits on a page. */
 const LISTED_RUNS = 30;
 
-/** The runs of one cluster as they go on. */
+/** Follows the runs of one cluster. */
 export interface RunFollower {
-  /** What was done lately, the oldest first. */
+  /** Recent activity, oldest first. */
   recent(): readonly Activity[];
   close(): void;
 }
 
-/**
- * Tells activities of the newest run, and the list of runs whenever one has begun or ended. A run that is over when
- * this begins is not told again.
- */
+/** Emits the newest run's activity, and the run list when a run starts or ends. Skips finished runs. */
 export function followRuns(cluster: string, tell: (update: Update) => void, dir = runsDir()): RunFollower {
   let recent: readonly Activity[] = [];
   let current: string | undefined;
@@ -36,7 +33,7 @@ export function followRuns(cluster: string, tell: (update: Update) => void, dir 
     let isOther = false;
     return async () => {
       for (const event of await next()) {
-        // The name of its file ends like those of a cluster whose own name ends like this one's.
+        // The file name can also match another cluster whose name ends with this cluster's name.
         if (event.code === 'run.started') isOther = event.data.cluster !== cluster;
         if (isOther) continue;
         const activity = wordsOf(event);
@@ -51,7 +48,7 @@ export function followRuns(cluster: string, tell: (update: Update) => void, dir 
   const poll = async () => {
     const [newest] = await runIds({ cluster, dir });
     if (newest !== undefined && newest !== current) {
-      // What the one before has written last.
+      // Read the last events of the previous run.
       await read();
       const isFirst = current === undefined;
       current = newest;

@@ -1,13 +1,10 @@
 import { open } from 'node:fs/promises';
 import type { QuorateEvent } from '../../../core/events.ts';
 
-/** What is read of a journal at once, bytes. */
+/** Bytes read from a journal at a time. */
 const CHUNK = 256 * 1024;
 
-/**
- * Reads a journal that is being written: each call returns the events that have come since the one before. A file
- * that is gone has none.
- */
+/** Tails a journal: each call returns the events since the previous call. A missing file has no events. */
 export function tailJournal(path: string): () => Promise<readonly QuorateEvent[]> {
   let position = 0;
   let rest = Buffer.alloc(0);

@@ -1,4 +1,4 @@
-// A run's events as what people read of them while it goes on. Pure.
+// Turns a run's events into live activity text. Pure.
 import type { QuorateEvent } from '../../../core/events.ts';
 import { plainLines } from '../../../core/terminal/progress/lines.ts';
 import { PLAIN_THEME } from '../../../core/terminal/theme.ts';
@@ -20,7 +20,7 @@ function faultOf(event: QuorateEvent): Pick<Activity, 'fault'> {
   return phase === 'injected' || phase === 'healed' ? { fault: phase } : {};
 }
 
-/** Beginning and end, which a terminal need not say: there the command stands above, and its result below. */
+/** Start and end events, which a terminal omits because it shows the command and its result. */
 function bracketOf(event: QuorateEvent): string | undefined {
   switch (event.code) {
     case 'run.started':

@@ -18,7 +18,7 @@ const HEIGHT = 132;
 /** So that lines can be told apart without colours. */
 const DASHES = [[], [6, 3], [2, 3], [9, 3, 2, 3], [1, 2], [12, 4], [4, 4]];
 
-/** Created again only when its lines or colours change. */
+/** The plot is recreated only when its lines or colours change. */
 export function Chart(props: ChartProps) {
   const [ref, width] = useWidth();
   const chart = useRef<uPlot | null>(null);

@@ -21,7 +21,7 @@ export interface Live {
 
 export const NOTHING: Live = { link: 'connecting', heardAtMs: 0, points: {}, activity: [] };
 
-/** The server keeps as much. */
+/** Matches the server's retention. */
 export const KEPT_MS = 15 * 60_000;
 const KEPT_LINES = 400;
 

@@ -1,4 +1,4 @@
-// What each machine does, in the words of the topology.
+// The state of each machine, as the topology labels it.
 import type { Picture } from '../../monitor/picture.ts';
 
 type Status = Picture['status'];
@@ -19,7 +19,7 @@ export interface Plane {
   readonly name: string;
   readonly zone: string;
   readonly address: string;
-  /** `switched off`; absent while it runs. */
+  /** `switched off`; absent while the machine runs. */
   readonly down?: string;
   readonly parts: readonly Part[];
 }
@@ -31,7 +31,7 @@ const DOWN: Readonly<Record<MachineRow['state'], string | undefined>> = {
   unreachable: 'unreachable',
 };
 
-/** Undefined while it runs. */
+/** Undefined while the machine runs. */
 export function downWord({ state }: Pick<MachineRow, 'state'>): string | undefined {
   return DOWN[state];
 }

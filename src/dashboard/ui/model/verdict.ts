@@ -60,12 +60,12 @@ export interface Slot {
   readonly isNeeded: boolean;
 }
 
-/** Those that are up come first. */
+/** Voters that are up come first. */
 export function slotsOf({ voters, up, needed }: Picture['status']['quorum']): readonly Slot[] {
   return Array.from({ length: voters }, (_, index) => ({ isUp: index < up, isNeeded: index < needed }));
 }
 
-/** Names keep their lower case, also etcd. */
+/** Capitalises the first word, unless it is a name such as etcd. */
 export function capitalised(text: string): string {
   const [first = ''] = text.split(' ', 1);
   const isWord = /^[a-z]+$/.test(first) && first !== 'etcd';

@@ -57,7 +57,7 @@ function Backups({ backups: { isKnown, lastSuccess, failures, running, schedule,
   );
 }
 
-/** Without a control plane to ask, "none" would be wrong. */
+/** With no reachable control plane, "none" would be wrong. */
 function nothingWord(isKnown: boolean, word: string): string {
   return isKnown ? word : 'unknown';
 }

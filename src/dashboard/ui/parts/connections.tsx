@@ -7,7 +7,7 @@ import { usePolled } from './hooks.ts';
 
 const EVERY_MS = 5_000;
 
-/** Nothing for clusters that record no connections. */
+/** Renders nothing for clusters that record no connections. */
 export function BlockedConnections() {
   const [ref, { data, error }] = usePolled<Connections>('api/connections', EVERY_MS);
   return (

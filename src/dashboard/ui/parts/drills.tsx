@@ -105,7 +105,7 @@ export function StartDrill({ entry: { name, title, radius }, cluster, close }: S
     const problem = await post({ scenario: name, confirm });
     if (problem !== undefined) return setError(problem);
     close();
-    // Its effects are shown there.
+    // The effects of the drill are shown there.
     window.scrollTo({ top: 0 });
   };
   return (
@@ -155,7 +155,7 @@ function leftWords({ toleranceLeft }: DrillEntry['radius']): string {
   return `During the drill, the cluster survives ${count(toleranceLeft, 'more failure')}.`;
 }
 
-/** Returns why it was not started. */
+/** Returns why the drill did not start. */
 async function post(request: DrillRequest): Promise<string | undefined> {
   try {
     const answer = await fetch('api/drills', {

@@ -9,7 +9,7 @@ export function useLive(): Live {
   return live;
 }
 
-/** The reference belongs on the element. 0: not known yet. */
+/** Attach the ref to the element. A width of 0 is not known yet. */
 export function useWidth() {
   const ref = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(0);
@@ -54,7 +54,7 @@ export function useLoaded<T>(path: string | undefined, version: unknown = 0): Lo
   return loaded;
 }
 
-/** Loads again and again while the element of the reference is on the screen. Stops at an answer of null. */
+/** Polls while the ref's element is on screen. Stops when the response is null. */
 export function usePolled<T>(path: string, everyMs: number) {
   const ref = useRef<HTMLDivElement>(null);
   const [isSeen, setSeen] = useState(false);
@@ -78,7 +78,7 @@ export function usePolled<T>(path: string, everyMs: number) {
   return [ref, loaded] as const;
 }
 
-/** Draws a component again only if a property has changed. There can be 500 tiles. */
+/** Re-renders a component only if a prop has changed. There can be 500 tiles. */
 export function pure<P extends object>(Inner: ComponentType<P>): ComponentType<P> {
   return class extends Component<P> {
     override shouldComponentUpdate(next: Readonly<P>): boolean {

@@ -162,7 +162,7 @@ function raftOf(placed: readonly PlacedPlane[]): DiagramLink[] {
   });
 }
 
-/** As wide as the picture, with a place for each machine that balances. */
+/** As wide as the diagram, with a slot for each load balancer machine. */
 export interface PlacedBalancers extends Box {
   readonly places: readonly (Box & { readonly balancer: Balancer })[];
 }
@@ -178,7 +178,7 @@ export interface DiagramScene {
 
 /** Height of the clients above the load balancer. */
 const CLIENTS = 44;
-/** For a name and a word. */
+/** Wide enough for a name and a state. */
 const MIN_PLACE = 150;
 
 export function sceneOf(picture: Picture, width: number): DiagramScene {
@@ -197,7 +197,7 @@ export function sceneOf(picture: Picture, width: number): DiagramScene {
   };
 }
 
-/** If control planes balance themselves, each place is above its machine. */
+/** If the control planes are also the load balancers, each slot is above its machine. */
 function placeBalancers(balancers: readonly Balancer[], { planes }: PlacedRows, width: number): PlacedBalancers {
   const columns = new Map(planes.map((plane) => [plane.plane.name, plane]));
   const rows = [...new Set(planes.map(({ y }) => y))];

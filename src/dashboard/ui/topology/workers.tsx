@@ -3,7 +3,7 @@ import { count } from '../../../core/terminal/format.ts';
 import type { Worker, WorkerState } from '../model/machines.ts';
 import { pure } from '../parts/hooks.ts';
 
-/** More workers than this are small squares without names. */
+/** Above this count, workers are drawn as small squares without names. */
 const NAMED = 48;
 /** Names listed below the squares. */
 const LISTED = 40;

@@ -14,7 +14,7 @@ import { Num, Outcome, Scenario, Table, wordsOf } from './scenario.tsx';
 import { SCRIPT } from './script.ts';
 import { Legend } from './timeline.tsx';
 
-/** The page loads nothing. */
+/** Content Security Policy: the page loads no external resources. */
 const POLICY = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
 
 export function renderDrillHtml(report: DrillReport): string {
@@ -84,7 +84,7 @@ function sumWords({ scenarios }: DrillReport): string {
   return `${count(pass, 'scenario')} passed, ${fail} failed, ${unknown} could not be judged.`;
 }
 
-/** Names come from files and may hold anything, so they make no ids. */
+/** Names come from files and may contain anything, so ids use the index. */
 const idOf = (index: number) => `scenario-${index + 1}`;
 
 function Figures({ report }: { readonly report: DrillReport }) {

@@ -8,7 +8,7 @@ import { amount, limits, maybeAmount, thousands } from '../numbers.ts';
 import { busyHost, type Ending, resultOf, type ScenarioGroup, worstOutage, worstRun } from '../summary.ts';
 import { Timeline } from './timeline.tsx';
 
-/** Records of an anomaly that the page shows. */
+/** Most records shown for an anomaly. */
 const EXCERPT_LINES = 60;
 
 export function Outcome({ outcome }: { readonly outcome: Ending }) {
@@ -47,7 +47,7 @@ export function Table({ title, columns, children }: TableProps) {
   );
 }
 
-/** What the filter of the page finds a scenario by. */
+/** The text that the page's filter searches. */
 export const wordsOf = ({ name, title, family }: ScenarioGroup) => `${name} ${title} ${FAMILIES[family]}`.toLowerCase();
 
 export function Scenario({ group, id }: { readonly group: ScenarioGroup; readonly id: string }) {

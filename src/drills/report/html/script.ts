@@ -1,6 +1,6 @@
-// The report's own script: a filter, and the time below the pointer. The page is complete without it.
+// The report's script: a filter, and the time under the pointer. The page also works without it.
 
-/** Runs in the browser, so it may use nothing from outside. */
+/** Serialized and run in the browser, so it must be self-contained. */
 function enliven(): void {
   const bar = document.querySelector('search');
   const input = bar?.querySelector('input');

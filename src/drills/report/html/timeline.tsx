@@ -5,9 +5,9 @@ import type { DrillRunReport, FaultSpan, SeriesTimeline } from '../../judging/re
 import { amount, moment, thousands } from '../numbers.ts';
 import { AND, type Axis, axisOf, NOBODY, shareOf, slotPath, type Track, ticks, tracksOf } from './tracks.ts';
 
-/** Outages of one series that are labelled with their length; the longest ones. */
+/** How many of the longest outages in a series get a duration label. */
 const MOST_LABELS = 3;
-/** Behind this share of the width, a label stands to the left of its outage. */
+/** Past this share of the width, a label is placed to the left of its outage. */
 const LEFT_FROM = 86;
 /** Colours of machines in report.css. */
 const COLOURS = 5;
@@ -198,7 +198,7 @@ function machinesIn(tracks: readonly Track[]): readonly string[] {
   return [...new Set(names)].filter((name) => name !== NOBODY).sort();
 }
 
-/** The same shapes, with their meanings. */
+/** The legend of the timelines. */
 export function Legend() {
   const band = (type: string, d: string) => (
     <svg class="band key" viewBox="0 0 40 14" aria-hidden="true">

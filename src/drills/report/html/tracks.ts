@@ -1,9 +1,9 @@
-// What the timeline is drawn from: its axis, the bands of series, and who held which role when.
+// Data for the timeline: the axis, the bands of series, and who held which role when.
 import { machineOfHolder } from '../../../cluster/kube/elections.ts';
 import type { OperationType } from '../../history/history.ts';
 import type { ChangeMark, DrillRunReport } from '../../judging/report-model.ts';
 
-/** Milliseconds of a history: its end, and the moment that is 0 on the axis. */
+/** The end of a history and the zero point of the axis, in milliseconds. */
 export interface Axis {
   readonly endMs: number;
   readonly zeroMs: number;
@@ -36,7 +36,7 @@ export function ticks({ endMs, zeroMs }: Axis): readonly { readonly ms: number; 
   });
 }
 
-/** Runs of slots of one type as moves and lines: `M0 7h120m3 0h77`. */
+/** Consecutive slots of one type as an SVG path: `M0 7h120m3 0h77`. */
 export function slotPath(slots: readonly (OperationType | null)[], type: OperationType): string {
   // info is drawn as two lines, to be told apart without colours.
   const [y, back] = type === 'info' ? [1.5, -11] : [7, 0];
@@ -69,7 +69,7 @@ export interface Track {
 }
 
 export const NOBODY = 'nobody';
-/** Between the holders of a role that only one should hold. */
+/** Separates several holders of a role that should have only one. */
 export const AND = ' + ';
 
 const TITLES: readonly (readonly [what: ChangeMark['what'], title: (subject: string) => string])[] = [
@@ -98,7 +98,7 @@ type ValueAt = Pick<ChangeMark, 't' | 'value'>;
 
 const shown = ({ t, what, value }: ChangeMark): ValueAt => ({ t, value: what === 'lease' ? machineOf(value) : value });
 
-/** Every member and machine tells its part: together they say who holds the role. */
+/** Combines the reports of all members and machines into the holders of the role. */
 function holders(marks: readonly ChangeMark[]): ValueAt[] {
   const said = new Map<string, string>();
   return marks.map(({ t, what, subject, value }) => {
@@ -114,7 +114,7 @@ function machineOf(value: string): string {
   return machineOfHolder(found?.[1] ?? value) || NOBODY;
 }
 
-/** Of several values at one time the last counts; equal neighbours become one segment. */
+/** The last value at a given time wins; equal neighbours merge into one segment. */
 function join(values: readonly ValueAt[], endMs: number): Segment[] {
   const segments: Segment[] = [];
   for (const [at, { t, value }] of values.entries()) {

@@ -1,9 +1,9 @@
-# Runs a function of the fault above while no other one of it runs. Arguments: the function, and `itself` if the machine
+# Runs a function of the fault above under a lock. Arguments: the function, and `itself` if the machine
 # heals itself. A fault may have:
 #   why_not   prints why this machine cannot have the fault
-#   prepare   what takes time but does no harm yet
+#   prepare   slow but harmless setup
 #   inject    returns when the fault is in effect
-#   heal      works twice, and after a reboot
+#   heal      is idempotent, and works after a reboot
 . lib/delete.sh
 watchdog=quorate-drill-$FAULT_ID
 
@@ -47,7 +47,7 @@ esac
 (set -eu; "$1") 9>&-
 [ "$1" = heal ] || exit 0
 
-# In the same command: if the operator died between two, the machine would heal again, over whatever has changed since.
+# In the same command: if quorate died between two, the machine would heal again, over whatever has changed since.
 forget_watchdog
 if [ "${2:-}" != itself ]; then
   # After the timer. The service may be waiting for the lock.

@@ -1,4 +1,4 @@
-# Stops and starts a member of etcd through the kubelet.
+# Stops and starts an etcd member through the kubelet.
 
 # It counts as stopped after a second without processes.
 stop_member() {
