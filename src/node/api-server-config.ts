@@ -11,7 +11,7 @@ export function auditPolicy({ apiServer }: ClusterSpec): object {
   return { ...(apiServer?.auditPolicy ?? DEFAULT_POLICY), apiVersion: 'audit.k8s.io/v1', kind: 'Policy' };
 }
 
-/** Their reads of Secrets and ConfigMaps are logged. */
+/** These groups' reads of Secrets and ConfigMaps are logged. */
 const systemUsers = {
   userGroups: ['system:nodes', 'system:serviceaccounts:kube-system', 'system:serviceaccounts:kube-flannel'],
 } as const;
@@ -75,12 +75,12 @@ interface AdmissionPlugin {
   readonly configuration?: object;
 }
 
-/** Kubelets show static pods there, and these need the machine. */
+/** Holds the mirror pods of static pods, which need host access. */
 const EXEMPT_NAMESPACE = 'kube-system';
 
 /**
- * Keeps a program that reports without end from filling etcd. 200 pods can start at once, with about five events each.
- * Events beyond are lost, and nothing else happens.
+ * Keeps a flood of events from filling etcd. 200 pods can start at once, with about five events each.
+ * Events over the limit are dropped, with no other effect.
  */
 const EVENT_LIMIT = { type: 'Namespace', qps: 50, burst: 1000 } as const;
 
@@ -94,7 +94,7 @@ function ownPlugins({ security }: ClusterSpec): readonly AdmissionPlugin[] {
   return [limits, { name: 'PodSecurity', configuration }];
 }
 
-/** Those of quorate, unless cluster.yaml configures or disables them, and those of cluster.yaml. */
+/** quorate's plugins, unless cluster.yaml configures or disables them, followed by those in cluster.yaml. */
 export function configuredPlugins(spec: ClusterSpec): readonly AdmissionPlugin[] {
   const { admission, extraArgs } = spec.apiServer ?? {};
   const written = (admission?.plugins ?? []) as readonly AdmissionPlugin[];

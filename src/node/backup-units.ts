@@ -38,7 +38,7 @@ export function onCalendar(schedule: string, slot: number, slots: number): reado
 
 const WEEKDAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 
-/** In minutes, around the hour. */
+/** In minutes, wrapping around the hour. */
 function smallestGap(minutes: CronTimes['minutes']): number {
   const gaps = minutes.map((minute, index) => (minutes[index + 1] ?? (minutes[0] ?? 0) + 60) - minute);
   return Math.min(...gaps);
@@ -55,7 +55,7 @@ function two(value: number): string {
 }
 
 /**
- * ExecStopPost records the outcome, also after a timeout or a reboot. `hasProxy`: the way to the bucket may be a proxy.
+ * ExecStopPost records the outcome, also after a timeout or a reboot. `hasProxy`: the bucket may be behind a proxy.
  */
 export function backupUnit(hasProxy: boolean): string {
   return `[Unit]

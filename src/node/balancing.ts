@@ -2,14 +2,14 @@
 import { QuorateError } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
-/** The client's and the API server's. */
+/** One socket to the client, one to the API server. */
 export const DESCRIPTORS_PER_CONNECTION = 2;
 /** For checks, listeners and logs. */
 export const SPARE_DESCRIPTORS = 200;
 /** Enough for Kubernetes' limit of 5,000 nodes, each with a kubelet and a proxy. */
 const MAX_CONNECTIONS = 10_000;
 
-/** A connection to a machine without power tries another API server after this time. */
+/** A powered-off machine never responds, so the load balancer tries another API server after this time. */
 export const CONNECT_TIMEOUT_MS = 300;
 
 /** As many as the limit of open files allows. With more, HAProxy does not start ("Cannot raise FD limit"). */
@@ -20,12 +20,12 @@ export function maxConnections(nofileHard: number): number {
 }
 
 /**
- * Throws SPEC_UNSUPPORTED for a name. A load balancer must bind one address, because API servers use the same port.
+ * Throws SPEC_UNSUPPORTED for a DNS name: the load balancer must bind one IP, as API servers use the same port.
  */
 export function virtualIp({ endpoint }: ClusterSpec): string {
   if (endpoint.vip !== undefined) return endpoint.vip;
-  throw new QuorateError('SPEC_UNSUPPORTED', `controlPlaneEndpoint ${endpoint.host} is not an address`, {
-    hint: 'give a free address of the machines’ network, or loadBalancer: { type: external }',
+  throw new QuorateError('SPEC_UNSUPPORTED', `controlPlaneEndpoint ${endpoint.host} is not an IP address`, {
+    hint: 'use a free IP address in the machines’ network, or set loadBalancer: { type: external }',
   });
 }
 

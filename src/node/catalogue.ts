@@ -56,12 +56,12 @@ export function pathsOf(component: Component): readonly string[] {
   return component.files.map(({ path }) => path);
 }
 
-/** Files and directories that it has besides. */
+/** A component's other files and directories. */
 export function placesOf({ owns = [], chosen }: Component): readonly string[] {
   return [...owns, ...(chosen?.places ?? []).map((place) => place.replace(/\/$/, ''))];
 }
 
-/** Its units, and the services that its timers start. */
+/** A component's units, and the services that its timers start. */
 export function allUnitsOf(component: Component): readonly string[] {
   const written = pathsOf(component).flatMap((path) => {
     const name = path.slice(UNITS_DIR.length + 1);
@@ -70,7 +70,7 @@ export function allUnitsOf(component: Component): readonly string[] {
   return [...new Set([...(component.units ?? []), ...written])];
 }
 
-/** Units that do not run, or are not enabled. Timers that the next change brings are not missed before it. */
+/** Units that are inactive or disabled. Timers that are not installed yet do not count. */
 export function idleUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
   const wanted = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(({ units = [] }) => units);
   const isExpected = (unit: string) => unit.endsWith('.service') || facts.files[unitPath(unit)] !== undefined;
@@ -78,7 +78,7 @@ export function idleUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: Mach
   return wanted.filter((unit) => isIdle(unit) && isExpected(unit));
 }
 
-/** What is not in force on a machine. */
+/** How a machine's runtime state differs from its configuration. */
 export function driftOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
   return CATALOGUE.flatMap((component) => driftOf(component, spec, machine, facts));
 }
@@ -93,7 +93,7 @@ export const MANAGED_PATHS: readonly string[] = outermost([
 /** Units whose state an observation reads. The kubelet's configuration depends on systemd-resolved. */
 export const OBSERVED_UNITS: readonly string[] = [...CATALOGUE.flatMap(allUnitsOf), 'systemd-resolved.service'];
 
-/** Without those that are in a directory that is listed too. */
+/** Drops paths that lie inside another listed directory. */
 function outermost(paths: readonly string[]): readonly string[] {
   return paths.filter((path) => !paths.some((other) => path.startsWith(`${other}/`)));
 }

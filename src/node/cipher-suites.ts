@@ -9,5 +9,5 @@ export const CIPHER_SUITES: readonly string[] = [
   'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384',
 ];
 
-/** As a flag. */
+/** The suites as a flag value. */
 export const CIPHER_FLAG: string = CIPHER_SUITES.join(',');

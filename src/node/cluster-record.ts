@@ -28,7 +28,7 @@ const record = z.object({
   upgradingTo: z.string().optional(),
   /** An unfinished rollback. */
   rollingBackTo: z.string().optional(),
-  /** When it began: 2026-11-21T11:45:00Z. */
+  /** When the upgrade or rollback began: 2026-11-21T11:45:00Z. */
   upgradingSince: z.string().optional(),
   etcdTopology: z.enum(['stacked', 'external']),
   fips: z.boolean().optional(),
@@ -64,7 +64,7 @@ function inOrder(value: unknown): unknown {
   return Object.fromEntries(entries.map(([key, item]) => [key, inOrder(item)]));
 }
 
-/** Undefined when it is unreadable. Then it is written again. */
+/** Undefined if the record is unreadable, in which case it gets rewritten. */
 export function parseRecord(data: Readonly<Record<string, string>> | undefined): ClusterRecord | undefined {
   try {
     const parsed = record.parse(JSON.parse(data?.[RECORD_KEY] ?? ''));

@@ -1,4 +1,4 @@
-// What quorate brings for each pod network. A new one gets an entry here, and a component for its files on nodes in
+// What quorate installs for each pod network. A new CNI gets an entry here, and a component for its files on nodes in
 // catalogue.ts.
 import {
   CILIUM_AGENT_METRICS_PORT,

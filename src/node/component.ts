@@ -10,7 +10,7 @@ import { scaledFile } from './slow-machines.ts';
 export interface NodeInput {
   readonly spec: ClusterSpec;
   /**
-   * The same with the machines that are leaving, and those that joined by hand: firewall and load balancers serve them
+   * `spec` plus machines that are leaving or joined by hand, because the firewall and load balancers serve them
    * too.
    */
   readonly whole: ClusterSpec;
@@ -46,14 +46,14 @@ export const PLACES = {
   nodes: { name: 'control planes and workers', has: (_spec, machine) => isNode(machine) },
   controlPlanes: { name: 'control planes', has: byRole('control-plane') },
   etcdMachines: { name: 'machines of role etcd', has: byRole('etcd') },
-  /** The machines that hold keys of authorities. */
+  /** The machines that hold CA keys. */
   authorities: { name: 'control planes, machines of role etcd', has: byRole('control-plane', 'etcd') },
   members: {
     name: 'machines with an etcd member',
     has: (spec, machine) => etcdMachines(spec).some(({ name }) => name === machine.name),
   },
   balancers: {
-    name: 'machines that balance',
+    name: 'machines with a load balancer',
     has: (spec, machine) => loadBalancers(spec).some(({ name }) => name === machine.name),
   },
 } as const satisfies Record<string, Place>;
@@ -81,16 +81,16 @@ export interface Component {
   readonly units?: readonly string[];
   /** Programs that its units run: a new version restarts them. */
   readonly programs?: readonly string[];
-  /** Files of others that its units read only when they start or reload. */
+  /** Other components' files that its units read only when they start or reload. */
   readonly watches?: readonly WatchedFile[];
-  /** What is not in force on a machine, whatever its files say. A restart of its units repairs it. */
+  /** Runtime state that differs from the component's files. Restarting its units repairs it. */
   readonly drift?: (spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts) => readonly string[];
   /** Files and directories that are written by other means. They are observed, and a reset removes them. */
   readonly owns?: readonly string[];
   /** Files and directories that its programs write. A reset deletes the files and empties the directories. */
   readonly data?: readonly string[];
   /**
-   * rolled: together with the other parts of a running machine, one machine at a time, and rolled back if the machine
+   * rolled: together with a running machine's other components, one machine at a time, and rolled back if the machine
    * does not recover. in place: at once, because nothing that serves is interrupted.
    */
   readonly change: 'rolled' | 'in place';
@@ -134,7 +134,7 @@ const latest = new WeakMap<FileTemplate, RenderedFile>();
 function render(template: FileTemplate, content: string, units: readonly string[]): RenderedFile {
   const known = latest.get(template);
   if (known?.content === content) return known;
-  // A unit that always runs has to run by its new file; others are started by timers, which need no restart.
+  // A long-running unit restarts when its file changes. Units that timers start need no restart.
   const unit = units.find((name) => template.path === unitPath(name));
   const file = { ...template, content, ...(unit === undefined ? {} : { restarts: unit }) };
   latest.set(template, file);

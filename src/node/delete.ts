@@ -3,7 +3,7 @@ import { renderScript } from './script.ts';
 
 const DELETE_SCRIPT = renderScript('. lib/delete.sh\n"$@"\n');
 
-/** Deletes all of the absolute paths or none. Of a link it deletes only the link. */
+/** Deletes all of the absolute paths or none. Symlinks are not followed. */
 export function deleteCommand(...paths: readonly string[]): readonly string[] {
   return ['sh', '-c', DELETE_SCRIPT, 'delete', 'delete_trees', ...paths];
 }

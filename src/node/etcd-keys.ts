@@ -1,4 +1,4 @@
-// What is read from all keys of etcd, by awk(1): every machine has it, and millions of keys never travel.
+// Scans all etcd keys with awk(1): every machine has awk, and millions of keys need not cross the network.
 import content from './scripts/content.awk';
 import pages from './scripts/pages.awk';
 import valuePrefixes from './scripts/value-prefixes.awk';
@@ -8,12 +8,12 @@ import valuePrefixes from './scripts/value-prefixes.awk';
  * to 1.5 MiB, so this is 750 MiB at most: well below the member's memory limit (memory-limits.ts).
  */
 const KEYS_PER_PAGE = 500;
-/** Values are copied into the answer too, and fill the client's memory. */
+/** Values are copied into the response too, and fill the client's memory. */
 const VALUES_PER_PAGE = 100;
 
-/** How CONTENT_AWK asks, behind the name of etcdctl. */
+/** The etcdctl arguments that CONTENT_AWK uses. */
 export const CONTENT_QUERY = 'get --from-key --keys-only --command-timeout=10m';
-/** A digest of all keys, and how many objects of each resource they are (ADR 0012). */
+/** A digest of all keys, and the object count of each resource (ADR 0012). */
 export const CONTENT_AWK: string = withPages(content, KEYS_PER_PAGE);
 /** How many values are encrypted with which key. */
 export const VALUE_PREFIXES_AWK: string = withPages(valuePrefixes, VALUES_PER_PAGE);

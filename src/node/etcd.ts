@@ -15,11 +15,11 @@ import { type Flags, type HostMount, staticPod } from './static-pod.ts';
 
 /** How a member gets its data at its first start. */
 export interface EtcdBootstrap {
-  /** A new one for every new or restored cluster, so that members of an older one are refused. */
+  /** Unique to each new or restored cluster, so that members of an older cluster are refused. */
   readonly etcdToken: string;
   /** new: all members start together. existing: it joins a running cluster. */
   readonly initialClusterState: 'new' | 'existing';
-  /** Value of the flag. */
+  /** Value of --initial-cluster. */
   readonly initialCluster: string;
 }
 
@@ -34,7 +34,7 @@ export const QUOTA_BACKEND_BYTES = 8 * 1024 ** 3;
 /** Reading 8 GiB at 10 MB/s, the slowest disk in etcd's documentation, takes 14 minutes. */
 const START_S = 960;
 
-/** The user and group that quorate makes, if the machine has no `etcd` yet and the number is free: etcd's port. */
+/** UID and GID (etcd's port number) that quorate uses if the machine has no `etcd` user and the ID is free. */
 export const ETCD_ID = 2379;
 
 const DATA_MOUNT: HostMount = { name: 'etcd-data', path: ETCD_DATA_DIR, type: 'DirectoryOrCreate' };
@@ -55,10 +55,10 @@ export function etcdPod(spec: ClusterSpec, machine: MachineSpec, facts: MachineF
     liveness: { ...target, path: '/livez' },
     readiness: { ...target, path: '/readyz' },
     // kubeadm asks for 100m, less than half of the API server's share. A busy machine then starves etcd first, and
-    // its API server stops being ready. All requests together still fit into one processor.
+    // its API server stops being ready. All requests together still fit into one CPU.
     requests: { cpu: '300m', memory: '100Mi' },
     memoryLimit: memoryLimit('etcd', facts.memoryBytes),
-    // It reads its certificates for every connection, but the authority that it trusts only once.
+    // etcd rereads its certificates for every connection, but reads its CA bundle only at startup.
     readsAtStart: [trustDigest(facts.certificates[certificatePath('etcd/ca')])],
     // Copies for its user, at the usual paths: people run etcdctl in this pod.
     mounts: [DATA_MOUNT, { ...KEYS_MOUNT, mountPath: ETCD_PKI_DIR, readOnly: true }],
@@ -131,7 +131,7 @@ export function firstStartFlags(spec: ClusterSpec, machine: MachineSpec, bootstr
 
 /**
  * A member records its voters after so many entries. With upstream's 10,000, a small cluster needs an hour for that,
- * and a member that restarts twice before believes in outdated voters (etcd 3.6; ADR 0014).
+ * and a member that restarts twice before that uses outdated voters (etcd 3.6; ADR 0014).
  */
 const SNAPSHOT_COUNT = 1_000;
 
@@ -150,7 +150,7 @@ export function etcdExtraFlags(spec: ClusterSpec): Flags {
     'heartbeat-interval': String(timings.etcdHeartbeatMs),
     'election-timeout': String(timings.etcdElectionMs),
   };
-  // Of a repeated flag, etcd only reads the last.
+  // etcd reads only the last value of a repeated flag.
   const extraArgs = Object.entries(spec.etcd.extraArgs ?? {}).map(([name, value]) => [name, [value].flat().join(',')]);
   return withExtraArgs(own, Object.fromEntries(extraArgs));
 }

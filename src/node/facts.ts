@@ -31,7 +31,7 @@ export interface BackupState {
   /** When the newest successful snapshot was taken, and the file name of its archive. */
   readonly lastSuccess?: string;
   readonly archive?: string;
-  /** Of that archive. */
+  /** Size of that archive. */
   readonly sizeBytes?: number;
   readonly error?: string;
 }
@@ -67,12 +67,12 @@ export interface ForeignData {
 export interface Disk {
   /** The first of the cluster's directories that it holds. */
   readonly path: string;
-  /** The others. */
+  /** The other cluster directories on this disk. */
   readonly otherPaths?: readonly string[];
   readonly mountPoint: string;
   readonly sizeBytes: number;
   readonly freeBytes: number;
-  /** Absent where the file system has no fixed number of them. */
+  /** Absent where the file system has no fixed number of inodes. */
   readonly inodes?: { readonly total: number; readonly free: number };
   readonly isReadOnly?: true;
 }
@@ -100,20 +100,20 @@ export interface MachineFacts {
   readonly interface: string;
   /** IPv4 addresses, including the virtual IP while the machine holds it. */
   readonly addresses: readonly string[];
-  /** At least this far from this host's clock, milliseconds. Positive: ahead. */
+  /** Lower bound of the offset from the operator's clock, milliseconds. Positive: ahead. */
   readonly clockSkewMs: number;
-  /** The ids of user and group `etcd`, if there are both. */
+  /** The ids of user and group `etcd`, if both exist. */
   readonly etcdUser?: { readonly uid: number; readonly gid: number };
   /** By absolute path. */
   readonly files: Readonly<Record<string, FileState>>;
   readonly units: Readonly<Record<string, UnitState>>;
   /** PEM by absolute path. For kubeconfigs the embedded client certificate. */
   readonly certificates: Readonly<Record<string, string>>;
-  /** PEM of the authorities in kubeconfigs, by absolute path. */
+  /** PEM of the CA bundles in kubeconfigs, by absolute path. */
   readonly authorities: Readonly<Record<string, string>>;
   /** References in containerd's k8s.io namespace. Empty while containerd is down. */
   readonly images: readonly string[];
-  /** Those that the kubelet's garbage collection does not delete. */
+  /** Images that the kubelet's garbage collection does not delete. */
   readonly pinnedImages: readonly string[];
   /** nftables tables, such as `inet quorate`. Absent if nft cannot list them. */
   readonly tables?: readonly string[];
@@ -121,13 +121,13 @@ export interface MachineFacts {
   readonly alteredTables?: readonly string[];
   /** Current values of the sysctls that quorate sets, if the machine has them and may change them. */
   readonly sysctls?: Readonly<Record<string, string>>;
-  /** Kernel modules that the machine would load on request, and has not. */
+  /** Kernel modules that the machine can load on demand but has not loaded. */
   readonly unloadedModules?: readonly string[];
   /** Paths of installed programs that are gone. They are not among `binaries`. */
   readonly deletedBinaries?: readonly string[];
   /** Installed programs by path. sha256 is hex. */
   readonly binaries: Readonly<Record<string, { readonly version: string; readonly sha256: string }>>;
-  /** The machine's HAProxy about each API server: UP, DOWN, `UP 1/2` … */
+  /** Each API server's status in the machine's HAProxy: UP, DOWN, `UP 1/2` … */
   readonly backends: Readonly<Record<string, string>>;
   /** Installed Debian packages, of those that quorate may need. */
   readonly packages: readonly string[];

@@ -10,7 +10,7 @@ interface FailoverTimings {
   /** etcd's `--heartbeat-interval` and `--election-timeout`. */
   readonly etcdHeartbeatMs: number;
   readonly etcdElectionMs: number;
-  /** Silence after which a node counts as lost. Absent: upstream's 50 s (kubernetes #126287). */
+  /** Time without heartbeats after which a node counts as lost. Absent: upstream's 50 s (kubernetes #126287). */
   readonly nodeMonitorGracePeriod?: string;
   /**
    * How often the controller-manager checks the nodes' leases. Absent: upstream's 5 s. Noticing a lost node takes up
@@ -32,7 +32,7 @@ interface FailoverTimings {
   readonly readyzIntervalMs: number;
   /**
    * How long `/readyz` may take once connected. Absent: `readyzIntervalMs` for all of it. A TLS handshake takes
-   * processor time: with 300 ms for it, busy API servers were taken out one after the other
+   * CPU time: with 300 ms for it, busy API servers were taken out one after the other
    * (docs/adr/0015-overload.md).
    */
   readonly readyzTimeoutMs?: number;

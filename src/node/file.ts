@@ -1,14 +1,14 @@
 // A file on a machine, and what happens there once it is written.
 import type { FileContent } from '../core/file.ts';
 
-/** What a change of a file asks for. Below /etc/systemd/system, `systemctl daemon-reload` comes first. */
+/** What has to happen when a file changes. Below /etc/systemd/system, `systemctl daemon-reload` comes first. */
 export interface FileEffect {
   /** systemd unit that must be restarted. */
   readonly restarts?: string;
   /** systemd unit that takes the change without an interruption: `systemctl reload-or-restart`. */
   readonly reloads?: string;
   /**
-   * argv by which the program that reads the file tests it before it replaces one that works; {} stands for its path.
+   * Command that validates the new file before it replaces the old one; {} stands for its path.
    * Skipped where that program is not installed.
    */
   readonly check?: readonly string[];

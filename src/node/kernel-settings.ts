@@ -18,7 +18,7 @@ const NETWORK = [
   '-net.bridge.bridge-nf-call-iptables = 1',
 ];
 
-/** systemd would set the default of all interfaces for them, too. */
+/** Otherwise systemd would apply its default rp_filter to Cilium's interfaces too. */
 const CILIUM = [
   '# Cilium sends packets of pods past the routes that the kernel would check.',
   '-net.ipv4.conf.lxc*.rp_filter = 0',
@@ -71,7 +71,7 @@ export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec): string 
   return `${['# Written by quorate.', ...sysctlLines(spec, machine)].join('\n')}\n`;
 }
 
-/** Without patterns. */
+/** Skips keys with wildcards. */
 function valuesOf(lines: readonly string[]): Readonly<Record<string, string>> {
   const matches = lines.map((line) => /^-?([\w.-]+) = (.*)/.exec(line));
   return Object.fromEntries(matches.flatMap((match) => (match ? [[match[1], match[2]]] : [])));
@@ -90,7 +90,7 @@ export function kernelModules(spec: ClusterSpec, machine: MachineSpec): readonly
   return [...FIREWALL_MODULES, ...(isNode(machine) ? [...POD_MODULES, ...podNetworkOf(spec).kernelModules] : [])];
 }
 
-/** For nodes, and for the host of local machines. A higher value stays. */
+/** For nodes, and for the host of local machines. Higher values are kept. */
 export const MINIMUM_SYSCTLS: Readonly<Record<string, number>> = {
   'net.ipv4.ip_forward': 1,
   // Container runtimes, kubelets, systemd and pods watch files. The default of 128 is soon gone.

@@ -63,7 +63,7 @@ export function apiServerPod(spec: ClusterSpec, machine: MachineSpec, facts: Mac
     readiness: { ...target, path: '/readyz' },
     requests: { cpu: '250m', memory: '256Mi' },
     memoryLimit: memoryLimit('kube-apiserver', facts.memoryBytes),
-    // It reloads authentication.yaml by itself.
+    // The API server reloads authentication.yaml by itself.
     readsAtStart: [toYaml(auditPolicy(spec)), ...keysAtStart(facts), toYaml(admissionConfig(spec))],
     mounts: [
       { name: 'k8s-certs', path: PKI_DIR, type: 'DirectoryOrCreate', readOnly: true },
@@ -73,7 +73,7 @@ export function apiServerPod(spec: ClusterSpec, machine: MachineSpec, facts: Mac
   });
 }
 
-/** Files that it reads only once. It reloads the client and front-proxy authorities and its own certificates. */
+/** Files read only at startup. The API server reloads the client and front-proxy CAs and its own certificates. */
 function keysAtStart({ certificates, files }: MachineFacts): readonly string[] {
   return [
     trustDigest(certificates[certificatePath('etcd/ca')]),
@@ -161,7 +161,7 @@ function ownExtraFlags(spec: ClusterSpec): Flags {
     ...(etcdReadyCheckTimeout === undefined ? {} : { 'etcd-readycheck-timeout': etcdReadyCheckTimeout }),
     // Keys rotate without a restart.
     'encryption-provider-config-automatic-reload': 'true',
-    // Kubelets have serving certificates of the cluster's own authority.
+    // Kubelets have serving certificates signed by the cluster CA.
     'kubelet-certificate-authority': certificatePath('ca'),
     profiling: 'false',
     // CIS 1.2.20 asks for a value. This is upstream's.

@@ -41,8 +41,7 @@ export function controllerManagerPod(spec: ClusterSpec, facts: MachineFacts): Ku
     liveness: target,
     requests: { cpu: '200m', memory: '64Mi' },
     memoryLimit: memoryLimit('kube-controller-manager', facts.memoryBytes),
-    // The authority that it gives to every namespace, and the key of tokens. It reloads what it signs certificates
-    // with.
+    // Read only at startup: the CA bundle for namespaces and the token key. The signing CA is reloaded.
     readsAtStart: [trustDigest(facts.certificates[certificatePath('ca')]), facts.files[SA_KEY_PATH]?.sha256 ?? ''],
     mounts: [
       { name: 'k8s-certs', path: PKI_DIR, type: 'DirectoryOrCreate', readOnly: true },
@@ -73,7 +72,7 @@ export function schedulerPod(spec: ClusterSpec, facts: MachineFacts): KubeObject
   });
 }
 
-/** Undefined without settings of cluster.yaml: flags are enough. With a file, the scheduler ignores most of them. */
+/** Undefined unless cluster.yaml has scheduler.configuration. With a file, the scheduler ignores most flags. */
 export function schedulerConfiguration({ scheduler }: ClusterSpec): object | undefined {
   if (scheduler?.configuration === undefined) return undefined;
   return {
@@ -168,7 +167,7 @@ function controllerManagerFlags(spec: ClusterSpec, facts: MachineFacts): Flags {
   };
 }
 
-/** It signs with a file of one certificate only; while two authorities are trusted, that one lies beside them. */
+/** The signer needs a file with a single certificate. While ca.crt holds two CAs, another file has the signing CA. */
 function signingCertificate({ certificates }: MachineFacts): string {
   const path = certificatePath('ca');
   return certificatesIn(certificates[path] ?? '').length > 1 ? SIGNING_CERTIFICATE_PATH : path;

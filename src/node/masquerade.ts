@@ -1,4 +1,4 @@
-// nftables: how quorate replaces a table, and the pods' way out of the cluster.
+// nftables: how quorate replaces a table, and masquerading for pod egress.
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Replaces the table in one transaction. The declaration lets `delete` succeed if there is none yet. */

@@ -12,12 +12,12 @@ export const ETCD_MANIFEST = `${MANIFESTS_DIR}/etcd.yaml`;
 export const ETCD_DATA_DIR = '/var/lib/etcd';
 /** Flags of a member's first start, one on each line. Beside the data, so that they are lost together with it. */
 export const FIRST_START_PATH = `${ETCD_DATA_DIR}/first-start`;
-/** The same file afterwards. It tells founders that start later who the others expect. */
+/** The file's name after the first start. Founding members that start later read the initial cluster from it. */
 export const FIRST_START_DONE_PATH = `${FIRST_START_PATH}.done`;
 export const FIRST_START_SOCKET = `${FIRST_START_PATH}.sock`;
 /** Copies of the certificates and keys that etcd reads, for its user. They are made again at each start. */
 export const ETCD_KEYS_DIR = '/run/quorate/etcd';
-/** Prepares these two directories (components/etcd-files.ts). */
+/** Prepares ETCD_DATA_DIR and ETCD_KEYS_DIR (components/etcd-files.ts). */
 export const PREPARE_ETCD_PATH = `${SCRIPTS_DIR}/prepare-etcd`;
 export const APISERVER_CONFIG_DIR = '/etc/kubernetes/kube-apiserver';
 export const AUDIT_POLICY_PATH = `${APISERVER_CONFIG_DIR}/audit-policy.yaml`;
@@ -53,7 +53,7 @@ export const CLUSTER_FILE_PATH = '/etc/quorate/cluster.yaml';
 export const MACHINES_PATH = '/etc/quorate/machines';
 /** Proxies as environment variables, for services. Only root may read it. */
 export const PROXY_PATH = '/etc/quorate/proxy.env';
-/** Written once the cluster has formed. From then on, an empty disk of a member is a loss. */
+/** Written once the cluster has formed. From then on, a member's empty disk means data loss. */
 export const FORMED_PATH = '/etc/quorate/formed';
 /** Certificates of stand-ins for lost members (ADR 0013). They exist until the recovery is complete. */
 export const STAND_IN_DIR = '/etc/quorate/stand-in';
@@ -65,9 +65,9 @@ export const OPERATOR_LOCK_PATH = '/run/quorate/operator.lock';
 /** A copy of each file that quorate has written. One that differs from its copy was changed by hand. */
 export const WRITTEN_DIR = '/var/lib/quorate/written';
 
-/** What a machine ran before a change that is not proved yet (change/machine/rollback-state.ts). */
+/** A machine's previous state, kept until a change is verified (change/machine/rollback-state.ts). */
 export const LAST_GOOD_DIR = '/var/lib/quorate/last-good';
-/** Written last. Without it the copy is incomplete. */
+/** Written last. Without this marker the copy is incomplete. */
 export const LAST_GOOD_MARK = `${LAST_GOOD_DIR}/complete`;
 
 export const BACKUP_CONFIG_DIR = '/etc/quorate/backup';
@@ -76,7 +76,7 @@ export const RECIPIENTS_PATH = `${BACKUP_CONFIG_DIR}/recipients`;
 /** An age identity with a passphrase, if the cluster has one. */
 export const LOCKED_IDENTITY_PATH = `${BACKUP_CONFIG_DIR}/identity.age`;
 export const S3_CREDENTIALS_PATH = `${BACKUP_CONFIG_DIR}/s3-credentials`;
-/** The private authority of the bucket's certificate, if there is one. */
+/** The private CA of the bucket's certificate, if there is one. */
 export const S3_CA_PATH = `${BACKUP_CONFIG_DIR}/s3-ca.crt`;
 /** state.json (BackupState) and rehearsal.json (RehearsalState). */
 export const BACKUP_STATE_DIR = '/var/lib/quorate/backup';
@@ -86,7 +86,7 @@ export const PLAIN_SNAPSHOTS = '/var/lib/quorate/snapshots/before-v*.db* /var/li
 export const RENEWAL_STATE_PATH = '/var/lib/quorate/renewal/state.json';
 /** Metrics that quorate's own node exporter reads. */
 export const MACHINE_METRICS_DIR = '/var/lib/quorate/metrics';
-/** The same for the node exporter of Debian's package. */
+/** Metrics that Debian's packaged node exporter reads. */
 export const TEXTFILE_METRICS_DIR = '/var/lib/prometheus/node-exporter';
 
 /** `{"revision":N}`: where the last restore began. Clients of this machine may have seen later revisions. */

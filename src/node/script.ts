@@ -21,7 +21,7 @@ import removeCilium from './scripts/lib/remove-cilium.sh';
 import standIns from './scripts/lib/stand-ins.sh';
 import unmount from './scripts/lib/unmount.sh';
 
-/** Three heartbeats may be lost on a bad line before another operator may take the lock. */
+/** Three heartbeats may be lost on a poor connection before another operator may take the lock. */
 export const LOCK_STALE_SECONDS = 45;
 
 /** What every script can use, besides its own constants. */

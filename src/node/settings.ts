@@ -1,4 +1,4 @@
-// Puts the settings of cluster.yaml over those of quorate.
+// Merges the settings of cluster.yaml over quorate's defaults.
 import type { ExtraArgs } from '../spec/component-settings.ts';
 import type { Flags } from './static-pod.ts';
 
@@ -18,7 +18,7 @@ export function wordsOf(value: string | readonly string[] | undefined): readonly
   return [value ?? []].flat().flatMap((text) => text.split(',').map((word) => word.trim()));
 }
 
-/** Own words, and those of the user. */
+/** Joins quorate's values and the user's, without duplicates. */
 export function joined(own: readonly string[], ...more: readonly (readonly string[])[]): string {
   return [...new Set([...own, ...more.flat()])].join(',');
 }

@@ -1,4 +1,4 @@
-// Timeouts in what stays on machines. They follow cluster.yaml alone, so that all operators get the same plan.
+// Scales timeouts in installed files and pods. They follow cluster.yaml alone, so that all operators get the same plan.
 import type { ClusterSpec } from '../spec/types.ts';
 import type { KubeObject } from './object.ts';
 import { UNITS_DIR } from './paths.ts';

@@ -50,7 +50,7 @@ interface StaticPodOptions {
   readonly flags: Flags;
   readonly env?: readonly { readonly name: string; readonly value: string }[];
   readonly probePort: number;
-  /** Of cluster.yaml. */
+  /** From cluster.yaml. */
   readonly timeFactor: number | undefined;
   readonly startup: ProbeTarget;
   /** How long a start may take before the kubelet retries. Default: four minutes. */
@@ -182,7 +182,7 @@ function probe(target: ProbeTarget): Record<string, unknown> {
   return { httpGet: { ...target, port: 'probe-port' }, timeoutSeconds: 15 };
 }
 
-/** As kubeadm: webhooks and OIDC issuers outside the cluster need the system's authorities. */
+/** As kubeadm: webhooks and OIDC issuers outside the cluster need the system's CA certificates. */
 export const SYSTEM_CA_MOUNTS: readonly HostMount[] = [
   { name: 'ca-certs', path: '/etc/ssl/certs', type: 'DirectoryOrCreate', readOnly: true },
   { name: 'etc-ca-certificates', path: '/etc/ca-certificates', type: 'DirectoryOrCreate', readOnly: true },

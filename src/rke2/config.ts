@@ -1,5 +1,5 @@
 // RKE2's config.yaml for the machines of a cluster.yaml. A server without `server:` starts a new cluster, also when the
-// machine is reinstalled years later. So every file has it, and steps.ts starts the cluster by other means.
+// machine is reinstalled years later. So every file sets it, and steps.ts starts the cluster by other means.
 import { QuorateError } from '../core/errors.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { kubeletLabels, nodeTaints } from '../node/node-labels.ts';

@@ -50,11 +50,11 @@ function preparingSteps(
   const token = shellQuote(join(directory, 'token'));
   return [
     {
-      title: `Let your load balancer at ${spec.endpoint.host} pass TCP ports 6443 and 9345 to ${namesOf(servers)}`,
+      title: `Configure your load balancer at ${spec.endpoint.host} to forward TCP ports 6443 and 9345 to ${namesOf(servers)}`,
       commands: [],
     },
     {
-      title: 'Create the token of the cluster, and keep a copy: backups cannot be restored without it',
+      title: 'Create the cluster token, and keep a copy: backups cannot be restored without it',
       commands: [`[ -e ${token} ] || (umask 077; openssl rand -hex 32 > ${token})`],
     },
   ];

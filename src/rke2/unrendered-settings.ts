@@ -1,11 +1,11 @@
-// Settings of cluster.yaml that RKE2 takes from elsewhere than the rendered files.
+// Settings of cluster.yaml that the rendered RKE2 files do not cover.
 import { DEFAULTS } from '../spec/defaults.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 export interface UnrenderedSetting {
   /** Path below spec in cluster.yaml. */
   readonly setting: string;
-  /** Where RKE2 has it. */
+  /** Where to configure the setting in RKE2. */
   readonly instead: string;
 }
 
@@ -19,17 +19,17 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
   },
   {
     setting: 'apiServer',
-    instead: 'kube-apiserver-arg and kube-apiserver-extra-mount, but extraArgs are in the files',
+    instead: 'kube-apiserver-arg and kube-apiserver-extra-mount (extraArgs are already in the rendered files)',
     isSet: ({ apiServer }) => hasMoreThanArgs(apiServer),
   },
   {
     setting: 'controllerManager',
-    instead: 'kube-controller-manager-extra-mount, but extraArgs are in the files',
+    instead: 'kube-controller-manager-extra-mount (extraArgs are already in the rendered files)',
     isSet: ({ controllerManager }) => hasMoreThanArgs(controllerManager),
   },
   {
     setting: 'scheduler',
-    instead: 'kube-scheduler-arg and kube-scheduler-extra-mount, but extraArgs are in the files',
+    instead: 'kube-scheduler-arg and kube-scheduler-extra-mount (extraArgs are already in the rendered files)',
     isSet: ({ scheduler }) => hasMoreThanArgs(scheduler),
   },
   {
@@ -89,7 +89,7 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
   },
   {
     setting: 'cloud',
-    instead: 'cloud-provider-name, and charts of your cloud',
+    instead: "cloud-provider-name, and your cloud provider's charts",
     isSet: ({ cloud }) => cloud !== undefined,
   },
   {

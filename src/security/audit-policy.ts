@@ -1,4 +1,4 @@
-// What an audit policy logs of a person's request. The first rule that matches decides (kubernetes.io, "Auditing").
+// The level at which an audit policy logs a user's request. The first matching rule wins (kubernetes.io, "Auditing").
 
 export type AuditLevel = 'None' | 'Metadata' | 'Request' | 'RequestResponse';
 
@@ -23,7 +23,7 @@ export interface AuditedRequest {
   readonly resource: string;
 }
 
-/** A person who has signed in, and is in no special group. */
+/** An authenticated user in no other group. */
 const PERSON = 'system:authenticated';
 
 /** A list that is absent or empty does not narrow the rule. */
@@ -32,7 +32,7 @@ function admits(list: readonly string[] | undefined, value: string): boolean {
 }
 
 function matches(rule: AuditRule, { verb, group, resource }: AuditedRequest): boolean {
-  // Rules for some users, namespaces or names leave out other requests of the same kind.
+  // A rule limited to certain users, namespaces or names does not cover every request of this kind.
   if ((rule.users?.length ?? 0) > 0 || (rule.namespaces?.length ?? 0) > 0) return false;
   if (!admits(rule.userGroups, PERSON) || !admits(rule.verbs, verb)) return false;
   const { resources = [], nonResourceURLs = [] } = rule;

@@ -1,4 +1,4 @@
-// `quorate security check`: looks at a running cluster, and judges each control.
+// `quorate security check`: inspects a running cluster and evaluates each control.
 
 import { type DriverOptions, machineNamed, openFleet } from '../change/open-cluster.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
@@ -14,10 +14,10 @@ import { CONTROLS, isIn, SECTIONS, sectionOf } from './controls/index.ts';
 import { collectSecurityFacts, type ProgramName, type SecurityFacts } from './machine.ts';
 import { readObjects, type SeenObjects } from './objects.ts';
 
-/** Each machine costs this host a process. */
+/** Each machine needs one process on the operator's host. */
 const MACHINES_AT_ONCE = 16;
 
-/** yours: for the owner of the cluster to decide. unknown: what it is about could not be read. */
+/** yours: the cluster's owner has to decide. unknown: the evidence could not be read. */
 export const STATES = ['failed', 'unknown', 'yours', 'passed', 'not-applicable'] as const;
 export type State = (typeof STATES)[number];
 
@@ -63,7 +63,7 @@ export interface SecurityChoice {
   readonly sections?: readonly string[];
 }
 
-/** What was seen. Without objects, the API did not answer or was not asked. */
+/** The collected facts. `objects` is absent if the API server was unreachable or not queried. */
 export interface Seen extends Omit<SeenCluster, 'objects'> {
   readonly objects?: SeenObjects;
   readonly silent: readonly Unresponsive[];
@@ -148,7 +148,7 @@ function judgeControl(control: Control, seen: Seen, names: readonly string[]): C
   const { id, cis, title, owner, expects } = control;
   const state = stateOf(findings, owner);
   const bad = findings.filter(({ verdict }) => verdict === 'bad');
-  // What is wrong says more than what is right elsewhere.
+  // If any machine does not pass, show only those findings.
   const open = findings.filter(({ verdict }) => verdict !== 'good');
   const shown = open.length > 0 ? open : findings;
   return {
@@ -180,18 +180,18 @@ function findOnMachines(
 
 function findInCluster(control: Exclude<Control, { on: unknown }>, seen: Seen): ControlFinding {
   const { objects } = seen;
-  if (objects === undefined) return unseen('the API did not answer');
+  if (objects === undefined) return unseen('the API server is unreachable');
   const empty = NEVER_EMPTY.filter((kind) => objects[kind].length === 0);
   if (empty.length > 0) return unseen(`the API listed no ${empty.join(' and no ')}`);
   const finding = control.look({ ...seen, objects });
   const unread = control.reads === undefined || finding.verdict !== 'good' ? [] : unreadOn(seen, ...control.reads);
-  return unread.length === 0 ? finding : unseen(`the configuration in force is unknown on ${someOf(unread)}`);
+  return unread.length === 0 ? finding : unseen(`the active configuration is unknown on ${someOf(unread)}`);
 }
 
-/** Kubernetes has some of each, so an empty list is a wrong answer. */
+/** Every cluster has objects of these kinds, so an empty list is a faulty response. */
 const NEVER_EMPTY = ['namespaces', 'pods', 'roles', 'bindings'] as const;
 
-/** Machines whose component may go by another configuration than the one that was read. */
+/** Machines whose component may be using a configuration other than the one that was read. */
 function unreadOn({ spec, machines }: Seen, name: ProgramName, flag: string): readonly string[] {
   const programs = new Map(machines.map((machine) => [machine.name, machine.programs[name]]));
   return spec.machines
@@ -210,7 +210,7 @@ function stateOf(findings: readonly ControlFinding[], owner: Control['owner']): 
   return has('good') ? 'passed' : 'not-applicable';
 }
 
-/** Machines where the same was found share a line. */
+/** Machines with identical findings share a line. */
 function grouped(findings: readonly PlacedFinding[]): readonly Evidence[] {
   const texts = [...new Set(findings.map(({ found }) => found))];
   return texts.map((found) => {

@@ -1,18 +1,18 @@
-// What a control is. One list of them (controls/index.ts) feeds `quorate security check`, its JSON and the reference
+// Types of security controls. Their list (controls/index.ts) feeds `quorate security check`, its JSON and the reference
 // page docs/reference/security.md.
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
 import type { ProgramName, SecurityFacts } from './machine.ts';
 import type { SeenObjects } from './objects.ts';
 
-/** The benchmark whose numbers the controls have. */
+/** Controls are numbered after this benchmark. */
 export const BENCHMARK = 'CIS Kubernetes Benchmark 1.12';
 
-/** What was seen of one machine, or of the whole cluster. */
+/** The result of a control for one machine, or for the whole cluster. */
 export interface ControlFinding {
-  /** unseen: it could not be looked at. */
+  /** unseen: the evidence could not be read. */
   readonly verdict: 'good' | 'bad' | 'unseen';
   readonly found: string;
-  /** Default: that of the control. */
+  /** Default: the control's fix. */
   readonly fix?: string;
 }
 
@@ -29,16 +29,16 @@ interface Described {
   readonly fix: string;
 }
 
-/** Machines that a control is about. */
+/** Selects the machines that a control applies to. */
 export type ControlPlace = (machine: MachineSpec, spec: ClusterSpec) => boolean;
 
 export interface MachineControl extends Described {
   readonly on: ControlPlace;
-  /** Undefined: the machine has nothing that the control is about. */
+  /** Undefined: the control does not apply to this machine. */
   look(machine: SecurityFacts, spec: ClusterSpec): ControlFinding | undefined;
 }
 
-/** All that was seen. Machines that did not answer are missing. */
+/** All collected facts. Unreachable machines are left out. */
 export interface SeenCluster {
   readonly spec: ClusterSpec;
   readonly machines: readonly SecurityFacts[];
@@ -46,7 +46,7 @@ export interface SeenCluster {
 }
 
 export interface ClusterControl extends Described {
-  /** It also goes by the configuration file of a component, which a flag names. */
+  /** The control also depends on the configuration file that this flag of this component names. */
   readonly reads?: readonly [program: ProgramName, flag: string];
   look(cluster: SeenCluster): ControlFinding;
 }
@@ -60,7 +60,7 @@ export const NODES: ControlPlace = (machine) => isNode(machine);
 export const PROXIED_NODES: ControlPlace = (machine, { networking }) =>
   isNode(machine) && networking.cilium?.kubeProxyReplacement !== true;
 
-/** For controls of quorate's own values. */
+/** The fix for values that quorate itself sets. */
 export const UP = 'quorate up';
 
 export function judged(isGood: boolean, found: string, fix?: string): ControlFinding {

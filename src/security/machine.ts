@@ -1,4 +1,4 @@
-// What the controls see of one machine, read in one command.
+// Collects the facts of one machine for the controls, in one command.
 import { isMap, parseDocument } from 'yaml';
 import type { Context } from '../core/context.ts';
 import { fromBase64 } from '../core/text.ts';
@@ -27,7 +27,7 @@ export interface SeenFile {
 export interface ConfigFile {
   /** Parsed YAML. */
   readonly content: Readonly<Record<string, unknown>>;
-  /** It was changed after the program had started. */
+  /** The file changed after the component started. */
   readonly isStale: boolean;
 }
 
@@ -44,9 +44,9 @@ export interface SecurityFacts {
   readonly hostname: string;
   readonly files: readonly SeenFile[];
   readonly programs: Readonly<Partial<Record<ProgramName, Program>>>;
-  /** SHA-256 of certificate authorities by path. */
+  /** SHA-256 of CA certificates by path. */
   readonly authorities: Readonly<Record<string, string>>;
-  /** Kinds of encryption providers of the API server; the first one writes. */
+  /** Kinds of encryption providers of the API server; the first encrypts new data. */
   readonly providers: readonly string[];
   /** Flags in the manifests of static pods that can be read. */
   readonly manifests?: Readonly<Partial<Record<ProgramName, Program['flags']>>>;
@@ -67,7 +67,7 @@ const PATHS = [
 
 export const SECURITY_SCRIPT: string = renderScript(script);
 
-/** Throws MACHINE_UNREACHABLE and what a command can throw. */
+/** Throws MACHINE_UNREACHABLE and the errors of `machine.exec`. */
 export async function collectSecurityFacts(ctx: Context, machine: Machine): Promise<SecurityFacts> {
   const argv = ['sh', '-c', SECURITY_SCRIPT, 'security', ...PATHS];
   return parseSecurity(machine.name, (await machine.exec(ctx, argv, { timeoutMs: 60_000 })).stdout);
@@ -97,7 +97,7 @@ export function parseSecurity(name: string, text: string): SecurityFacts {
   };
 }
 
-/** Of two with the same name, one replaces the other, and the newer one counts. */
+/** Two processes with the same name mean a restart is in progress. The higher PID wins. */
 function programsOf(words: readonly string[][], configs: readonly string[][]): SecurityFacts['programs'] {
   const pids = [...new Set(words.map(([pid = '']) => pid))].sort((a, b) => Number(a) - Number(b));
   return Object.fromEntries(

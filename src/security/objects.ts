@@ -1,4 +1,4 @@
-// What the controls see of the API.
+// Reads the API objects that the controls evaluate.
 import type {
   RbacV1Subject,
   V1ClusterRole,
@@ -17,7 +17,7 @@ import type { ClusterSpec } from '../spec/types.ts';
 
 export type { RbacV1Subject as Subject, V1Pod as Pod };
 
-/** With the name of the namespace, if it has one. */
+/** A Role has `metadata.namespace`; a ClusterRole does not. */
 export type RbacRole = V1ClusterRole | V1Role;
 export type Binding = V1ClusterRoleBinding | V1RoleBinding;
 
@@ -33,7 +33,7 @@ export interface SeenObjects {
   readonly daemons: readonly string[];
 }
 
-/** API servers answer from memory, without asking etcd. */
+/** Served from the API server's watch cache, not from etcd. */
 const FROM_MEMORY = { resourceVersion: '0' };
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
@@ -83,7 +83,7 @@ export function userNamespaces(spec: ClusterSpec, { namespaces }: SeenObjects): 
   });
 }
 
-/** Pods in these namespaces that have not finished. */
+/** Pods in user namespaces that have not terminated. */
 export function userPods(spec: ClusterSpec, objects: SeenObjects): readonly V1Pod[] {
   const names = new Set(userNamespaces(spec, objects).map(({ metadata }) => metadata?.name));
   return objects.pods.filter(

@@ -1,4 +1,4 @@
-// Who may do what, besides Kubernetes itself and quorate.
+// Finds the RBAC subjects that hold a permission, excluding Kubernetes and quorate.
 import type { V1PolicyRule } from '@kubernetes/client-node';
 import { CLUSTER_ADMINS } from '../pki/names.ts';
 import type { ClusterSpec } from '../spec/types.ts';
@@ -25,7 +25,7 @@ export function allows({ apiGroups = [], resources = [], verbs }: V1PolicyRule, 
 /** Groups that contain people or all workloads although their names begin with `system:`. */
 const BROAD = /^system:(authenticated|unauthenticated|anonymous|serviceaccounts?(:.*)?)$/;
 
-/** A part of Kubernetes or of quorate. */
+/** True for subjects that belong to Kubernetes or quorate. */
 function isOwn({ kind, name, namespace = '' }: Subject, binding: Binding, own: ReadonlySet<string>): boolean {
   if (kind !== 'ServiceAccount') return name === CLUSTER_ADMINS || (name.startsWith('system:') && !BROAD.test(name));
   // The API server binds each controller's account by this name.
@@ -38,7 +38,7 @@ function nameOf({ kind, name, namespace }: Subject): string {
   return kind === 'ServiceAccount' ? `${kind} ${namespace ?? ''}/${name}` : `${kind} ${name}`;
 }
 
-/** People and workloads that are bound to a role that passes. */
+/** Users and workloads bound to a role for which `passes` is true. */
 export function boundTo(
   spec: ClusterSpec,
   { bindings, roles }: SeenObjects,
@@ -60,7 +60,7 @@ export function boundTo(
   return [...new Set(names)].sort();
 }
 
-/** People and workloads that have one of the rights, in the whole cluster or in a namespace. */
+/** Users and workloads that have any of the permissions, in the whole cluster or in a namespace. */
 export function holdersOf(spec: ClusterSpec, objects: SeenObjects, rights: readonly Permission[]): readonly string[] {
   return boundTo(spec, objects, ({ rules }) =>
     (rules ?? []).some((rule) => rights.some((right) => allows(rule, right))),
@@ -69,7 +69,7 @@ export function holdersOf(spec: ClusterSpec, objects: SeenObjects, rights: reado
 
 const DEFAULT_ROLES = /^(cluster-admin|admin|edit|view|system:.*)$/;
 
-/** Roles with a wildcard that neither Kubernetes nor quorate brings. */
+/** Roles with a wildcard that neither Kubernetes nor quorate creates. */
 export function wildcardRoles(spec: ClusterSpec, { roles }: SeenObjects): readonly string[] {
   const own = ownObjects(spec);
   return roles.flatMap(({ metadata, rules }) => {

@@ -30,7 +30,7 @@ function accessObjects(): readonly KubeObject[] {
   ];
 }
 
-/** Public: `kubeadm join` reads the endpoint and its authority here first. */
+/** Public: `kubeadm join` reads the endpoint and its CA certificate here first. */
 function clusterInfoObjects(spec: ClusterSpec, caCertificate: string): readonly KubeObject[] {
   const name = 'kubeadm:bootstrap-signer-clusterinfo';
   const kubeconfig = {

@@ -1,4 +1,4 @@
-// CoreDNS, as kubeadm deploys it, but never with both copies on one machine.
+// CoreDNS, as kubeadm deploys it, but never with both replicas on one machine.
 import { imageReference } from '../../artifacts/catalog.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';

@@ -91,7 +91,7 @@ function container(spec: ClusterSpec): object {
       '--kube-subnet-mgr',
       // Not the interface of the default route (kubeadm #2275).
       '--iface=$(HOST_IP)',
-      // quorate-network.service does both before the first pod starts.
+      // quorate-network.service sets up masquerading and forwarding before the first pod starts.
       '--ip-masq=false',
       '--iptables-forward-rules=false',
       '--healthz-ip=127.0.0.1',

@@ -14,7 +14,7 @@ import { metricsServerObjects } from './metrics-server.ts';
 
 export { bootstrapTokenSecret } from '../bootstrap-token.ts';
 
-/** access: rights and kubeadm's records. The others are add-ons. Groups do not wait for each other. */
+/** access: RBAC and kubeadm's records. The others are add-ons. Groups do not wait for each other. */
 type AddonGroup = 'access' | 'networking' | 'dns' | 'metrics';
 
 type AddonGroups = Readonly<Record<AddonGroup, Stages> & Partial<Record<'monitoring' | 'cloud' | 'policies', Stages>>>;
@@ -27,11 +27,11 @@ interface AddonInput {
   readonly caCertificate: string;
   /** Hex SHA-256 of the cluster's alertmanager.yml. Default: that of a configuration without receivers. */
   readonly alertmanagerConfig?: string;
-  /** false: some of Cilium's agents lack it. */
+  /** false: some Cilium agents lack Envoy. */
   readonly hasEnvoy?: boolean;
 }
 
-/** Namespaces come first, then accounts, rights and configuration, then workloads. */
+/** Namespaces come first, then service accounts, RBAC and configuration, then workloads. */
 export function addonGroups(spec: ClusterSpec, input: AddonInput): AddonGroups {
   const inStages = (objects: readonly KubeObject[]) => stagesOf(objects.map((object) => scaledWorkload(spec, object)));
   return {

@@ -17,7 +17,7 @@ function systemDirs({ kubeProxy }: ClusterSpec) {
   return kubeProxy?.mode === 'iptables' ? NFT_AND_IPTABLES_DIRS : NFT_DIRS;
 }
 
-/** ServiceAccount, rights, configuration and DaemonSet. */
+/** ServiceAccount, RBAC, configuration and DaemonSet. */
 export function kubeProxyObjects(spec: ClusterSpec): readonly KubeObject[] {
   return [
     serviceAccount(NAMESPACE, 'kube-proxy'),
@@ -62,7 +62,7 @@ function settingsOf({ featureGates, kubeProxy }: ClusterSpec): ConfigFields {
   return merged(featureGates === undefined ? {} : { featureGates }, kubeProxy);
 }
 
-/** kube-proxy reads its configuration once, so a changed one has to replace the pods. */
+/** kube-proxy reads its configuration once, so a change has to roll the pods. */
 function configMark(spec: ClusterSpec): object {
   const settings = settingsOf(spec);
   return Object.keys(settings).length === 0 ? {} : { annotations: { 'quorate/config': sha256(toYaml(settings)) } };

@@ -37,7 +37,7 @@ export function metricsServerObjects(spec: ClusterSpec): readonly KubeObject[] {
         version: 'v1beta1',
         groupPriorityMinimum: 100,
         versionPriority: 100,
-        // As upstream: it signs its certificate itself.
+        // As upstream: metrics-server uses a self-signed certificate.
         insecureSkipTLSVerify: true,
         service: { name: NAME, namespace: NAMESPACE },
       },
@@ -101,7 +101,7 @@ function container(spec: ClusterSpec): object {
       '--kubelet-use-node-status-port',
       '--kubelet-certificate-authority=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt',
       '--metric-resolution=10s',
-      // It refuses to start unless this is below the resolution.
+      // metrics-server refuses to start unless this is below the resolution.
       '--kubelet-request-timeout=5s',
     ],
     env: http2KeepaliveEnv(),

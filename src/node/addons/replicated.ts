@@ -1,12 +1,12 @@
-// What add-ons with two copies have in common.
+// What add-ons with two replicas have in common.
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeObject } from '../object.ts';
 
 const COPIES = 2;
-/** A copy leaves a lost node after 30 s, not after 5 min: everything else needs DNS to recover. */
+/** A replica leaves a lost node after 30 s, not after 5 min: everything else needs DNS to recover. */
 export const LEAVES_LOST_NODE = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 30 } as const;
 
-/** One if there is only one node. */
+/** The replica count: two, or one in a single-node cluster. */
 export function copies(spec: ClusterSpec): number {
   const nodes = spec.machines.filter(({ role }) => role === 'control-plane' || role === 'worker');
   return Math.min(COPIES, nodes.length);
@@ -42,7 +42,7 @@ export function addonTolerations({ cloud }: Pick<ClusterSpec, 'cloud'>): readonl
   ];
 }
 
-/** Keeps one copy up while nodes are drained. A single copy gets none, because it could never be moved. */
+/** Keeps one replica up during drains. A single replica gets no budget, because it could never be evicted. */
 export function disruptionBudget(
   spec: ClusterSpec,
   name: string,
@@ -60,5 +60,5 @@ export function disruptionBudget(
   ];
 }
 
-/** The old copy goes first: with two machines a third copy would have no place. */
+/** No surge: with two machines, a third replica could not be scheduled. */
 export const ONE_AT_A_TIME = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } } as const;

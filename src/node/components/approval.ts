@@ -57,8 +57,8 @@ const KUBECTL_CACHE_DIR = '/run/quorate/kubectl-cache';
 
 export const approval: Component = {
   id: 'approval',
-  what: 'approval of serving certificates',
-  about: 'Approves the serving certificates that kubelets ask for, if names and addresses are their own.',
+  what: 'kubelet certificate approver',
+  about: 'Approves the serving certificates that kubelets request, if the names and addresses belong to the node.',
   runsOn: PLACES.controlPlanes,
   files: [
     textFile(MACHINES_PATH, ({ spec, guests }) => machineList(spec, guests)),

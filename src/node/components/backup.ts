@@ -25,7 +25,7 @@ import script from '../scripts/backup.sh';
 
 export const backup: Component = {
   id: 'backup',
-  what: 'configuration of backups',
+  what: 'backup configuration',
   about: 'Backs the cluster up on schedule, encrypts the archive and copies it to a bucket.',
   runsOn: PLACES.controlPlanes,
   // Other steps write what cluster.yaml does not contain: the recipients of quorate's own key, the locked identity,
@@ -65,7 +65,7 @@ function recipientsText(recipients: readonly string[]): string {
   return `${recipients.join('\n')}\n`;
 }
 
-/** One for each seal, so that no label carries a key of the wrong kind. */
+/** One path per encryption format, so that no label carries a key of the wrong kind. */
 export function lockedIdentityPath(spec: ClusterSpec): string {
   return { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
 }
@@ -116,7 +116,7 @@ function remoteOf({ bucket, prefix }: S3Spec): string {
 }
 
 /**
- * The script names the file with credentials (env_auth). Writing may be allowed without the right to create a bucket.
+ * The script names the file with credentials (env_auth). Writing may be allowed without permission to create a bucket.
  */
 function rcloneConfig({ endpoint, region }: S3Spec): string {
   return `# Written by quorate.

@@ -66,7 +66,7 @@ state = '/run/containerd'
 `;
 }
 
-/** Where a proxy was dropped from cluster.yaml, its password must not stay. */
+/** Overwrites the file when the proxy is removed from cluster.yaml, so that its password does not remain. */
 function proxyFile({ spec, facts }: NodeInput): string | undefined {
   const variables = proxyVariables(spec);
   if (variables !== undefined) return assignments(variables);
@@ -96,7 +96,7 @@ WantedBy=multi-user.target
 `;
 }
 
-/** crictl without flags, for those who install it. */
+/** Lets crictl work without flags, if it is installed. */
 function crictlConfig(): string {
   return `runtime-endpoint: unix://${CONTAINERD_SOCKET}
 image-endpoint: unix://${CONTAINERD_SOCKET}

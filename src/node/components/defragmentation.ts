@@ -1,4 +1,4 @@
-// Once a week etcd's files lose the space that deleted keys have left. `quorate etcd defrag` does the same at once.
+// Weekly defragmentation frees the space of deleted keys in etcd's database. `quorate etcd defrag` runs it now.
 import { type Component, PLACES, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
@@ -7,7 +7,7 @@ import script from '../scripts/defragment-etcd.sh';
 import { scaledFor } from '../slow-machines.ts';
 
 /**
- * Smaller files are not worth a moment without the member. Both values are those of OpenShift's controller
+ * Smaller databases are not worth blocking a member for. Both values are those of OpenShift's controller
  * (openshift/cluster-etcd-operator, defragcontroller: minDefragBytes, maxFragmentedPercentage).
  */
 export const DEFRAG_MIN_BYTES = 100 * 1024 ** 2;
@@ -21,7 +21,7 @@ const TIMER = 'quorate-defragment-etcd.timer';
 
 export const defragmentation: Component = {
   id: 'defragmentation',
-  what: 'defragmentation of etcd',
+  what: 'etcd defragmentation',
   about: `Once a week, frees the unused space of etcd members whose file is larger than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB and more than ${DEFRAG_MIN_PERCENT} % unused.`,
   runsOn: PLACES.members,
   files: [
@@ -46,7 +46,7 @@ TimeoutStartSec=infinity
 `;
 }
 
-/** At the same moment everywhere, so that only one machine finds itself the leader's. */
+/** Fires on all machines at once, so that exactly one of them sees itself as the etcd leader. */
 function timer(): string {
   return timerUnit("free the unused space in etcd's files", [
     'OnCalendar=Sun *-*-* 03:41:00 UTC',

@@ -26,7 +26,7 @@ export const etcdFiles: Component = {
   change: 'in place',
 };
 
-/** A user `etcd` that exists stays as it is. It counts as started once there is one. */
+/** Keeps an existing `etcd` user. The unit counts as started once the user exists. */
 function service(): string {
   return `[Unit]
 Description=quorate: etcd's user, and its copies of certificates

@@ -1,4 +1,4 @@
-// etcd as a systemd service, with the flags of the static pod but for the paths of its certificates.
+// etcd as a systemd service, with the static pod's flags except for the certificate paths.
 import { certificatePath } from '../../pki/names.ts';
 import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
 import { etcdFlags } from '../etcd.ts';
@@ -7,7 +7,7 @@ import { ETCD_DATA_DIR, ETCD_KEYS_DIR, PREPARE_ETCD_PATH } from '../paths.ts';
 import { flagArguments } from '../static-pod.ts';
 import { ETCD_FILES_SERVICE } from './etcd-files.ts';
 
-/** Each client and watch takes one. etcd's own unit file has 40000. */
+/** Each client and watch uses a file descriptor. etcd's own unit file has 40000. */
 const OPEN_FILES = 65_536;
 
 const UNIT = 'etcd.service';
@@ -15,7 +15,7 @@ const UNIT = 'etcd.service';
 export const etcdService: Component = {
   id: 'etcd',
   what: 'etcd service',
-  about: 'An etcd member that is no static pod. It hands its leadership over before it restarts.',
+  about: 'Runs an etcd member as a systemd service. A leader transfers leadership before it restarts.',
   runsOn: PLACES.etcdMachines,
   files: [textFile(unitPath(UNIT), etcdUnit)],
   units: [UNIT],

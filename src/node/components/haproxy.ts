@@ -40,7 +40,7 @@ export const haproxy: Component = {
   retires: true,
 };
 
-/** The same on all machines that balance. Throws SPEC_UNSUPPORTED when the endpoint is a name. */
+/** Identical on all load balancers. Throws SPEC_UNSUPPORTED when the endpoint is a DNS name. */
 export function haproxyConfig(spec: ClusterSpec, facts: MachineFacts): string {
   return `${globalSection(facts)}
 ${defaultsSection(spec)}
@@ -83,7 +83,7 @@ global
 
 const hasOneServer = (spec: ClusterSpec): boolean => controlPlanes(spec).length === 1;
 
-/** With one API server, a quick check moves no client, and only adds load. */
+/** With one API server, frequent checks cannot redirect clients and only add load. */
 function checkTimings(spec: ClusterSpec): { readonly readyzIntervalMs: number; readonly readyzTimeoutMs?: number } {
   return hasOneServer(spec) ? { readyzIntervalMs: 10_000 } : failoverTimings(spec);
 }

@@ -1,4 +1,4 @@
-// The virtual IP: VRRP between the machines that balance.
+// The virtual IP: VRRP between the load balancer machines.
 import { createHash } from 'node:crypto';
 import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { virtualIp } from '../balancing.ts';
@@ -21,7 +21,7 @@ const PRIORITY_STEP = 10;
 const SHELL = '/usr/bin/sh';
 
 const UNIT = 'keepalived.service';
-/** keepalived runs it when its state changes. */
+/** keepalived runs this script when its state changes. */
 const VIRTUAL_IP_METRICS_PATH = `${SCRIPTS_DIR}/virtual-ip-metrics`;
 
 export const keepalived: Component = {

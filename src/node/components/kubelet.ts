@@ -32,7 +32,7 @@ const RUNTIME_ENDPOINT = `unix://${CONTAINERD_SOCKET}`;
 const CONTROL_PLANE_RESTART_PERIOD = '5s';
 
 export const KUBELET_CONFIG_PATH = '/var/lib/kubelet/config.yaml';
-/** People's own flags, as with kubeadm. quorate never writes it. */
+/** The user's own flags, as with kubeadm. quorate never writes this file. */
 export const KUBELET_DEFAULTS_PATH = '/etc/default/kubelet';
 
 const UNIT = 'kubelet.service';
@@ -139,7 +139,7 @@ function controlPlaneSettings(spec: ClusterSpec): Record<string, unknown> {
     staticPodPath: MANIFESTS_DIR,
     // A fallback for inotify (upstream: 20 s).
     fileCheckFrequency: '5s',
-    // Static pods start before the API that shows them (upstream: 1 min).
+    // Static pods start before the API server that holds their mirror pods (upstream: 1 min).
     syncFrequency: '10s',
     ...(isSince135(spec) ? { crashLoopBackOff: { maxContainerRestartPeriod: CONTROL_PLANE_RESTART_PERIOD } } : {}),
   };
@@ -173,7 +173,7 @@ function kubeletInstanceConfig(): string {
   return `containerRuntimeEndpoint: "${RUNTIME_ENDPOINT}"\n`;
 }
 
-/** Restarts for ever. Other programs leave the authority of its clients readable for all. */
+/** Always restarts. The chmod is needed because other tools leave the client CA file world-readable. */
 function kubeletUnit(): string {
   return `[Unit]
 Description=kubelet: the Kubernetes node agent

@@ -1,4 +1,4 @@
-// Controller manager and scheduler only listen on 127.0.0.1. These sockets pass their ports on at the machine's own
+// Controller manager and scheduler only listen on 127.0.0.1. These sockets forward their ports from the machine's
 // address, where Prometheus reads metrics. TLS and authorization stay with the programs.
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -18,8 +18,8 @@ function passOn(name: string, section: 'controllerManager' | 'scheduler', port: 
   const hasOwnAddress = (spec: ClusterSpec) => spec[section]?.extraArgs?.['bind-address'] !== undefined;
   return {
     id: `${name}-metrics`,
-    what: `socket for metrics of the ${name}`,
-    about: `Passes port ${port} of the machine's address on to the ${name}, which listens on 127.0.0.1.`,
+    what: `${name} metrics socket`,
+    about: `Forwards port ${port} of the machine's address to the ${name}, which listens on 127.0.0.1.`,
     runsOn: {
       name: `${PLACES.controlPlanes.name}, unless cluster.yaml sets its bind-address`,
       has: (spec, machine) => PLACES.controlPlanes.has(spec, machine) && !hasOwnAddress(spec),

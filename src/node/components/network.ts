@@ -1,4 +1,4 @@
-// Two nftables tables: a firewall, and the pods' way out of the cluster. They do not depend on kube-proxy's tables.
+// Two nftables tables: a firewall, and masquerading for pod egress. They do not depend on kube-proxy's tables.
 import { basename } from 'node:path/posix';
 import { perObject } from '../../core/per-object.ts';
 import {
@@ -104,7 +104,7 @@ ExecStopPost=${RELOAD_RULES}
 /** kube-proxy writes deleted rules again only after an hour, or when it restarts. */
 const RESTART_PROXY = `nft -t list chain ${PROXY_TABLE} services 2>/dev/null | grep -q vmap || pkill -x --ns 1 --nslist net kube-proxy || true`;
 
-/** nft lists rules in words of its own, so observations compare its listings and not the files. */
+/** nft normalizes rules when it lists them, so observations compare its listings and not the files. */
 const keepListing = (family: string, table: string): string =>
   `ExecStartPost=-/bin/sh -c 'nft -s list table ${family} ${table} > ${LOADED_TABLES_DIR}/${family}-${table}'\n`;
 

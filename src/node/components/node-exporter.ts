@@ -29,7 +29,7 @@ const COLLECTORS = [
 export const exporter: Component = {
   id: 'exporter',
   what: 'node exporter',
-  about: 'Tells Prometheus how the machine is: load, disks, certificates, backups, the virtual IP.',
+  about: 'Exports machine metrics to Prometheus: load, disks, certificates, backups, the virtual IP.',
   runsOn: { name: `${PLACES.all.name}, with monitoring`, has: ({ monitoring }) => monitoring.enabled },
   files: [
     scriptFile(MACHINE_METRICS_PATH, () => renderScript(machineMetrics)),
@@ -80,7 +80,7 @@ function exporterUnit({ spec, machine }: NodeInput): string {
     '--collector.disable-defaults',
     ...COLLECTORS.map((name) => `--collector.${name}`),
     `--collector.textfile.directory=${MACHINE_METRICS_DIR}`,
-    // Mounts and links of pods come and go by the hundred. The root of a local machine is an overlay, which upstream
+    // Pods create hundreds of short-lived mounts and links. The root of a local machine is an overlay, which upstream
     // leaves out.
     quoted('--collector.filesystem.mount-points-exclude=^/(dev|proc|run|sys|var/lib/(containerd|kubelet)/.+)($|/)'),
     quoted(`--collector.filesystem.fs-types-exclude=^(${PSEUDO_FILE_SYSTEMS})$`),

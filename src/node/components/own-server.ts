@@ -1,4 +1,4 @@
-// A control plane's way to the API past a load balancer that cannot send a client back to itself. It serves everything
+// Lets a control plane bypass a load balancer that does not support hairpin connections. This serves everything
 // that uses the endpoint there: kube-proxy, flannel, Cilium, kubectl. The kubelet, the controller manager and the
 // scheduler have the address of their own API server anyway.
 import { certificatePath } from '../../pki/names.ts';
@@ -14,8 +14,8 @@ const UNIT = 'quorate-own-server.service';
 
 export const ownServer: Component = {
   id: 'own-server',
-  what: 'way to its own API server',
-  about: 'Sends connections to the endpoint to the API server of the same machine while that one is ready.',
+  what: 'redirect to the local API server',
+  about: 'Redirects connections for the endpoint to the local API server while it is ready.',
   runsOn: {
     name: `${PLACES.controlPlanes.name}, with loadBalancer.preferLocal`,
     has: (spec, machine) =>

@@ -1,4 +1,4 @@
-// Mirrors, certificates and logins of registries. containerd and the kubelet read them when they pull an image.
+// Mirrors, certificates and credentials of registries. containerd and the kubelet read them when they pull an image.
 import { upstreamRegistries } from '../../artifacts/catalog.ts';
 import type { RegistryAccess } from '../../artifacts/download/registry-access.ts';
 import { perObject } from '../../core/per-object.ts';
@@ -14,8 +14,8 @@ const LOGINS_PATH = '/var/lib/kubelet/config.json';
 
 export const registries: Component = {
   id: 'registries',
-  what: 'settings of registries',
-  about: 'Mirrors, logins and certificates of container registries. The next pull uses them.',
+  what: 'registry settings',
+  about: 'Mirrors, credentials and CA certificates of container registries. The next pull uses them.',
   runsOn: PLACES.nodes,
   files: [],
   chosen: { places: [`${HOSTS_DIR}/`, LOGINS_PATH], files: perObject(registryFiles) },
@@ -60,8 +60,8 @@ function mirrored({
 }
 
 /**
- * What containerd asks instead of a registry, in order, before the registry itself. Logins are headers, because the
- * kubelet would send a registry's login to each of its mirrors.
+ * The mirrors that containerd tries, in order, before the registry itself. Credentials are headers, because the
+ * kubelet would send a registry's credentials to each of its mirrors.
  */
 function hostsFile(registry: string, mirrors: readonly string[], access: RegistryAccess): string {
   return [
@@ -93,7 +93,7 @@ function headerLines(table: string, registry: string, { logins }: RegistryAccess
   return login === undefined ? [] : ['', `[${table}]`, `Authorization = 'Basic ${login}'`];
 }
 
-/** Docker's format, without the logins that hostsFile has. */
+/** Docker's format, without the credentials that hostsFile has. */
 function loginsFile(spec: ClusterSpec, { logins }: RegistryAccess): string {
   const others = [...logins].filter(([name]) => !mirrored(spec).has(name)).sort(([a], [b]) => (a < b ? -1 : 1));
   const auths = Object.fromEntries(

@@ -1,4 +1,4 @@
-// Renewal without quorate: the machines that hold authorities' keys renew their own certificates before they expire.
+// Renewal without quorate: the machines that hold CA keys renew their own certificates before they expire.
 import { expectedCertificates } from '../../pki/expected.ts';
 import { certificatePath, PKI_DIR } from '../../pki/names.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
@@ -28,7 +28,7 @@ function sorted(machines: readonly MachineSpec[]): readonly MachineSpec[] {
 
 export const renewal: Component = {
   id: 'renewal',
-  what: 'renewal of certificates',
+  what: 'certificate renewal',
   about: "Renews the machine's own certificates before they expire, one machine after the other.",
   runsOn: PLACES.authorities,
   files: [
@@ -43,7 +43,7 @@ export const renewal: Component = {
   change: 'rolled',
 };
 
-/** kubelets renew their own. */
+/** Leaves out kubelet certificates, which kubelets renew themselves. */
 function renewScript({ spec, machine }: NodeInput): string {
   const certificates = expectedCertificates(spec, machine).filter(({ kind }) => kind !== 'kubelet');
   return renderScript(renew, {
@@ -60,7 +60,7 @@ function renewEnvironment({ spec, machine }: NodeInput): string {
   const ports = servingPorts(spec, machine).flatMap(({ target, path }) =>
     path?.startsWith(PKI_DIR) ? [`${target}=${path}`] : [],
   );
-  // Machines of role etcd neither hold the authority of the API servers nor run one.
+  // Machines of role etcd neither hold the cluster CA nor run an API server.
   const planes = machine.role === 'control-plane' ? sorted(controlPlanes(spec)) : [];
   return `PORTS="${ports.join(' ')}"
 API_SERVERS="${planes.map(({ address }) => `${address}:${API_SERVER_PORT}`).join(' ')}"

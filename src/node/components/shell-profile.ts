@@ -5,7 +5,7 @@ import profile from '../scripts/profile.sh';
 export const shellProfile: Component = {
   id: 'shell-profile',
   what: 'shell profile',
-  about: 'kubectl and etcdctl work without flags for those who log in.',
+  about: 'Lets kubectl and etcdctl work without flags in login shells.',
   runsOn: PLACES.controlPlanes,
   files: [textFile('/etc/profile.d/quorate.sh', () => profile)],
   change: 'rolled',

@@ -28,10 +28,10 @@ const PODS: Readonly<Record<ControlPlaneComponent, (input: NodeInput) => KubeObj
 export const staticPods: Component = {
   id: 'static-pods',
   what: 'static pods',
-  about: 'etcd, API server, controller-manager and scheduler. The kubelet replaces those whose manifest changes.',
+  about: 'etcd, API server, controller-manager and scheduler. The kubelet replaces a pod when its manifest changes.',
   runsOn: PLACES.controlPlanes,
   files: [
-    // First what the pods read when they start: a manifest starts its pod at once.
+    // Configuration files come first, because writing a manifest starts its pod at once.
     rootFile(AUDIT_POLICY_PATH, ({ spec }: NodeInput) => toYaml(auditPolicy(spec))),
     rootFile(AUTHENTICATION_CONFIG_PATH, ({ spec }: NodeInput) => toYaml(authenticationConfig(spec))),
     rootFile(ADMISSION_CONFIG_PATH, ({ spec }: NodeInput) => toYaml(admissionConfig(spec))),

@@ -1,4 +1,4 @@
-// Alertmanager: two copies that share notifications and silences.
+// Alertmanager: two replicas that share notifications and silences.
 import { createHash } from 'node:crypto';
 import { isMap, isSeq, parseDocument } from 'yaml';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -62,7 +62,7 @@ export function alertmanagerObjects(spec: ClusterSpec, digest: string): readonly
     config: { secret: { secretName: NAME } },
     dataSize: '256Mi',
     memoryMiB: MEMORY_MIB,
-    // It reads its configuration only when it starts, so a new one replaces the pods one by one.
+    // Alertmanager reads its configuration only at startup, so a change rolls the pods.
     annotations: { 'quorate/config': digest },
   });
 }

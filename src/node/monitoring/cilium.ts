@@ -1,4 +1,4 @@
-// Metrics of Cilium: its agents and Hubble on every node, and its operator, which moves.
+// Metrics of Cilium: its agents and Hubble on every node, and its operator, which can run on any node.
 import { CILIUM_AGENT_METRICS_PORT, CILIUM_OPERATOR_METRICS_PORT, HUBBLE_METRICS_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeObject } from '../object.ts';

@@ -1,4 +1,4 @@
-// Prometheus: two independent copies, each with its own history.
+// Prometheus: two independent replicas, each with its own history.
 import type { ClusterSpec } from '../../spec/types.ts';
 import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from '../addons/rbac.ts';
 import { type KubeObject, toYaml } from '../object.ts';
@@ -11,7 +11,7 @@ const NAME = 'prometheus';
 const CONFIG_DIR = '/etc/prometheus';
 const DATA_DIR = '/prometheus';
 
-/** The volume is larger, because the newest hours do not count. */
+/** The volume is larger, because the newest hours of data do not count towards the retention size. */
 const RETENTION = { time: '7d', size: '1GB' };
 const VOLUME_SIZE = '3Gi';
 
@@ -20,7 +20,7 @@ export function prometheusObjects(spec: ClusterSpec): readonly KubeObject[] {
     serviceAccount(MONITORING_NAMESPACE, NAME),
     clusterRole('quorate:prometheus', [
       { nonResourceURLs: ['/metrics'], verbs: ['get'] },
-      // Kubelets ask for this right.
+      // Kubelets require this permission.
       { apiGroups: [''], resources: ['nodes/metrics'], verbs: ['get'] },
     ]),
     clusterRoleBinding('quorate:prometheus', 'quorate:prometheus', {
@@ -64,7 +64,7 @@ export function prometheusConfig(spec: ClusterSpec): object {
     rule_files: [`${CONFIG_DIR}/rules.yml`],
     alerting: {
       alertmanagers: [
-        // Every copy, and a fixed address for when DNS fails. Duplicates count once.
+        // Every replica, and a fixed address for when DNS fails. Duplicates count once.
         copiesOf(spec, 'alertmanager', ALERTMANAGER_PORT),
         { static_configs: [{ targets: [`${alertmanager}:${ALERTMANAGER_PORT}`] }] },
       ],
@@ -76,7 +76,7 @@ export function prometheusConfig(spec: ClusterSpec): object {
 
 const SMALLEST = { memoryMiB: 250, machines: 10 };
 
-/** Grows with the number of machines, in large steps: another value is another pod, without a history. */
+/** Grows with the number of machines, in large steps: a new value replaces the pod and loses its history. */
 function memoryOf(spec: ClusterSpec): number {
   const doublings = Math.ceil(Math.log2(Math.max(1, spec.machines.length / SMALLEST.machines)));
   return SMALLEST.memoryMiB * 2 ** doublings;

@@ -33,7 +33,7 @@ const VERIFIED = {
   authorization: { credentials_file: `${ACCOUNT_DIR}/token` },
   tls_config: { ca_file: `${ACCOUNT_DIR}/ca.crt` },
 };
-/** controller-manager and scheduler sign their certificates themselves, as with kubeadm. */
+/** controller-manager and scheduler use self-signed certificates, as with kubeadm. */
 const SELF_SIGNED = { ...VERIFIED, tls_config: { insecure_skip_verify: true } };
 
 interface ScrapeConfig {
@@ -97,7 +97,7 @@ function byName(name: string, port: number): object {
   return { dns_sd_configs: [{ names: [name], type: 'A', port, refresh_interval: '15s' }] };
 }
 
-/** Has the address of every pod. The dot at the end skips the resolver's search path. */
+/** Resolves to the address of every pod. The dot at the end skips the resolver's search path. */
 export function peersName(spec: ClusterSpec, name: string): string {
   return `${name}-peers.${MONITORING_NAMESPACE}.svc.${spec.networking.dnsDomain}.`;
 }

@@ -1,4 +1,4 @@
-// Pods of Prometheus and Alertmanager: two copies on two machines, with a read-only root.
+// Pods of Prometheus and Alertmanager: two replicas on two machines, with a read-only root.
 import { type ImageName, imageReference } from '../../artifacts/catalog.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { addonTolerations, copies, disruptionBudget, ONE_AT_A_TIME, spread } from '../addons/replicated.ts';
@@ -16,9 +16,9 @@ interface MonitoringProgram {
   readonly config: object;
   /** A Kubernetes quantity. The data is lost with the pod. */
   readonly dataSize: string;
-  /** Its request. The limit is four times as high. */
+  /** The memory request. The limit is four times as high. */
   readonly memoryMiB: number;
-  /** Of the pods, which are replaced when it changes. */
+  /** Pod annotations. A change rolls the pods. */
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
@@ -35,7 +35,7 @@ export function workload(spec: ClusterSpec, program: MonitoringProgram): readonl
     deployment(spec, program),
     ...disruptionBudget(spec, name, labels, MONITORING_NAMESPACE),
     service('', { clusterIP }),
-    // Copies of Alertmanager have to find each other before they are ready.
+    // Alertmanager replicas have to find each other before they are ready.
     service('-peers', { clusterIP: 'None', publishNotReadyAddresses: true }),
   ];
 }
@@ -55,7 +55,7 @@ function deployment(spec: ClusterSpec, program: MonitoringProgram): KubeObject {
       replicas: copies(spec),
       selector: { matchLabels: labels },
       strategy: ONE_AT_A_TIME,
-      // A new copy learns the silences from the old one before that one is replaced.
+      // Gives a new replica time to receive the silences before the other replica is replaced.
       minReadySeconds: 15,
       template: {
         metadata: { labels, ...(annotations ? { annotations } : {}) },
@@ -65,7 +65,7 @@ function deployment(spec: ClusterSpec, program: MonitoringProgram): KubeObject {
           containers: [container(spec, program)],
           enableServiceLinks: false,
           nodeSelector: { 'kubernetes.io/os': 'linux' },
-          // It has to report full machines.
+          // Monitoring has to keep running on machines that are out of resources.
           priorityClassName: 'system-cluster-critical',
           tolerations: addonTolerations(spec),
           volumes: [

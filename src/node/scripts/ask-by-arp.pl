@@ -1,4 +1,4 @@
-# Asks other nodes for their answer through a VXLAN device. Arguments: the device, then ADDRESS/MAC of each node. The
+# Probes other nodes with ARP through a VXLAN device. Arguments: the device, then ADDRESS/MAC of each node. The
 # kernel of a node answers ARP whatever its firewall does to IP packets, so silence means that the tunnel is broken.
 # Prints `tunnel ADDRESS reached|small|silent`; small: an answer came to a small packet only.
 use strict;

@@ -75,7 +75,7 @@ record() {
     put_state '.lastAttempt = (now | floor | todate) | .outcome = "running"'
   fi
   case ${SERVICE_RESULT:-unknown} in
-    timeout) why='ran past its deadline' ;;
+    timeout) why='timed out' ;;
     signal|core-dump) why="was killed (${EXIT_STATUS:-signal})" ;;
     success) why='was stopped before it was done' ;;
     *) why="ended before it was done (${SERVICE_RESULT:-unknown})" ;;
@@ -88,7 +88,7 @@ record() {
 run() {
   install -d -m 0700 "$state"
   exec 9>> "$state/lock"
-  flock -w $((60 * TIME_FACTOR)) 9 || fail 'another backup of this machine is being made'
+  flock -w $((60 * TIME_FACTOR)) 9 || fail 'another backup is in progress on this machine'
   delete_trees "$stage"
   install -d -m 0700 "$stage"
   put_state '.lastAttempt = (now | floor | todate) | .outcome = "running" | del(.error)'
@@ -119,7 +119,7 @@ choose_member() {
     database_bytes=$(jq -r '.[0].Status.dbSize // 0' "$stage/status")
     return 0
   done
-  fail "no member of etcd answers ($etcd_endpoints): $(grep . "$stage/why" | tail -n 1)"
+  fail "no etcd member responds ($etcd_endpoints): $(grep . "$stage/why" | tail -n 1)"
 }
 
 # Snapshot and archive have to fit, with 64 MiB to spare: etcd may be on this disk, and would stop when it is full.
@@ -370,7 +370,7 @@ drop_leftovers() {
 
 attempt() {
   grep -q "^$RECIPIENT_PREFIX" "$etc/recipients" 2>/dev/null ||
-    fail "$etc/recipients names no recipient for $SEAL, so no key could open a backup; run: quorate etcd snapshot key create"
+    fail "$etc/recipients names no recipient for $SEAL, so no key could decrypt a backup; run: quorate etcd snapshot key create"
   [ -d "$directory" ] || install -d -m 0700 "$directory"
   drop_leftovers
   prune_directory
@@ -390,7 +390,7 @@ attempt() {
   collect > "$stage/names"
   tail -n +2 "$stage/names" | (cd "$root" && tar -cf - --no-recursion -T -) | tar -xf - -C "$stage/files"
   [ "$(keys_digest)" = "$keys_before" ] ||
-    fail "the cluster's keys changed during the backup and may not fit the snapshot; the next backup will be whole"
+    fail "the cluster's keys changed during the backup and may not match the snapshot; the next backup will be consistent"
   {
     cd "$stage/files"
     xargs -d '\n' sha256sum -- < "$stage/names"

@@ -78,12 +78,12 @@ EOT
   echo "$2: $((before / 1048576)) MiB before, $((after / 1048576)) MiB now"
 }
 
-case $(status $own) in leader*) ;; *) stop "the machine of etcd's leader does it" ;; esac
+case $(status $own) in leader*) ;; *) stop "skipped: the etcd leader's machine defragments all members" ;; esac
 
 lock_id="defragmentation-$(cat /proc/sys/kernel/random/uuid)"
 holder=$(printf '{"id":"%s","who":"root@%s","verb":"defragmentation (its timer)","process":{"pid":%d}}' \
   "$lock_id" "$(cat /proc/sys/kernel/hostname)" $$)
-lock take "$lock_id" "$holder" >/dev/null || stop "an operator is changing the cluster; next week"
+lock take "$lock_id" "$holder" >/dev/null || stop "skipped until next week: an operator is changing the cluster"
 while sleep 10; do lock beat "$lock_id"; done >/dev/null 2>&1 &
 beat=$!
 trap 'kill $beat; lock drop "$lock_id"' EXIT
@@ -109,7 +109,7 @@ EOT
 
 # The leader hands over first: an election would stop all writes for a second.
 if [ -n "$leader" ] && [ -n "$heir" ] && is_worth_it $own; then
-  ask $own move-leader "$heir" >/dev/null || stop "the leader could not hand over" 1
+  ask $own move-leader "$heir" >/dev/null || stop "the leader could not transfer leadership" 1
   leader_url=$(echo "$members" | awk -v id="$heir" '$1 == id { print $3 }')
   # shellcheck disable=SC2086 # three words
   defragment $leader

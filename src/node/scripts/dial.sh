@@ -1,6 +1,6 @@
 #!/bin/sh
 # Opens connections to kubelets and pods. Arguments: `pods` to dial from the network of a pod as well, or `machine`;
-# then ADDRESS/PORT of pods. Standard input: what curl asks, one kubelet after the other. Prints `kubelet URL SECONDS`
+# then ADDRESS/PORT of pods. Standard input: curl's configuration, with the kubelet URLs. Prints `kubelet URL SECONDS`
 # (0: no connection), `from pod|machine` for each place that it dials from, and
 # `reached|refused|silent pod|machine ADDRESS/PORT`.
 set -u
@@ -8,7 +8,7 @@ set -u
 export LC_ALL=C
 from=$1
 shift
-# bash opens connections without speaking.
+# bash can open a connection without sending data.
 dial='
 place=$0
 for target; do
@@ -19,7 +19,7 @@ for target; do
   } &
 done
 wait'
-# A program in the background reads nothing unless told so.
+# A background job gets no standard input unless it is redirected explicitly.
 exec 3<&0
 curl -sZK - --noproxy '*' --connect-timeout $((5 * TIME_FACTOR)) --max-time $((10 * TIME_FACTOR)) \
   -w 'kubelet\t%{url_effective}\t%{time_connect}\n' 2>/dev/null <&3 &

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the status of each member of etcd at these URLs. etcdctl would ask them in turn, and wait 5 s for each machine
-# that is off. The kernel of a machine that is there answers at once, however busy it is: within 1.5 s even if the first
+# Prints the status of each etcd member at these URLs. etcdctl would ask them in turn, and wait 5 s for each machine
+# that is off. The kernel of a running machine answers at once, however busy it is: within 1.5 s even if the first
 # SYN is lost (RFC 6298).
 urls=$(for url; do
   place=${url#*://}

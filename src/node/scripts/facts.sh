@@ -2,7 +2,7 @@
 # Prints what quorate wants to know of a machine, in records separated by tabs (machine-facts.ts reads them). Arguments:
 # paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
 # LOOK (look.pl) and NEXT_BOOT (next-boot.sh).
-# Each command looks at each machine, so it starts few programs: the shell reads what it can.
+# Every quorate command runs this on every machine, so it uses shell builtins where it can.
 . lib/etcd-disk.sh
 . lib/foreign.sh
 . lib/programs.sh
@@ -68,14 +68,14 @@ for file in /proc/[0-9]*/comm; do
     kube-controller) started kube-controller-manager "${file%comm}stat" ;;
     cilium-agent)
       image=${file%comm}root/usr/bin
-      # One that has just ended says nothing.
+      # An agent that has just exited yields no fact.
       if [ -e "$image/cilium-envoy" ]; then fact envoy yes; elif [ -e "$image/cilium-agent" ]; then fact envoy no; fi ;;
   esac
 done 2>/dev/null
 # shellcheck source=/dev/null
 ( . /etc/os-release; fact os-id "$ID"; fact os-version "$VERSION_ID"; fact os-name "$PRETTY_NAME" )
 
-# Only those that can be changed: in a container, others belong to its host.
+# Only writable settings: in a container, the others belong to the host.
 settings=
 for path in $KERNEL_SETTINGS; do [ -w "$PROC_SYS/$path" ] && settings="$settings $path"; done
 modules=

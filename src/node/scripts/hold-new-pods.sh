@@ -1,5 +1,5 @@
 #!/bin/sh
-# Puts a CNI configuration first whose plugin makes new pods wait. The other plugins of the present one stay, because
+# Adds a CNI configuration that sorts first and makes new pods wait. The current chained plugins stay, because
 # they clean up after pods that end.
 set -eu
 umask 077

@@ -1,4 +1,4 @@
-# Finds out what a person has to know of a host: whom it reaches, who uses its ports, how fast its disk is. Perl can
+# Preflight checks of a host: which targets it reaches, what uses its ports, how fast its disk is. Perl can
 # wait for many connections at once, and perl-base is on every Debian and Ubuntu. Arguments: ports, targets (both
 # separated by spaces), milliseconds for the disk, kernel modules, and `bpf` where Cilium runs (try-bpf.pl).
 use strict;
@@ -25,7 +25,7 @@ for (qx(nft list chains 2>/dev/null)) {
   say_fields('firewall', 'firewalld') if /^table \S+ firewalld /;
   say_fields('drop', $1, $table) if /hook (input|forward) .*policy drop/ && $table !~ /^inet quorate/;
 }
-# Asking iptables-legacy loads its tables into the kernel: only where they are.
+# Running iptables-legacy loads its tables into the kernel, so run it only if they are loaded already.
 for (grep({ /^filter/ } lines('/proc/net/ip_tables_names')) ? qx(iptables-legacy -S 2>/dev/null) : ()) {
   say_fields('drop', lc $1, 'filter of iptables-legacy') if /^-P (INPUT|FORWARD) DROP/;
 }

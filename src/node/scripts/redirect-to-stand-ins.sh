@@ -1,5 +1,5 @@
 #!/bin/sh
-# Sends this machine's packets for lost members of etcd to their stand-ins. etcd gives up connections to a lost host
+# Sends this machine's packets for lost etcd members to their stand-ins. etcd gives up connections to a lost host
 # within seconds. Arguments: this machine's address, etcd's peer port, then for each stand-in the lost member's address
 # and the stand-in's port.
 set -eu

@@ -3,7 +3,7 @@
 # routes, so that no machine sends to one that has lost its device; `all` removes the rest.
 set -eu
 . lib/flannel-address.sh
-# flanneld would make them again. Local machines on this host have one of their own.
+# Wait for flanneld to exit, or it would recreate the routes. Ignore the flanneld of local machines on this host.
 for _ in $(seq $((120 * TIME_FACTOR))); do
   pgrep --ns 1 --nslist net -x flanneld > /dev/null || break
   sleep 0.5
@@ -11,7 +11,7 @@ done
 [ -e /sys/class/net/flannel.1 ] || exit 0
 ip route flush dev flannel.1
 [ "$1" = all ] || exit 0
-# A machine that has restarted since lacks it.
+# The address is lost if the machine has rebooted in the meantime.
 keep_flannel_address
 ip link delete flannel.1
 nft delete table ip quorate_masquerade 2> /dev/null || true

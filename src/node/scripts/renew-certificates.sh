@@ -41,7 +41,7 @@ while read -r name file authority; do
 done <<EOT
 $CERTIFICATES
 EOT
-missing_keys="the key of their authority is not on this machine, quorate apply renews them:$keyless"
+missing_keys="the CA key is not on this machine; run quorate apply to renew:$keyless"
 if [ -z "$due" ]; then
   [ -z "$keyless" ] || finish failed "$missing_keys"
   echo "no certificate expires within $days days"
@@ -71,12 +71,12 @@ problem() {
   [ -n "${HAS_MEMBER:-}" ] || return
   etcdctl --endpoints=https://127.0.0.1:2379 --cacert=$pki/etcd/ca.crt --cert=$pki/etcd/healthcheck-client.crt \
     --key=$pki/etcd/healthcheck-client.key endpoint health --cluster --command-timeout=$((10 * TIME_FACTOR))s >/dev/null 2>&1 ||
-    echo "a member of etcd does not answer"
+    echo "an etcd member is not responding"
 }
 reason=$(problem)
 if [ -n "$reason" ]; then
   [ -n "$urgent" ] || finish postponed "$reason"
-  echo "$reason; renewing all the same, because a certificate expires within $urgent_days days" >&2
+  echo "$reason; renewing anyway, because a certificate expires within $urgent_days days" >&2
 fi
 
 # kubeadm works in a directory of its own (--rootfs), because it overwrites files in place. Its results are checked

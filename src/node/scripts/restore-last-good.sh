@@ -3,7 +3,7 @@
 # overwritten ("text file busy").
 set -eu
 dir=$LAST_GOOD_DIR
-[ -e "$LAST_GOOD_MARK" ] || { echo "nothing was kept" >&2; exit 1; }
+[ -e "$LAST_GOOD_MARK" ] || { echo "there is no saved state to roll back to" >&2; exit 1; }
 cd /
 
 is_kept() { grep -qxF "$1" "$dir/list"; }

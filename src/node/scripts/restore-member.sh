@@ -8,7 +8,7 @@ trap 'delete_trees "${SNAPSHOT_PATH%/*}" /var/lib/etcd/restoring' EXIT
 trap 'exit 1' HUP INT TERM
 stamp=$1
 shift
-[ ! -e /var/lib/etcd/member ] || { echo 'there is data in /var/lib/etcd already' >&2; exit 1; }
+[ ! -e /var/lib/etcd/member ] || { echo '/var/lib/etcd already contains data' >&2; exit 1; }
 delete_trees /var/lib/etcd/restoring
 install -d -m 0700 /var/lib/etcd
 etcdutl snapshot restore "$SNAPSHOT_PATH" --data-dir /var/lib/etcd/restoring "$@" >&2

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Answers each line on standard input until its end. Arguments: the virtual IP where the machine may hold it, `etcd`
-# where it has a member, `haproxy` where it balances; `-` for what it has not. The first line of an answer comes before
+# where it has a member, `haproxy` on a load balancer; otherwise `-`. The first line of an answer comes before
 # anything is read, so a slow part does not make the machine seem dead.
 export LC_ALL=C
 while read -r question; do

@@ -1,4 +1,4 @@
-# Connects to the Service of the API, and resolves its name with the DNS servers that the kubelet gives to pods.
+# Connects to the `kubernetes` Service, and resolves its name with the DNS servers that the kubelet gives to pods.
 # Arguments: a word for the origin, seconds, the Service's ADDRESS:PORT and name, the kubelet's configuration file and
 # command line, the DNS port. Prints `used ORIGIN SERVICE DNS SERVERS`; exits with 0 if SERVICE and DNS are both `ok`.
 use strict;

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Does what `kubeadm reset` does, and removes all that quorate has put on a machine: units, files, certificates, keys,
-# data. Packages of the distribution and backups stay. Safe to run again, also on a machine that was only half made.
+# data. Packages of the distribution and backups stay. Safe to run again, also on a machine that was only partly set up.
 # Arguments: the cluster's name, `foreign` where another cluster's data may go, and the directory of backups.
-# Exits with 46, and names the other cluster, when the machine is not this one's; then nothing has changed.
+# Exits with 46, and names the other cluster, when the machine belongs to it; then nothing has changed.
 # Exits with 47, and says why, when deleting is not safe; then the cluster's programs may be stopped, but its data stays.
 set -u
 backups=$3
@@ -99,7 +99,7 @@ fi
 end_stand_ins || refuse
 stopped=
 export SYSTEMCTL_SKIP_SYSV=1
-# The last ones are of other versions of quorate.
+# quorate-* also matches units of other quorate versions.
 for unit in $UNITS $(cd "$UNITS_DIR" && ls -d quorate-* 2>/dev/null); do
   [ -e "$UNITS_DIR/$unit" ] || [ -e "$UNITS_DIR/$unit.d/10-quorate.conf" ] || continue
   systemctl disable --now --no-reload "$unit" 2>/dev/null
@@ -117,7 +117,7 @@ if [ -S "$CONTAINERD_SOCKET" ] && namespaces=$(ctr namespaces ls -q 2>/dev/null)
     for image in $(ctr -n k8s.io images ls -q); do ctr -n k8s.io images delete --sync "$image"; done
   fi >/dev/null 2>&1
 else
-  # containerd does not respond, so its disk has to tell.
+  # containerd does not respond, so check its directories instead.
   for path in /var/lib/containerd/io.containerd.runtime.v2.task/* /var/lib/docker; do
     [ ! -d "$path" ] || [ "${path##*/}" = k8s.io ] || others=yes
   done
@@ -180,11 +180,11 @@ systemctl daemon-reload
 # The owner's containerd, where a package has one.
 [ -z "$others" ] || systemctl enable --now containerd 2>/dev/null
 
-if [ -n "$(ours /etc/kubernetes "$ETCD_DATA_DIR")" ]; then echo 'files of the cluster are left' >&2; exit 1; fi
+if [ -n "$(ours /etc/kubernetes "$ETCD_DATA_DIR")" ]; then echo 'some cluster files could not be removed' >&2; exit 1; fi
 # Last, so that a wipe that was killed can run again.
 on_lines delete_trees "$(ours "${CLUSTER_PATH%/*}" "${BINARIES_STAMP%/*}")" || exit 1
 rm -f "$BINARIES_STAMP"
 # shellcheck disable=SC2086 # a list
 report_kept $directories /etc/kubernetes
 left=$(foreign)
-if [ -n "$left" ]; then echo "the other cluster is not gone: $left" >&2; exit 1; fi
+if [ -n "$left" ]; then echo "the other cluster was not fully removed: $left" >&2; exit 1; fi

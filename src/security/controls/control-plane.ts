@@ -24,7 +24,7 @@ const API = 'kube-apiserver';
 const MANAGER = 'kube-controller-manager';
 const SCHEDULER = 'kube-scheduler';
 
-/** A plugin that upstream leaves off. */
+/** For admission plugins that are disabled by default. */
 function hasPlugin(head: Head, plugin: string, yours?: { readonly fix: string }): MachineControl {
   return flagControl(head, API, {
     flags: ['enable-admission-plugins'],
@@ -37,7 +37,7 @@ function hasPlugin(head: Head, plugin: string, yours?: { readonly fix: string })
 const enabling = (plugin: string) =>
   `in cluster.yaml: apiServer: { extraArgs: { enable-admission-plugins: [${plugin}] } }`;
 
-/** A plugin that upstream has on. */
+/** For admission plugins that are enabled by default. */
 function keepsPlugin(head: Head, plugin: string): MachineControl {
   return flagControl(head, API, {
     flags: ['disable-admission-plugins'],
@@ -54,7 +54,7 @@ function hasMode(head: Head, mode: string): MachineControl {
   });
 }
 
-/** What the benchmark finds reasonable without a login: health checks and discovery. */
+/** Paths that the benchmark allows for anonymous requests: health checks and discovery. */
 const OPEN_PATHS = /^\/(healthz|livez|readyz|version|api\/v1\/namespaces\/kube-public\/configmaps\/cluster-info)$/;
 
 const anonymous = programControl(
@@ -89,7 +89,8 @@ const encryption = programControl(
     expects: 'secretbox, aescbc or kms first',
     look: (program, { providers }) => {
       const [writer] = providers;
-      if (writer !== undefined) return judged(['secretbox', 'aescbc', 'kms'].includes(writer), `${writer} writes`);
+      if (writer !== undefined)
+        return judged(['secretbox', 'aescbc', 'kms'].includes(writer), `new Secrets use ${writer}`);
       if (flagValue(program, 'encryption-provider-config') === undefined)
         return judged(false, 'Secrets are not encrypted');
       return { verdict: 'unseen', found: 'the configuration cannot be read' };
@@ -101,12 +102,12 @@ const isPositive = (text: string | undefined) => Number.parseFloat(text ?? '') >
 
 export const API_SERVER_CONTROLS: readonly MachineControl[] = [
   anonymous,
-  flagControl(['1.2.2', 'static-tokens', 'No file has tokens that never expire'], API, {
+  flagControl(['1.2.2', 'static-tokens', 'No static token file is used'], API, {
     flags: ['token-auth-file'],
     expects: 'no --token-auth-file',
     isGood: ({ flags }) => flags['token-auth-file'] === undefined,
   }),
-  hasPlugin(['1.2.3', 'external-ips', 'Services cannot take over foreign addresses'], 'DenyServiceExternalIPs', {
+  hasPlugin(['1.2.3', 'external-ips', 'Services cannot claim external IPs'], 'DenyServiceExternalIPs', {
     fix: enabling('DenyServiceExternalIPs'),
   }),
   areSet(
@@ -116,7 +117,7 @@ export const API_SERVER_CONTROLS: readonly MachineControl[] = [
     'kubelet-client-key',
   ),
   areSet(['1.2.5', 'kubelet-authority', 'The API server verifies kubelets'], API, 'kubelet-certificate-authority'),
-  flagControl(['1.2.6', 'authorization', 'Requests need a right'], API, {
+  flagControl(['1.2.6', 'authorization', 'Requests require authorization'], API, {
     flags: ['authorization-mode'],
     expects: 'no AlwaysAllow in --authorization-mode',
     isGood: (program) => {
@@ -124,26 +125,30 @@ export const API_SERVER_CONTROLS: readonly MachineControl[] = [
       return modes.length > 0 && !modes.includes('AlwaysAllow');
     },
   }),
-  hasMode(['1.2.7', 'authorization-node', 'Kubelets only see what their pods need'], 'Node'),
-  hasMode(['1.2.8', 'authorization-rbac', 'Roles decide who may do what'], 'RBAC'),
+  hasMode(['1.2.7', 'authorization-node', 'Node authorization is enabled'], 'Node'),
+  hasMode(['1.2.8', 'authorization-rbac', 'RBAC authorization is enabled'], 'RBAC'),
   hasPlugin(['1.2.9', 'event-rate-limit', 'Events cannot flood the API server'], 'EventRateLimit'),
   flagControl(['1.2.10', 'always-admit', 'Admission is not bypassed'], API, {
     flags: ['enable-admission-plugins'],
     expects: 'no AlwaysAdmit in --enable-admission-plugins',
     isGood: (program) => !listOf(program, 'enable-admission-plugins').includes('AlwaysAdmit'),
   }),
-  hasPlugin(['1.2.11', 'always-pull', 'Every pod proves that it may pull its image'], 'AlwaysPullImages', {
-    fix: `${enabling('AlwaysPullImages')}; pods then need the registry at every start`,
-  }),
+  hasPlugin(
+    ['1.2.11', 'always-pull', 'Images are always pulled, so registry credentials are checked'],
+    'AlwaysPullImages',
+    {
+      fix: `${enabling('AlwaysPullImages')}; pods then need the registry at every start`,
+    },
+  ),
   keepsPlugin(['1.2.12', 'service-accounts', 'Pods get service accounts'], 'ServiceAccount'),
-  keepsPlugin(['1.2.13', 'namespace-lifecycle', 'Nothing is created in a namespace that ends'], 'NamespaceLifecycle'),
+  keepsPlugin(['1.2.13', 'namespace-lifecycle', 'Nothing is created in a terminating namespace'], 'NamespaceLifecycle'),
   hasPlugin(['1.2.14', 'node-restriction', 'A kubelet only changes its own node'], 'NodeRestriction'),
-  isSetTo(['1.2.15', 'api-server-profiling', 'The API server serves no profiles'], API, 'profiling', 'false'),
+  isSetTo(['1.2.15', 'api-server-profiling', 'API server profiling is disabled'], API, 'profiling', 'false'),
   areSet(['1.2.16', 'audit-log', 'The API server keeps an audit log'], API, 'audit-log-path'),
-  isAtLeast(['1.2.17', 'audit-log-days', 'The audit log goes back 30 days'], API, 'audit-log-maxage', 30),
-  isAtLeast(['1.2.18', 'audit-log-files', 'Ten old files of the audit log are kept'], API, 'audit-log-maxbackup', 10),
-  isAtLeast(['1.2.19', 'audit-log-size', 'A file of the audit log may grow to 100 MB'], API, 'audit-log-maxsize', 100),
-  flagControl(['1.2.20', 'request-timeout', 'Requests end after some time'], API, {
+  isAtLeast(['1.2.17', 'audit-log-days', 'Audit logs are kept for 30 days'], API, 'audit-log-maxage', 30),
+  isAtLeast(['1.2.18', 'audit-log-files', 'Ten rotated audit log files are kept'], API, 'audit-log-maxbackup', 10),
+  isAtLeast(['1.2.19', 'audit-log-size', 'An audit log file may grow to 100 MB'], API, 'audit-log-maxsize', 100),
+  flagControl(['1.2.20', 'request-timeout', 'Requests have a timeout'], API, {
     flags: ['request-timeout'],
     expects: "upstream's 60s, or another limit",
     isGood: (program) => isPositive(flagValue(program, 'request-timeout') ?? '60s'),
@@ -181,7 +186,7 @@ export const API_SERVER_CONTROLS: readonly MachineControl[] = [
 
 /** With a configuration file, the scheduler ignores the flag. */
 const schedulerProfiling = programControl(
-  ['1.4.1', 'scheduler-profiling', 'The scheduler serves no profiles'],
+  ['1.4.1', 'scheduler-profiling', 'Scheduler profiling is disabled'],
   SCHEDULER,
   {
     expects: '--profiling=false',
@@ -198,19 +203,19 @@ const schedulerProfiling = programControl(
 );
 
 export const LEADER_CONTROLS: readonly MachineControl[] = [
-  flagControl(['1.3.1', 'finished-pods', 'Finished pods are removed at a chosen number'], MANAGER, {
+  flagControl(['1.3.1', 'finished-pods', 'Terminated pods are garbage-collected above a set threshold'], MANAGER, {
     flags: ['terminated-pod-gc-threshold'],
     expects: '--terminated-pod-gc-threshold above 0',
     isGood: (program) => isPositive(flagValue(program, 'terminated-pod-gc-threshold')),
   }),
   isSetTo(
-    ['1.3.2', 'controller-manager-profiling', 'The controller manager serves no profiles'],
+    ['1.3.2', 'controller-manager-profiling', 'Controller manager profiling is disabled'],
     MANAGER,
     'profiling',
     'false',
   ),
   isSetTo(
-    ['1.3.3', 'controller-accounts', 'Each controller has an account of its own'],
+    ['1.3.3', 'controller-accounts', 'Each controller has its own service account'],
     MANAGER,
     'use-service-account-credentials',
     'true',

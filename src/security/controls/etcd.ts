@@ -8,39 +8,39 @@ import { areSet, isNotSetTo, isSetTo } from './flags.ts';
 const ownAuthority: MachineControl = {
   id: 'etcd-own-authority',
   cis: '2.7',
-  title: 'etcd has a certificate authority of its own',
+  title: 'etcd has its own CA',
   owner: 'quorate',
-  expects: "another authority than the API server's",
+  expects: "a CA other than the API server's",
   fix: 'quorate certs rotate-ca',
   on: (machine, spec) => machine.role === 'control-plane' || ETCD_MACHINES(machine, spec),
   look: ({ name, authorities }, spec) => {
     const [cluster, etcd] = [authorities[certificatePath('ca')], authorities[certificatePath('etcd/ca')]];
-    // Machines of role etcd may have only one of them.
+    // Machines of role etcd may have only one of the two CA certificates.
     const isPlane = controlPlanes(spec).some((machine) => machine.name === name);
     if (cluster === undefined || etcd === undefined)
       return isPlane ? unseen('a CA certificate cannot be read') : undefined;
-    return judged(cluster !== etcd, cluster === etcd ? 'both are the same' : 'two different authorities');
+    return judged(cluster !== etcd, cluster === etcd ? 'etcd and the API server share one CA' : 'two different CAs');
   },
 };
 
 export const ETCD_CONTROLS: readonly MachineControl[] = [
-  areSet(['2.1', 'etcd-tls', 'Clients reach etcd by TLS'], 'etcd', 'cert-file', 'key-file'),
-  isSetTo(
-    ['2.2', 'etcd-client-certificates', 'Clients of etcd need a certificate'],
+  areSet(['2.1', 'etcd-tls', 'etcd serves clients over TLS'], 'etcd', 'cert-file', 'key-file'),
+  isSetTo(['2.2', 'etcd-client-certificates', 'etcd requires client certificates'], 'etcd', 'client-cert-auth', 'true'),
+  isNotSetTo(
+    ['2.3', 'etcd-auto-tls', 'etcd serves clients without self-signed certificates'],
     'etcd',
-    'client-cert-auth',
+    'auto-tls',
     'true',
   ),
-  isNotSetTo(['2.3', 'etcd-auto-tls', 'etcd signs no certificates for clients itself'], 'etcd', 'auto-tls', 'true'),
-  areSet(['2.4', 'etcd-peer-tls', 'Members of etcd use TLS'], 'etcd', 'peer-cert-file', 'peer-key-file'),
+  areSet(['2.4', 'etcd-peer-tls', 'etcd peers use TLS'], 'etcd', 'peer-cert-file', 'peer-key-file'),
   isSetTo(
-    ['2.5', 'etcd-peer-certificates', 'Members of etcd need a certificate'],
+    ['2.5', 'etcd-peer-certificates', 'etcd requires peer certificates'],
     'etcd',
     'peer-client-cert-auth',
     'true',
   ),
   isNotSetTo(
-    ['2.6', 'etcd-peer-auto-tls', 'etcd signs no certificates for members itself'],
+    ['2.6', 'etcd-peer-auto-tls', 'etcd uses no self-signed peer certificates'],
     'etcd',
     'peer-auto-tls',
     'true',

@@ -26,13 +26,13 @@ interface FileQuestion {
   readonly paths: RegExp;
   /** Machines that must have such a file. Default: all of `on`. */
   readonly needed?: ControlPlace;
-  /** The mode of a directory counts, not that of files. */
+  /** Check the mode of the directory, not of its files. */
   readonly isDirectory?: true;
 }
 
 const ROOT = 'root:root';
 
-/** The least open mode that the benchmark accepts; stricter ones pass too. */
+/** `most` is the most permissive mode that the benchmark accepts. */
 function modeControl({ id, cis, what, on, paths, needed, isDirectory }: FileQuestion, most = 0o600): MachineControl {
   const wanted = most.toString(8).padStart(4, '0');
   return fileControl({ id: `${id}-mode`, cis, on, paths, needed }, `${what}: mode`, {
@@ -98,7 +98,7 @@ function fileControl(
 const exactly = (...paths: readonly string[]): RegExp =>
   new RegExp(`^(${paths.map((path) => path.replaceAll('.', '\\.')).join('|')})$`);
 
-/** Two controls for each, the mode first. */
+/** Each entry yields two controls: mode, then owner. */
 const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Omit<FileQuestion, 'cis'>])[] = [
   ['1.1.1', '1.1.2', manifest('kube-apiserver', 'the API server')],
   ['1.1.3', '1.1.4', manifest('kube-controller-manager', 'the controller manager')],
@@ -109,7 +109,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
     '1.1.10',
     {
       id: 'pod-network-files',
-      what: 'files of the pod network',
+      what: 'CNI files',
       on: NODES,
       needed: (_machine, { networking }) => networking.cni !== 'none',
       paths: /^\/(etc\/cni\/net\.d|var\/lib\/cni\/networks)\/.*(?<!\.lock|\/lock)$/,
@@ -120,7 +120,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
     '1.1.14',
     {
       id: 'admin-kubeconfig',
-      what: 'kubeconfigs of administrators',
+      what: 'admin kubeconfigs',
       on: CONTROL_PLANES,
       paths: exactly('/etc/kubernetes/admin.conf', '/etc/kubernetes/super-admin.conf'),
     },
@@ -176,7 +176,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
     '4.1.8',
     {
       id: 'client-authority',
-      what: 'authority of client certificates',
+      what: 'client CA file',
       on: NODES,
       paths: exactly(certificatePath('ca')),
     },
@@ -200,7 +200,7 @@ function manifest(program: string, what: string): Omit<FileQuestion, 'cis'> {
 
 const DATA = {
   id: 'etcd-data',
-  what: "directory of etcd's data",
+  what: 'etcd data directory',
   on: ETCD_MACHINES,
   paths: exactly(ETCD_DATA_DIR),
   isDirectory: true,

@@ -36,7 +36,7 @@ interface ProgramQuestion {
   readonly look: (program: Program, machine: SecurityFacts, spec: ClusterSpec) => ControlFinding;
 }
 
-/** A control that looks at one program. */
+/** A control that inspects one component. */
 export function programControl(
   [cis, id, title]: Head,
   name: ProgramName,
@@ -52,24 +52,24 @@ export function programControl(
     on: PLACES[name],
     look: (machine, spec) => {
       const program = machine.programs[name];
-      if (program === undefined) return unseen(`${name} does not run`);
+      if (program === undefined) return unseen(`${name} is not running`);
       return (reads === undefined ? undefined : unreadable(program, reads)) ?? look(program, machine, spec);
     },
   };
 }
 
-/** The program goes by a file that was deleted, emptied or damaged since. */
+/** A finding if the component's file was deleted, emptied or damaged after the component started. */
 export function unreadable(program: Program, flag: string): ControlFinding | undefined {
   const path = flagValue(program, flag);
   return path && program.files[flag] === undefined ? unseen(`${path} cannot be read`) : undefined;
 }
 
-/** Of a repeated flag, the last value counts. */
+/** If a flag is repeated, the last value wins. */
 export function flagValue({ flags }: Program, flag: string): string | undefined {
   return flags[flag]?.at(-1);
 }
 
-/** Repeated lists add up. */
+/** The values of a repeated list flag are concatenated. */
 export function listOf({ flags }: Program, flag: string): readonly string[] {
   return (flags[flag] ?? []).flatMap((value) => value.split(',')).filter((word) => word !== '');
 }
@@ -88,7 +88,7 @@ const SETTINGS = {
 
 type FlaggedProgram = keyof typeof SETTINGS;
 
-/** For what cluster.yaml sets: `quorate up` alone would write it again. */
+/** The fix for a value from cluster.yaml: `quorate up` alone would write the same value again. */
 export function withoutSetting(name: string, place: string): string {
   return `remove ${name} from ${place} in cluster.yaml, then run: ${UP}`;
 }
@@ -101,16 +101,18 @@ function fixOf(spec: ClusterSpec, name: FlaggedProgram, flag: string): string | 
   return extraArgs?.[flag] === undefined ? undefined : withoutSetting(flag, `spec.${SETTINGS[name]}.extraArgs`);
 }
 
-/** For a file that a program reads at its start only: after a change, it still goes by the old one. */
+/** A finding if a file that is read only at startup has changed since: the component still uses the old content. */
 export function unread({ files }: Program, flag: string, fix: string): ControlFinding | undefined {
-  return files[flag]?.isStale ? judged(false, 'its configuration was changed after it had started', fix) : undefined;
+  return files[flag]?.isStale
+    ? judged(false, 'the configuration file changed after the component started', fix)
+    : undefined;
 }
 
 interface FlagQuestion {
   readonly expects: string;
   readonly owner?: 'you';
   readonly fix?: string;
-  /** All flags that the control is about; the first one is in doubt if it fails. */
+  /** The flags that the control checks. On failure, the fix names the first one that cluster.yaml sets. */
   readonly flags: readonly string[];
   readonly isGood: (program: Program) => boolean;
 }
@@ -123,13 +125,13 @@ export function flagControl(head: Head, name: FlaggedProgram, question: FlagQues
     look: (program, _machine, spec) => {
       const found = flags.map((flag) => shownFlag(program, flag)).join(', ');
       const fixes = flags.flatMap((flag) => fixOf(spec, name, flag) ?? []);
-      // A line for cluster.yaml says all.
+      // The control's own fix takes precedence.
       return judged(isGood(program), found, question.fix === undefined ? fixes[0] : undefined);
     },
   });
 }
 
-/** `--flag=value`, where upstream's default does not do. */
+/** `--flag=value`, for flags whose upstream default fails the control. */
 export function isSetTo(head: Head, name: FlaggedProgram, flag: string, value: string, fix?: string): MachineControl {
   return flagControl(head, name, {
     flags: [flag],
@@ -148,7 +150,7 @@ export function areSet(head: Head, name: FlaggedProgram, ...flags: readonly stri
   });
 }
 
-/** A switch that upstream leaves in its safe position. */
+/** For flags whose upstream default is safe. */
 export function isNotSetTo(head: Head, name: FlaggedProgram, flag: string, value: string): MachineControl {
   return flagControl(head, name, {
     flags: [flag],
@@ -174,7 +176,7 @@ export function featureGateControl(head: Head, name: FlaggedProgram, gate: strin
   });
 }
 
-/** A part of a configuration: authentication.anonymous.enabled. */
+/** The value at a dotted path, such as authentication.anonymous.enabled. */
 export function fieldOf(content: unknown, path: string): unknown {
   return path
     .split('.')

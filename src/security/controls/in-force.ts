@@ -42,13 +42,13 @@ function asWritten(program: ProgramName, on: MachineControl['on']): MachineContr
     on,
     look: ({ name, programs, manifests }) => {
       const [running, written] = [programs[program]?.flags, manifests?.[program]];
-      if (running === undefined) return unseen(`${program} does not run`);
+      if (running === undefined) return unseen(`${program} is not running`);
       if (written === undefined) return unseen(`${MANIFESTS_DIR}/${program}.yaml cannot be read`);
       const different = differingFlags(running, written);
       const fix = `remove copies of the manifest, which the kubelet may run instead: quorate machine exec ${name} -- ls ${MANIFESTS_DIR}; then run: ${UP}`;
       return judged(
         different.length === 0,
-        different.length === 0 ? 'the same' : `it differs in ${someOf(different)}`,
+        different.length === 0 ? 'the flags match' : `the flags differ: ${someOf(different)}`,
         fix,
       );
     },

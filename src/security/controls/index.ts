@@ -9,19 +9,19 @@ import { POD_CONTROLS } from './pods.ts';
 import { RBAC_CONTROLS } from './rbac.ts';
 import { WORKLOAD_CONTROLS } from './workloads.ts';
 
-/** Titles by number. A Map, because objects would begin with 2. */
+/** Titles by number. A Map, because an object would list the integer key 2 first. */
 export const SECTIONS: ReadonlyMap<string, string> = new Map([
-  ['1.1', 'files of control planes'],
+  ['1.1', 'control plane files'],
   ['1.2', 'API server'],
   ['1.3', 'controller manager'],
   ['1.4', 'scheduler'],
   ['2', 'etcd'],
-  ['3.1', 'how people sign in'],
+  ['3.1', 'user authentication'],
   ['3.2', 'audit log'],
-  ['4.1', 'files of nodes'],
+  ['4.1', 'node files'],
   ['4.2', 'kubelets'],
   ['4.3', 'kube-proxy'],
-  ['5.1', 'rights'],
+  ['5.1', 'RBAC'],
   ['5.2', 'Pod Security'],
   ['5.3', 'network policies'],
   ['5.4', 'Secrets'],
@@ -29,7 +29,7 @@ export const SECTIONS: ReadonlyMap<string, string> = new Map([
   ['5.6', 'workloads'],
 ]);
 
-/** Compares 1.2.9 and 1.2.10 as people do. */
+/** Sorts numerically: 1.2.9 before 1.2.10. */
 function byNumber(a: Control, b: Control): number {
   return a.cis.localeCompare(b.cis, 'en', { numeric: true });
 }

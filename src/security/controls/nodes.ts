@@ -32,7 +32,7 @@ interface KubeletQuestion {
   readonly look: (program: Program, machine: SecurityFacts, spec: ClusterSpec) => ControlFinding;
 }
 
-/** A control of what a kubelet goes by. */
+/** A control on the kubelet's active configuration. */
 function kubeletControl(head: Head, question: KubeletQuestion): MachineControl {
   return programControl(head, 'kubelet', {
     ...question,
@@ -63,14 +63,14 @@ function settingControl(
     ...described,
     look: (program, machine, spec) => {
       const value = settingOf(program, setting);
-      // A line for cluster.yaml says all.
+      // The control's own fix takes precedence.
       const fix = question.fix === undefined ? fixOf(spec, machine, setting.field) : undefined;
       return judged(isGood(value), `${setting.field}: ${value ?? "upstream's default"}`, fix);
     },
   });
 }
 
-/** Upstream's default, events per second. A lower limit loses some; 0 is none. */
+/** Upstream's default, events per second. A lower limit drops events; 0 means unlimited. */
 const EVENTS = 50;
 
 const hostname = kubeletControl(['4.2.7', 'kubelet-hostname', 'Nodes have the names of their machines'], {
@@ -96,7 +96,7 @@ const certificate = kubeletControl(['4.2.9', 'kubelet-tls', 'Kubelets have servi
       settingOf(program, { field: 'tlsPrivateKeyFile', flag: 'tls-private-key-file' }),
     ];
     const isGood = files.every((file) => file !== undefined && file !== '');
-    return judged(isGood, isGood ? files.join(', ') : 'the kubelet signs its certificate itself');
+    return judged(isGood, isGood ? files.join(', ') : 'the kubelet uses a self-signed certificate');
   },
 });
 
@@ -133,7 +133,7 @@ export const KUBELET_CONTROLS: readonly MachineControl[] = [
     { expects: 'false', isGood: (value) => value !== 'true' },
   ),
   settingControl(
-    ['4.2.2', 'kubelet-authorization', 'Kubelets ask the API who may do what'],
+    ['4.2.2', 'kubelet-authorization', 'Kubelets authorize requests through the API server'],
     { field: 'authorization.mode', flag: 'authorization-mode' },
     { expects: 'Webhook', isGood: (value) => value !== 'AlwaysAllow' },
   ),
@@ -143,12 +143,12 @@ export const KUBELET_CONTROLS: readonly MachineControl[] = [
     { expects: 'a file', isGood: (value) => value !== undefined && value !== '' },
   ),
   settingControl(
-    ['4.2.4', 'kubelet-read-only-port', 'Kubelets have no port without a login'],
+    ['4.2.4', 'kubelet-read-only-port', 'The read-only kubelet port is disabled'],
     { field: 'readOnlyPort', flag: 'read-only-port' },
     { expects: '0', isGood: (value = '0') => value === '0' },
   ),
   settingControl(
-    ['4.2.5', 'kubelet-idle-connections', 'Idle connections to containers end'],
+    ['4.2.5', 'kubelet-idle-connections', 'Idle streaming connections time out'],
     { field: 'streamingConnectionIdleTimeout', flag: 'streaming-connection-idle-timeout' },
     { expects: "upstream's 4h, or another limit", isGood: (value = '4h') => Number.parseFloat(value) > 0 },
   ),
@@ -175,7 +175,7 @@ export const KUBELET_CONTROLS: readonly MachineControl[] = [
   gate,
   ciphers,
   settingControl(
-    ['4.2.13', 'pod-processes', 'A pod cannot use up all process ids'],
+    ['4.2.13', 'pod-processes', 'Pods have a PID limit'],
     { field: 'podPidsLimit', flag: 'pod-max-pids' },
     {
       expects: 'a number above 0',
@@ -184,7 +184,7 @@ export const KUBELET_CONTROLS: readonly MachineControl[] = [
     },
   ),
   settingControl(
-    ['4.2.14', 'seccomp-default', 'Pods have a seccomp profile unless they say otherwise'],
+    ['4.2.14', 'seccomp-default', 'Pods get a seccomp profile by default'],
     { field: 'seccompDefault', flag: 'seccomp-default' },
     {
       owner: 'you',
@@ -196,7 +196,7 @@ export const KUBELET_CONTROLS: readonly MachineControl[] = [
 ];
 
 export const KUBE_PROXY_CONTROLS: readonly MachineControl[] = [
-  programControl(['4.3.1', 'kube-proxy-metrics', 'Metrics of kube-proxy are served on loopback only'], 'kube-proxy', {
+  programControl(['4.3.1', 'kube-proxy-metrics', 'kube-proxy serves metrics on loopback only'], 'kube-proxy', {
     expects: 'metricsBindAddress: 127.0.0.1:10249',
     reads: 'config',
     look: (program, _machine, spec) => {

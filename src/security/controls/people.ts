@@ -1,4 +1,4 @@
-// Controls of section 3: how people sign in, and what is logged of them.
+// Controls of section 3: user authentication and audit logging.
 import { type AuditedRequest, levelOf } from '../audit-policy.ts';
 import { judged, type MachineControl, UP } from '../control.ts';
 import type { Program } from '../machine.ts';
@@ -17,7 +17,7 @@ function issuersOf(program: Program): readonly string[] {
   ];
 }
 
-/** Nothing in a cluster tells what people were given. */
+/** Never passes: a cluster does not record which credentials users were given. */
 function signIn(head: Head, instead: string): MachineControl {
   return programControl(head, API, {
     owner: 'you',
@@ -26,14 +26,14 @@ function signIn(head: Head, instead: string): MachineControl {
     reads: 'authentication-config',
     look: (program) => {
       const issuers = issuersOf(program);
-      const found = issuers.length === 0 ? 'no identity provider' : `people can sign in with ${issuers.join(', ')}`;
+      const found = issuers.length === 0 ? 'no identity provider' : `users can authenticate with ${issuers.join(', ')}`;
       return judged(false, `${found}; ${instead}`);
     },
   });
 }
 
 interface AuditQuestion extends AuditedRequest {
-  /** A body would put secrets into the log. */
+  /** Logging the body would leak secrets. */
   readonly isSecret?: true;
 }
 
@@ -49,36 +49,40 @@ const QUESTIONS: readonly AuditQuestion[] = [
   { verb: 'get', group: '', resource: 'services/proxy' },
 ];
 
-const auditPolicy = programControl(['3.2.2', 'audit-policy', 'The audit log has what matters, and no secrets'], API, {
-  expects: 'metadata of Secrets, ConfigMaps and tokens; at least metadata of changed workloads, exec and proxies',
-  fix: 'in cluster.yaml, correct apiServer.auditPolicy, or remove it for the policy of quorate',
-  reads: 'audit-policy-file',
-  look: (program) => {
-    const policy = program.files['audit-policy-file']?.content;
-    if (policy === undefined) return judged(false, 'there is no audit policy');
-    const wrong = QUESTIONS.flatMap(({ isSecret, ...request }) => {
-      const level = levelOf(policy, request);
-      const isGood = isSecret ? level === 'Metadata' : level !== 'None';
-      return isGood ? [] : [`${request.verb} ${request.resource}: ${level}`];
-    });
-    const found = wrong.length === 0 ? 'all of these are logged' : wrong.join(', ');
-    return unread(program, 'audit-policy-file', UP) ?? judged(wrong.length === 0, found);
+const auditPolicy = programControl(
+  ['3.2.2', 'audit-policy', 'The audit policy covers sensitive requests and logs no secrets'],
+  API,
+  {
+    expects: 'metadata of Secrets, ConfigMaps and tokens; at least metadata of changed workloads, exec and proxies',
+    fix: 'in cluster.yaml, correct apiServer.auditPolicy, or remove it to use the default policy',
+    reads: 'audit-policy-file',
+    look: (program) => {
+      const policy = program.files['audit-policy-file']?.content;
+      if (policy === undefined) return judged(false, 'there is no audit policy');
+      const wrong = QUESTIONS.flatMap(({ isSecret, ...request }) => {
+        const level = levelOf(policy, request);
+        const isGood = isSecret ? level === 'Metadata' : level !== 'None';
+        return isGood ? [] : [`${request.verb} ${request.resource}: ${level}`];
+      });
+      const found = wrong.length === 0 ? 'all of these are logged' : wrong.join(', ');
+      return unread(program, 'audit-policy-file', UP) ?? judged(wrong.length === 0, found);
+    },
   },
-});
+);
 
 export const PEOPLE_CONTROLS: readonly MachineControl[] = [
   signIn(
-    ['3.1.1', 'people-certificates', 'People do not sign in with client certificates'],
+    ['3.1.1', 'people-certificates', 'Users do not authenticate with client certificates'],
     'a certificate cannot be revoked before it expires',
   ),
   signIn(
-    ['3.1.2', 'people-service-accounts', 'People do not sign in with tokens of service accounts'],
-    'who has such a token is not recorded',
+    ['3.1.2', 'people-service-accounts', 'Users do not authenticate with service account tokens'],
+    'the cluster does not record who holds these tokens',
   ),
   signIn(
-    ['3.1.3', 'people-bootstrap-tokens', 'People do not sign in with bootstrap tokens'],
+    ['3.1.3', 'people-bootstrap-tokens', 'Users do not authenticate with bootstrap tokens'],
     'quorate token list shows the tokens that are valid',
   ),
-  areSet(['3.2.1', 'audit-policy-file', 'An audit policy is in force'], API, 'audit-policy-file'),
+  areSet(['3.2.1', 'audit-policy-file', 'An audit policy is configured'], API, 'audit-policy-file'),
   auditPolicy,
 ];

@@ -16,7 +16,7 @@ interface Defaults {
   readonly exempt: readonly string[];
 }
 
-/** What an API server does with namespaces that have no label. */
+/** An API server's Pod Security defaults, which apply to unlabelled namespaces. */
 function defaultsOf(configuration: unknown): Defaults {
   const plugins = (fieldOf(configuration, 'plugins') ?? []) as readonly object[];
   const own = plugins.find((plugin) => fieldOf(plugin, 'name') === 'PodSecurity');
@@ -28,11 +28,11 @@ function defaultsOf(configuration: unknown): Defaults {
 
 const rankOf = (level: string) => Math.max(0, LEVELS.indexOf(level as Level));
 
-/** Your namespaces where any API server lets pods below the level in. */
+/** User namespaces in which at least one API server admits pods that violate `level`. */
 function openNamespaces({ spec, machines, objects }: SeenCluster, level: Level): readonly string[] {
   const servers = machines.flatMap(({ programs }) => programs['kube-apiserver'] ?? []);
   const defaults = servers.map(({ files }) => defaultsOf(files['admission-control-config-file']?.content));
-  // Without any answer, nothing is known to be refused.
+  // If no API server could be inspected, assume that nothing is enforced.
   const known = defaults.length === 0 ? [defaultsOf(undefined)] : defaults;
   return userNamespaces(spec, objects).flatMap(({ metadata }) => {
     const { name = '', labels } = metadata ?? {};
@@ -72,7 +72,9 @@ function podControl([cis, id, title]: Head, { level, breaks }: PodRule): Cluster
         .filter(breaks)
         .map(({ metadata }) => `${metadata?.namespace}/${metadata?.name}`);
       const use =
-        pods.length === 0 ? 'no pod does it' : `${count(pods.length, 'pod')} would be refused: ${someOf(pods)}`;
+        pods.length === 0
+          ? 'no pod would be refused'
+          : `${count(pods.length, 'pod')} would be refused: ${someOf(pods)}`;
       return judged(false, `not enforced in ${someOf(open)}; ${use}`, labelling(open, level));
     },
   };
@@ -89,7 +91,7 @@ const keepsCapabilities = ({ securityContext }: V1Container) =>
 const policyInForce: ClusterControl = {
   id: 'pod-policies',
   cis: '5.2.1',
-  title: 'A policy decides which pods your namespaces take',
+  title: 'Your namespaces enforce a pod security policy',
   owner: 'you',
   expects: 'Pod Security level baseline or restricted in your namespaces, or another policy engine',
   fix: labelling(['NAMESPACE'], 'baseline'),
@@ -107,19 +109,19 @@ export const POD_CONTROLS: readonly ClusterControl[] = [
     level: 'baseline',
     breaks: anyContainer(({ securityContext }) => securityContext?.privileged === true),
   }),
-  podControl(['5.2.3', 'host-processes', 'No pod sees the processes of its machine'], {
+  podControl(['5.2.3', 'host-processes', 'No pod shares the host PID namespace'], {
     level: 'baseline',
     breaks: ({ spec }) => spec?.hostPID === true,
   }),
-  podControl(['5.2.4', 'host-ipc', 'No pod shares the memory of its machine'], {
+  podControl(['5.2.4', 'host-ipc', 'No pod shares the host IPC namespace'], {
     level: 'baseline',
     breaks: ({ spec }) => spec?.hostIPC === true,
   }),
-  podControl(['5.2.5', 'host-network', 'No pod uses the network of its machine'], {
+  podControl(['5.2.5', 'host-network', 'No pod uses the host network'], {
     level: 'baseline',
     breaks: ({ spec }) => spec?.hostNetwork === true,
   }),
-  podControl(['5.2.6', 'privilege-escalation', 'No process can gain privileges'], {
+  podControl(['5.2.6', 'privilege-escalation', 'No container allows privilege escalation'], {
     level: 'restricted',
     breaks: anyContainer(({ securityContext }) => securityContext?.allowPrivilegeEscalation !== false),
   }),
@@ -130,7 +132,7 @@ export const POD_CONTROLS: readonly ClusterControl[] = [
         (securityContext?.runAsNonRoot ?? spec?.securityContext?.runAsNonRoot) !== true,
     ),
   }),
-  podControl(['5.2.8', 'raw-packets', 'No container can forge packets'], {
+  podControl(['5.2.8', 'raw-packets', 'No container has the NET_RAW capability'], {
     level: 'restricted',
     breaks: anyContainer(
       (container) =>
@@ -141,15 +143,15 @@ export const POD_CONTROLS: readonly ClusterControl[] = [
     level: 'restricted',
     breaks: anyContainer(keepsCapabilities),
   }),
-  podControl(['5.2.10', 'windows-host-process', 'No HostProcess containers of Windows'], {
+  podControl(['5.2.10', 'windows-host-process', 'No Windows HostProcess containers'], {
     level: 'baseline',
     breaks: ({ spec }) => spec?.securityContext?.windowsOptions?.hostProcess === true,
   }),
-  podControl(['5.2.11', 'host-paths', 'No pod sees files of its machine'], {
+  podControl(['5.2.11', 'host-paths', 'No pod mounts a hostPath volume'], {
     level: 'baseline',
     breaks: ({ spec }) => spec?.volumes?.some(({ hostPath }) => hostPath !== undefined) === true,
   }),
-  podControl(['5.2.12', 'host-ports', 'No pod takes a port of its machine'], {
+  podControl(['5.2.12', 'host-ports', 'No pod uses a hostPort'], {
     level: 'baseline',
     breaks: anyContainer(({ ports }) => ports?.some(({ hostPort }) => (hostPort ?? 0) > 0) === true),
   }),

@@ -1,4 +1,4 @@
-// Controls 5.1: rights of people and workloads. Those of Kubernetes and of quorate do not count.
+// Controls 5.1: RBAC permissions of users and workloads, excluding those of Kubernetes and quorate.
 
 import { count } from '../../core/terminal/format.ts';
 import { SYSTEM_MASTERS } from '../../pki/names.ts';
@@ -12,7 +12,7 @@ interface ClusterQuestion {
   readonly fix: string;
   /** The evidence if nothing is found: `no account`. */
   readonly none: string;
-  /** What is not as expected. */
+  /** Returns the violations. */
   readonly find: (cluster: SeenCluster) => readonly string[];
 }
 
@@ -46,7 +46,7 @@ function rightControl(head: Head, rights: readonly Permission[]): ClusterControl
 const to = (verbs: string, resource: string, group = ''): Permission => ({ verbs: verbs.split(' '), group, resource });
 const RBAC = 'rbac.authorization.k8s.io';
 
-/** The pod's own word counts, then that of its account (kubernetes.io, "Configure Service Accounts for Pods"). */
+/** The pod's setting overrides its service account's (kubernetes.io, "Configure Service Accounts for Pods"). */
 function mountsToken({ metadata, spec }: Pod, { objects }: SeenCluster): boolean {
   const name = spec?.serviceAccountName ?? 'default';
   const account = objects.accounts.find(
@@ -67,28 +67,28 @@ const masters: ClusterControl = {
   title: `${SYSTEM_MASTERS} is only for emergencies`,
   owner: 'you',
   expects: 'only super-admin.conf on control planes, for emergencies',
-  fix: 'hand out kubeconfigs of quorate kubeconfig, never super-admin.conf',
-  look: () => judged(false, 'the API does not know who has a certificate of this group'),
+  fix: 'hand out kubeconfigs from quorate kubeconfig, never super-admin.conf',
+  look: () => judged(false, 'the API does not record who holds a certificate for this group'),
 };
 
 export const RBAC_CONTROLS: readonly ClusterControl[] = [
-  nothingFound(['5.1.1', 'cluster-admins', 'Only those who need it are cluster-admin'], {
+  nothingFound(['5.1.1', 'cluster-admins', 'The cluster-admin role is used only where needed'], {
     expects: 'only accounts that need it',
     none: 'no account',
     fix: `give them a smaller role, and delete the binding: ${UNBIND}`,
     find: ({ spec, objects }) =>
       boundTo(spec, objects, ({ metadata }) => metadata?.name === 'cluster-admin' && !metadata.namespace),
   }),
-  rightControl(['5.1.2', 'secrets-access', 'Only those who need it read Secrets'], [to('get list watch', 'secrets')]),
-  nothingFound(['5.1.3', 'wildcard-roles', 'Roles name what they allow'], {
+  rightControl(['5.1.2', 'secrets-access', 'Access to Secrets is minimized'], [to('get list watch', 'secrets')]),
+  nothingFound(['5.1.3', 'wildcard-roles', 'Roles use no wildcards'], {
     expects: 'no role of your own with *',
     none: 'no role',
     fix: 'replace * with names: quorate kubectl edit clusterrole NAME',
     find: ({ spec, objects }) => wildcardRoles(spec, objects),
   }),
-  rightControl(['5.1.4', 'pods-access', 'Only those who need it create pods'], [to('create', 'pods')]),
-  nothingFound(['5.1.5', 'default-accounts', 'Pods with a token have an account of their own'], {
-    expects: 'no pod with a token of the account default',
+  rightControl(['5.1.4', 'pods-access', 'Permission to create pods is minimized'], [to('create', 'pods')]),
+  nothingFound(['5.1.5', 'default-accounts', 'Pods do not use the default service account'], {
+    expects: 'no pod with a token of the default service account',
     none: 'no pod',
     fix: `quorate kubectl -n NAMESPACE patch serviceaccount default -p '{"automountServiceAccountToken":false}'`,
     find: (cluster) =>
@@ -101,7 +101,7 @@ export const RBAC_CONTROLS: readonly ClusterControl[] = [
     cis: '5.1.6',
     title: 'Only pods that use the API have a token',
     owner: 'you',
-    expects: 'automountServiceAccountToken: false for the others',
+    expects: 'automountServiceAccountToken: false in pods that do not use the API',
     fix: 'set automountServiceAccountToken: false in pods that do not use the API',
     look: (cluster) => {
       const pods = podsWithToken(cluster).map(nameOf);
@@ -110,7 +110,7 @@ export const RBAC_CONTROLS: readonly ClusterControl[] = [
   },
   masters,
   rightControl(
-    ['5.1.8', 'escalation', 'Only those who need it can give themselves more rights'],
+    ['5.1.8', 'escalation', 'The bind, escalate and impersonate permissions are minimized'],
     [
       to('bind escalate', 'clusterroles', RBAC),
       to('bind escalate', 'roles', RBAC),
@@ -118,25 +118,25 @@ export const RBAC_CONTROLS: readonly ClusterControl[] = [
     ],
   ),
   rightControl(
-    ['5.1.9', 'volumes-access', 'Only those who need it create PersistentVolumes'],
+    ['5.1.9', 'volumes-access', 'Permission to create PersistentVolumes is minimized'],
     [to('create', 'persistentvolumes')],
   ),
   rightControl(
-    ['5.1.10', 'node-proxy', 'Only those who need it reach kubelets through the API'],
+    ['5.1.10', 'node-proxy', 'Access to nodes/proxy is minimized'],
     [to('get create update patch delete', 'nodes/proxy')],
   ),
   rightControl(
-    ['5.1.11', 'certificate-approval', 'Only those who need it approve certificates'],
+    ['5.1.11', 'certificate-approval', 'Permission to approve certificate requests is minimized'],
     [to('update patch', 'certificatesigningrequests/approval', 'certificates.k8s.io')],
   ),
   rightControl(
-    ['5.1.12', 'webhook-access', 'Only those who need it change admission webhooks'],
+    ['5.1.12', 'webhook-access', 'Permission to change admission webhooks is minimized'],
     ['validatingwebhookconfigurations', 'mutatingwebhookconfigurations'].map((resource) =>
       to('create update patch delete', resource, 'admissionregistration.k8s.io'),
     ),
   ),
   rightControl(
-    ['5.1.13', 'token-creation', 'Only those who need it create tokens of service accounts'],
+    ['5.1.13', 'token-creation', 'Permission to create service account tokens is minimized'],
     [to('create', 'serviceaccounts/token')],
   ),
 ];

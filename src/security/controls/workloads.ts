@@ -36,7 +36,7 @@ function hasSecretInEnvironment({ spec }: Pod): boolean {
   );
 }
 
-/** Without a profile of its own, a pod has that of its kubelet's default. */
+/** A pod without a seccomp profile gets the kubelet's default. */
 function lacksSeccomp({ spec }: Pod, hasDefault: boolean): boolean {
   return (spec?.containers ?? []).some(({ securityContext }) => {
     const type = (securityContext?.seccompProfile ?? spec?.securityContext?.seccompProfile)?.type;
@@ -72,7 +72,7 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
         .filter((name) => !objects.isolated.includes(name))
         .map((name) => `${name} has none`),
   }),
-  nothingFound(['5.4.1', 'secrets-in-files', 'Pods read Secrets from files, not from variables'], {
+  nothingFound(['5.4.1', 'secrets-in-files', 'Pods read Secrets from files, not from environment variables'], {
     expects: 'no pod with a Secret in its environment',
     none: 'no pod',
     fix: 'mount the Secret as a volume',
@@ -84,7 +84,7 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
     title: 'Secrets are stored outside the cluster, if you need that',
     owner: 'you',
     expects: 'your decision',
-    fix: 'if your rules ask for it, install an operator for your secrets manager',
+    fix: 'if your policy requires it, install an operator for your secrets manager',
     look: ({ machines }: SeenCluster) => {
       const writers = new Set(machines.flatMap(({ providers }) => providers.slice(0, 1)));
       const how = writers.size === 0 ? '' : `, written with ${[...writers].join(' and ')}`;
@@ -122,16 +122,16 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
       },
     }),
   },
-  nothingFound(['5.6.3', 'security-contexts', 'Pods say which privileges they need'], {
+  nothingFound(['5.6.3', 'security-contexts', 'Pods have a securityContext'], {
     expects: 'no pod without a securityContext',
     none: 'no pod',
     fix: 'add a securityContext to the pods',
     find: (cluster) => podsOf(cluster, lacksContext),
   }),
-  nothingFound(['5.6.4', 'default-namespace', 'Nothing runs in the namespace default'], {
+  nothingFound(['5.6.4', 'default-namespace', 'Nothing runs in the default namespace'], {
     expects: 'no pod there',
     none: 'no pod',
-    fix: 'move them to a namespace of their own',
+    fix: 'move the pods to another namespace',
     find: (cluster) => podsOf(cluster, ({ metadata }) => metadata?.namespace === 'default'),
   }),
 ];

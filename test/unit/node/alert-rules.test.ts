@@ -69,7 +69,7 @@ describe('rules', () => {
     expect(quorumOf(5)).toMatch(/< 3$/);
   });
 
-  it('of a cluster that survives nothing by design do not warn of that', () => {
+  it('do not warn about fault tolerance in a cluster that has none by design', () => {
     expect(alertsOf(makeSpec({ controlPlanes: 1 })).map(({ alert }) => alert)).not.toContain('EtcdSurvivesNoFailure');
   });
 
@@ -80,7 +80,7 @@ describe('rules', () => {
     expect(missingMetrics(ruleExpressions(groups), [...exposed, ...recorded])).toEqual([]);
   });
 
-  it('keep quiet only alerts that exist', () => {
+  it('inhibit only alerts that exist', () => {
     const named = inhibitions(spec).flatMap(({ source_matchers, target_matchers }) =>
       [...source_matchers, ...target_matchers].flatMap(
         (matcher) => /^alertname=~?"(.*)"/.exec(matcher)?.[1]?.split('|') ?? [],

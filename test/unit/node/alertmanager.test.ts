@@ -33,13 +33,13 @@ function told(of: ClusterSpec, firing: readonly Labels[]): readonly string[] {
   return firing.filter((each) => !isKeptQuiet(each)).map(({ alertname = '' }) => alertname);
 }
 
-describe('of what follows from one cause', () => {
-  it('the first alert is told: a control plane is off', () => {
+describe('inhibition', () => {
+  it('notifies only the root cause when one control plane is off', () => {
     const firing = [alert('EtcdSurvivesNoFailure'), alert('ControlPlaneDown', at('cp3')), alert('EtcdClusterSize')];
     expect(told(spec, firing)).toEqual(['EtcdSurvivesNoFailure']);
   });
 
-  it('the first alert is told: two of three are off', () => {
+  it('notifies only the root cause when two of three control planes are off', () => {
     const firing = [
       alert('EtcdQuorumLost'),
       alert('EtcdNoLeader'),
@@ -55,7 +55,7 @@ describe('of what follows from one cause', () => {
     expect(told(spec, firing)).toEqual(['EtcdQuorumLost']);
   });
 
-  it('nothing of another cause is kept quiet', () => {
+  it('does not suppress alerts with another cause', () => {
     const external = makeSpec({ etcdMachines: 3 });
     const etcdAndMore = [alert('EtcdSurvivesNoFailure'), alert('ControlPlaneDown', at('cp1'))];
     expect(told(external, etcdAndMore)).toEqual(['EtcdSurvivesNoFailure', 'ControlPlaneDown']);
@@ -76,20 +76,20 @@ receivers:
     telegram_configs: [ { chat_id: -1001234567890123456, send_resolved: no } ]
 `;
 
-  it('keeps all that it says, and is told which alerts stand for others', () => {
+  it('keeps its content and gains the inhibition rules', () => {
     const config = alertmanagerConfig(spec, own);
     expect(config.startsWith(own)).toBe(true);
     expect(parse(config).inhibit_rules).toEqual(inhibitions(spec));
   });
 
-  it('keeps its own rules of that kind, before ours', () => {
+  it('keeps its own inhibition rules, before ours', () => {
     const rule = { source_matchers: ['a="b"'], target_matchers: ['c="d"'] };
     const config = alertmanagerConfig(spec, `${own}inhibit_rules: ${JSON.stringify([rule])}\n`);
     expect(parse(config).inhibit_rules).toEqual([rule, ...inhibitions(spec)]);
     expect(parse(alertmanagerConfig(spec, `${own}inhibit_rules:\n`)).inhibit_rules).toEqual(inhibitions(spec));
   });
 
-  it('is not judged: Alertmanager says what is wrong with it', () => {
+  it('is not validated, because Alertmanager reports its errors', () => {
     for (const broken of ['route: [', 'hello', '']) expect(alertmanagerConfig(spec, broken)).toBe(broken);
     expect(alertmanagerConfig(spec, 'route: *nobody\n')).toMatch(/^route: \*nobody\n/);
   });

@@ -76,7 +76,7 @@ a=part-000000.cms b=part-000001.cms c=part-000002.cms; ${change}; tar -b 1 -cf .
     expect(objects).toEqual(['id-smime-ct-authEnvelopedData', ...recipient, ...recipient, 'pkcs7-data', 'aes-256-gcm']);
   });
 
-  it('of several parts is opened by quorate, and by the command in the manual', async () => {
+  it('can be decrypted by quorate and by the documented command when it has several parts', async () => {
     await setUpFips(THREE_PARTS);
     const path = made();
     expect(shell(`tar -tf ${path}`)).toBe('part-000000.cms\npart-000001.cms\npart-000002.cms\n');
@@ -89,7 +89,7 @@ a=part-000000.cms b=part-000001.cms c=part-000002.cms; ${change}; tar -b 1 -cf .
     }
   });
 
-  it('is opened by each recipient, also among other keys, and by nobody else', async () => {
+  it('is decrypted by each recipient, also among other keys, and by nobody else', async () => {
     await setUpFips();
     const path = made();
     const other = await cms.newIdentity();
@@ -98,7 +98,7 @@ a=part-000000.cms b=part-000001.cms c=part-000002.cms; ${change}; tar -b 1 -cf .
     await expect(open(path, { identities: others })).rejects.toMatchObject({ code: 'ARCHIVE_LOCKED' });
   });
 
-  it('is opened by the passphrase of the key in its label', async () => {
+  it('is decrypted by the passphrase of the key in its label', async () => {
     await setUpFips();
     put('etc/quorate/backup/identity.age', 'of older backups\n', 0o600);
     put('etc/quorate/backup/identity.p8', await cms.lock(identities[0] ?? '', 'correct horse'), 0o600);

@@ -28,7 +28,7 @@ import {
 useDirectories();
 
 describe.skipIf(missing.length > 0)(`a backup (needs ${tools.join(', ')})`, () => {
-  it('holds everything in its order, sealed, with a label that says what can be known without opening it', () => {
+  it('holds everything in order, encrypted, with a label that is readable without decrypting', () => {
     setUp();
     put('etc/quorate/backup/identity.age', 'locked\n', 0o600);
     expect(backup('run')).toMatchObject({ status: 0 });
@@ -130,7 +130,7 @@ esac
     ['with half a list of keys', /not complete/, () => put('fields', FIELDS.replace('"Count" : 5', '"Count" : 6'))],
     [
       'without etcd',
-      /no member of etcd answers .*: refused$/,
+      /no etcd member responds .*: refused$/,
       () => put('bin/etcdctl', '#!/bin/sh\necho refused >&2; exit 1\n', 0o755),
     ],
     [
@@ -155,7 +155,7 @@ esac
     if (statSync(directory, { throwIfNoEntry: false })?.isDirectory()) expect(names()).toEqual([]);
   });
 
-  it('keeps the word of its last success when the next attempt fails', () => {
+  it('keeps the record of its last success when the next attempt fails', () => {
     setUp();
     backup('run');
     const { lastSuccess, archive } = state();
@@ -164,7 +164,7 @@ esac
     expect(state()).toMatchObject({ outcome: 'failed', lastSuccess, archive });
   });
 
-  it('that is killed is recorded as failed, and the next one clears its pieces away', async () => {
+  it('is recorded as failed when killed, and the next backup removes its leftovers', async () => {
     setUp({ save: `printf half > "$3"; touch ${dir}/begun; sleep 60` });
     const child = spawn('sh', [join(dir, 'backup'), 'run'], { env: env(), detached: true, stdio: 'ignore' });
     while (!existsSync(join(dir, 'begun'))) await delay(50);
@@ -184,13 +184,13 @@ esac
     expect(names()).toHaveLength(2);
   });
 
-  it('that was killed before it could say that it began is recorded as well', () => {
+  it('is recorded even when killed before it recorded its start', () => {
     setUp();
     backup('record', { SERVICE_RESULT: 'signal', EXIT_STATUS: 'KILL' });
     expect(state()).toMatchObject({ outcome: 'failed', lastAttempt: expect.any(String), error: 'was killed (KILL)' });
   });
 
-  it('that succeeded is not recorded otherwise by ExecStopPost', () => {
+  it('stays recorded as successful after ExecStopPost', () => {
     setUp();
     backup('run');
     backup('record', { SERVICE_RESULT: 'success' });
@@ -274,7 +274,7 @@ describe.skipIf(missing.length > 0)('retention', () => {
     expect(readFileSync(join(remote, `${name}.tar.age`))).toEqual(readFileSync(join(directory, `${name}.tar.age`)));
   });
 
-  it('a bucket that refuses makes the attempt a failed one, with its words', () => {
+  it('fails with the error of the bucket when the upload is refused', () => {
     setUp({ bucket: true });
     put('bin/rclone', '#!/bin/sh\necho "ERROR : AccessDenied" >&2\nexit 1\n', 0o755);
     backup('run');

@@ -55,20 +55,20 @@ describe('the files of a control plane for its backups', () => {
   };
   const recipient = 'age18jnmmwq42aej9nx7trdxsuvqkvu266w8h9fa7zd05k2694e3vy6qva9alc';
 
-  it('are these', async () => {
+  it('match the golden file', async () => {
     const spec = withSnapshots({});
     const text = asText(filesOn(spec, machineOf(spec, 'cp2'), backup));
     await expect(text).toMatchFileSnapshot('../../golden/manifests/backup/cp2.txt');
   });
 
-  it('with recipients of their own, a bucket and external etcd are these', async () => {
+  it('match the golden file with custom recipients, a bucket and external etcd', async () => {
     const spec = withSnapshots({ s3, recipients: [recipient], retention: '36h', directory: '/srv/backups' }, 3);
     const files = filesOn(spec, machineOf(spec, 'cp1'), backup).filter(({ path }) => path.startsWith('/etc/quorate/'));
     await expect(asText(files)).toMatchFileSnapshot('../../golden/manifests/backup/cp1-bucket.txt');
     expect(files.find(({ path }) => path.endsWith('/rclone.conf'))?.mode).toBe(0o600);
   });
 
-  it('are none on other machines, and the same text of cluster.yaml on all control planes', () => {
+  it('are absent on other machines, and have the same cluster.yaml on all control planes', () => {
     const spec = withSnapshots({});
     expect(filesOn(spec, machineOf(spec, 'w1'), backup)).toEqual([]);
     const texts = ['cp1', 'cp2', 'cp3'].map((name) =>

@@ -30,7 +30,7 @@ describe('a kubelet', () => {
     expect(fileOf(files, '/var/lib/kubelet/kubeadm-flags.env').includes('--cloud-provider=external')).toBe(isExternal);
   });
 
-  it('of another cloud leaves DNS on nodes that its controller has not seen yet', () => {
+  it('allows DNS pods before an external cloud controller has initialized the node', () => {
     const tolerates = (cloud?: CloudSpec) =>
       toYaml(addonGroups(specIn(cloud), { caCertificate: '' }).dns).includes(
         'cloudprovider.kubernetes.io/uninitialized',
@@ -44,7 +44,7 @@ describe('a kubelet', () => {
 });
 
 describe('the controllers of AWS', () => {
-  it('are these', async () => {
+  it('match the golden file', async () => {
     const text = awsObjects(specIn({ provider: 'aws' }))
       .map(toYaml)
       .join('---\n');

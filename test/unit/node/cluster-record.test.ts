@@ -68,14 +68,14 @@ describe('the record', () => {
     expect(parseRecord(data)).toBeUndefined();
   });
 
-  it('of an older release, without labels and taints, can be read', () => {
+  it('is readable in the format of an older release, without labels and taints', () => {
     const text =
       '{"kubernetesVersion":"v1","etcdTopology":"stacked","machines":[{"name":"a","role":"worker","address":"b","driver":"ssh"}]}';
     expect(parseRecord({ 'record.json': text })?.machines).toMatchObject([{ name: 'a', labels: {}, taints: [] }]);
   });
 });
 
-describe('before a change', () => {
+describe('the record before a change', () => {
   it('names machines that join, and those that leave', () => {
     const next = makeSpec({ driver: 'local', controlPlanes: 5, workers: 1 });
     const announced = announcedRecord(
@@ -103,7 +103,7 @@ describe('before a change', () => {
     });
   });
 
-  it('says where a way back goes, until it is there, and never that it is an upgrade', () => {
+  it('records the rollback target until it is reached, and never as an upgrade', () => {
     const at = (kubernetesVersion: string) => ({ ...spec, kubernetesVersion });
     const of = (versions: Partial<ClusterRecord>) => ({ ...record, kubernetesVersion: 'v1.36.1', ...versions });
     const ways: [to: string, before: ClusterRecord][] = [
@@ -124,21 +124,21 @@ describe('before a change', () => {
     }
   });
 
-  it('is no way back when the cluster goes on to another version than it began with', () => {
+  it('records no rollback when the cluster moves on to a different version', () => {
     const before = { ...record, kubernetesVersion: 'v1.36.0', upgradingTo: 'v1.36.3' };
     const announced = announcedRecord({ ...spec, kubernetesVersion: 'v1.36.1' }, before, [], 0);
     expect(announced).toMatchObject({ kubernetesVersion: 'v1.36.0', upgradingTo: 'v1.36.1' });
     expect(announced).not.toHaveProperty('rollingBackTo');
   });
 
-  it('is said once: announcing what is announced changes nothing', () => {
+  it('is idempotent', () => {
     const next = makeSpec({ driver: 'local', controlPlanes: 5 });
     const announced = announcedRecord(next, record, [], 0);
     expect(dataOf(announcedRecord(next, announced, [], 0))).toEqual(dataOf(announced));
   });
 });
 
-describe('after a change', () => {
+describe('the record after a change', () => {
   it('remembers the version before, through later changes that are no upgrade', () => {
     const upgraded = finishedRecord(spec, { ...record, kubernetesVersion: 'v1.36.1', upgradingTo: 'v1.36.3' });
     expect(upgraded).toMatchObject({ kubernetesVersion: 'v1.36.3', previousVersion: 'v1.36.1' });
@@ -147,7 +147,7 @@ describe('after a change', () => {
     expect(record).not.toHaveProperty('previousVersion');
   });
 
-  it('knows no version before once it has gone back: there is nothing newer to return to', () => {
+  it('forgets the previous version after a rollback', () => {
     const back = { ...spec, kubernetesVersion: 'v1.36.1' };
     const returned = finishedRecord(back, { ...record, previousVersion: 'v1.36.1', rollingBackTo: 'v1.36.1' });
     expect(returned).toMatchObject({ kubernetesVersion: 'v1.36.1' });

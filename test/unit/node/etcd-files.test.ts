@@ -60,7 +60,7 @@ describe('before etcd starts', () => {
     expect(statSync(join(dir, 'data/member/wal/0.wal'))).toMatchObject({ uid, gid });
   });
 
-  it('it gets copies of its keys, but not the key of the authority', () => {
+  it('etcd gets copies of its keys, but not the CA key', () => {
     run();
     write('pki/server.key', 'renewed');
     run();

@@ -14,7 +14,7 @@ const spec = { ...makeSpec(), monitoring: { enabled: true } };
 const GOLDEN = '../../golden/monitoring';
 
 describe('monitoring export', () => {
-  it('for the operator is what it was', async () => {
+  it('matches the golden file for the Prometheus operator', async () => {
     const { content } = exportMonitoring(spec, 'prometheus-operator', options);
     const objects = operatorObjects(spec, options);
     expect(parseAllDocuments(content).map((document) => document.toJS())).toEqual(JSON.parse(JSON.stringify(objects)));
@@ -23,7 +23,7 @@ describe('monitoring export', () => {
     await expect(scraping.map(toYaml).join('---\n')).toMatchFileSnapshot(`${GOLDEN}/operator.yaml`);
   });
 
-  it('for Prometheus is what it was', async () => {
+  it('matches the golden files for Prometheus', async () => {
     await expect(exportMonitoring(spec, 'prometheus', options).content).toMatchFileSnapshot(`${GOLDEN}/rules.yaml`);
   });
 
@@ -49,7 +49,7 @@ describe('monitoring export', () => {
     expect(JSON.parse(exportMonitoring(spec, 'grafana', options).content)).toHaveProperty('panels');
   });
 
-  it('leaves to the stack what the stack brings', () => {
+  it('omits what kube-prometheus-stack provides', () => {
     expect(JSON.stringify(operatorObjects(spec, options))).not.toContain('Watchdog');
   });
 
@@ -61,7 +61,7 @@ describe('monitoring export', () => {
     expect(without).toEqual(jobs(spec).filter((name) => !/node-exporter|haproxy/.test(name)));
   });
 
-  it('names the machines of external etcd, which are no nodes', () => {
+  it('names the machines of external etcd, which are not nodes', () => {
     const endpoints = operatorObjects(makeSpec({ etcdMachines: 3 }), options).find(({ kind }) => kind === 'Endpoints');
     expect(endpoints?.subsets).toMatchObject([
       { addresses: [{ hostname: 'etcd1', ip: '10.88.0.31' }, { hostname: 'etcd2' }, { hostname: 'etcd3' }] },

@@ -26,13 +26,13 @@ const targetsOf = (of: ClusterSpec, job: string) =>
     ?.static_configs?.map(({ targets, labels }) => `${labels.instance} ${targets.join()}`);
 
 describe('a cluster with monitoring', () => {
-  it.each(['cp1', 'w1'])('has these files more on %s', async (name) => {
+  it.each(['cp1', 'w1'])('has these additional files on %s', async (name) => {
     const machine = machineOf(spec, name);
     const files = [...filesOn(spec, machine, exporter), ...everyFile(spec, machine, makeFacts())];
     await expect(fileDifferences(name, files)).toMatchFileSnapshot(`${GOLDEN}/${name}.diff`);
   });
 
-  it('has these objects more', async () => {
+  it('has these additional objects', async () => {
     const objects = addonGroups(spec, { caCertificate: '' }).monitoring?.flat() ?? [];
     await expect(objects.map(toYaml).join('---\n')).toMatchFileSnapshot(`${GOLDEN}/objects.yaml`);
   });

@@ -139,7 +139,7 @@ describe('load balancer', () => {
     expect(texts[1]).toMatch(/unicast_peer \{\s+10\.88\.0\.11\s+10\.88\.0\.13\s+\}/);
   });
 
-  it('does not speak unicast to nobody, which keepalived refuses', () => {
+  it('omits unicast without peers, which keepalived refuses', () => {
     const single = makeSpec({ controlPlanes: 1 });
     expect(keepalivedConfig(single, machineOf(single, 'cp1'), makeFacts())).not.toContain('unicast');
   });
@@ -213,7 +213,9 @@ describe('load balancer', () => {
 
   it('refuses an endpoint that is a name, which it could not bind', () => {
     const { vip: _vip, ...endpoint } = { ...spec.endpoint, host: 'k8s.example.com' };
-    expect(() => haproxyConfig({ ...spec, endpoint }, makeFacts())).toThrowError(/k8s\.example\.com is not an address/);
+    expect(() => haproxyConfig({ ...spec, endpoint }, makeFacts())).toThrowError(
+      /k8s\.example\.com is not an IP address/,
+    );
   });
 });
 
@@ -226,7 +228,7 @@ describe('firewall', () => {
     expect(rules).not.toContain('6443');
   });
 
-  it('lets etcd’s own machines reach etcd too, and only those that balance speak VRRP', () => {
+  it('lets etcd’s own machines reach etcd too, and only load balancers speak VRRP', () => {
     const etcd1 = makeMachine({ name: 'etcd1', role: 'etcd', address: '10.88.0.31' });
     const base = makeSpec({ controlPlanes: 1, loadBalancers: 2 });
     const external = { ...base, etcd: { ...base.etcd, topology: 'external' as const } };

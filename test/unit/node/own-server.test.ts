@@ -24,7 +24,7 @@ ip link set eth0 up
 ip route add default via 10.88.0.1
 `;
 
-describe('the way to the own API server', () => {
+describe('the redirect to the local API server', () => {
   it('is for control planes of clusters that ask for it', () => {
     const paths = (spec: ClusterSpec, name: string) => filesOn(spec, machineOf(spec, name), ownServer).length;
     expect([paths(preferring, 'cp1'), paths(preferring, 'w1'), paths(plain, 'cp1')]).toEqual([2, 0, 0]);

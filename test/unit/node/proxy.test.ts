@@ -46,7 +46,7 @@ describe('proxies of machines', () => {
     expect(fileOf(files, PATH)).toBe('# cluster.yaml has no proxy.\n');
   });
 
-  it('with a password make the copy of cluster.yaml private too', () => {
+  it('make the copy of cluster.yaml private if they have a password', () => {
     const modeOf = (proxy: ProxySpec) =>
       filesOn(makeSpec({ overrides: { proxy } }), cp1, backup).find(({ path }) => path === '/etc/quorate/cluster.yaml')
         ?.mode;

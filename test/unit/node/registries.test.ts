@@ -33,7 +33,7 @@ describe('registries on machines', () => {
     expect(asText(filesWith(SETTINGS, ACCESS))).toMatchSnapshot();
   });
 
-  it('without settings, or without the files that they name, change nothing', () => {
+  it('change nothing without settings, or without the files that the settings name', () => {
     expect(filesWith(undefined)).toEqual([]);
     expect(filesWith(SETTINGS)).toEqual([]);
   });

@@ -129,14 +129,14 @@ const ALL = [
 ];
 
 describe('renew-certificates', () => {
-  it('does nothing while everything lasts, and leaves no state', async () => {
+  it('does nothing while no certificate is due, and leaves no state', async () => {
     await install(31);
     const outcome = run();
     expect(outcome).toMatchObject({ status: 0, stdout: 'no certificate expires within 30 days\n', called: [] });
     expect(outcome.state).toBeUndefined();
   });
 
-  it('renews everything that ends within the threshold, keys and kubeconfigs too, and says so', async () => {
+  it('renews everything that expires within the threshold, keys and kubeconfigs too, and says so', async () => {
     await install(29, { names: ALL });
     const before = readFileSync(join(dir, 'etc/kubernetes/pki/apiserver.key'), 'utf8');
     const outcome = run();
@@ -162,7 +162,7 @@ describe('renew-certificates', () => {
 
   it.each<[string, NodeJS.ProcessEnv, string]>([
     ['another API server is not ready', { SILENT: '10.0.0.2' }, '10.0.0.2:6443 is not ready'],
-    ['etcd is not healthy', { ETCD_STATUS: '1' }, 'a member of etcd does not answer'],
+    ['etcd is not healthy', { ETCD_STATUS: '1' }, 'an etcd member is not responding'],
   ])('waits while %s, unless something is about to end', async (_what, env, error) => {
     await install(20);
     const waiting = run(env);
@@ -172,7 +172,7 @@ describe('renew-certificates', () => {
     expect(run(env)).toMatchObject({ status: 0, state: { outcome: 'ok', renewed: SOME } });
   });
 
-  it('works on what has ended', async () => {
+  it('renews expired certificates', async () => {
     await install(-3);
     expect(run({ SILENT: '10.0.0', ETCD_STATUS: '1' })).toMatchObject({
       status: 0,
@@ -180,7 +180,7 @@ describe('renew-certificates', () => {
     });
   });
 
-  it('keeps out of what an operator does, and takes over what one has left', async () => {
+  it('yields to the operator lock, and takes over a stale lock', async () => {
     await install(20);
     mkdirSync(join(dir, 'run'));
     const lock = join(dir, 'run/operator.lock');
@@ -191,7 +191,7 @@ describe('renew-certificates', () => {
     expect(run().state?.outcome).toBe('ok');
   });
 
-  it('keeps out while an authority is replaced', async () => {
+  it('is postponed during a CA rotation', async () => {
     await install(20);
     const ca = join(dir, 'etc/kubernetes/pki/ca.crt');
     writeFileSync(ca, readFileSync(ca, 'utf8').repeat(2));
@@ -203,7 +203,7 @@ describe('renew-certificates', () => {
     const { state, status } = run();
     expect(status).toBe(1);
     expect(state?.outcome).toBe('failed');
-    expect(state?.error).toMatch(/quorate apply renews them: etcd-server/);
+    expect(state?.error).toMatch(/run quorate apply to renew: etcd-server/);
     expect(state?.renewed).toContain('apiserver');
     expect(state?.renewed).not.toContain('etcd-server');
   });
@@ -233,7 +233,7 @@ describe('the timer', () => {
     expect(timerOf('cp1', turned)).toBe(slots[0]);
   });
 
-  it('is not on machines that hold no key of an authority', () => {
+  it('is not installed on machines without a CA key', () => {
     expect(timerOf('w1')).toBeUndefined();
   });
 });

@@ -45,7 +45,7 @@ describe('settings of components', () => {
     expect(replacedBy({ kubelet: {}, kubeProxy: {} })).toEqual([]);
   });
 
-  it('of etcd reach its service, with words that systemd would split or expand', () => {
+  it('reach the etcd service, even with values that systemd would split or expand', () => {
     const spec = makeSpec({ driver: 'ssh' });
     const machine = { ...machineOf(spec, 'cp1'), name: 'etcd1', role: 'etcd' as const };
     const etcd = {

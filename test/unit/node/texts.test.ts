@@ -35,9 +35,9 @@ function expectSameMeaning(text: string): void {
   });
 }
 
-describe('texts that look like something else', () => {
+describe('strings that look like booleans or numbers', () => {
   it.each(spec.machines.map((machine) => [machine.name, machine] as const))(
-    'in files of machine %s',
+    'stay strings in the files of machine %s',
     (name, machine) => {
       const files = everyFile(spec, machine, makeFacts()).filter(({ path }) => path.endsWith('.yaml'));
       for (const { content } of files) expectSameMeaning(String(content));
@@ -46,7 +46,7 @@ describe('texts that look like something else', () => {
     },
   );
 
-  it('in objects, and in the cluster.yaml that control planes keep', () => {
+  it('stay strings in objects, and in the cluster.yaml that control planes keep', () => {
     for (const object of addonObjects(spec, { caCertificate: 'CA' })) expectSameMeaning(toYaml(object));
     expectSameMeaning(clusterFileText(spec));
     expect(parseSpec(clusterFileText(spec)).spec).toEqual(spec);

@@ -44,7 +44,7 @@ const named = (spec: ClusterSpec, name: string): MachineSpec =>
 const configOf = (spec: ClusterSpec, name: string) => parse(rke2Config(spec, named(spec, name)));
 
 describe("RKE2's config.yaml", () => {
-  it.each(['cp1', 'cp2', 'db1'])('of %s has all that cluster.yaml says', async (name) => {
+  it.each(['cp1', 'cp2', 'db1'])('has all settings of cluster.yaml for %s', async (name) => {
     const text = rke2Config(withDatabases, named(withDatabases, name), 'cis');
     await expect(text).toMatchFileSnapshot(`../../golden/rke2/${name}.yaml`);
   });

@@ -44,7 +44,7 @@ describe('the steps to install RKE2', () => {
     await expect(`${text.join('\n\n')}\n`).toMatchFileSnapshot('../../golden/rke2/steps.txt');
   });
 
-  it('of named machines only join, also for the first server', () => {
+  it('only join when machines are named, even the first server', () => {
     const text = JSON.stringify(stepsFor(spec, ['cp1']));
     expect(text).toContain('On cp1, as root: join the cluster');
     expect(text).not.toContain('new-cluster');

@@ -58,7 +58,7 @@ function countingDriver(): { readonly asked: string[]; readonly driver: MachineD
 }
 
 describe('a check', () => {
-  it('asks each machine once, and says that the API is silent', async () => {
+  it('asks each machine once, and says that the API server is unreachable', async () => {
     const { asked, driver } = countingDriver();
     const report = await checkSecurity(recordingContext(), spec, {}, { drivers: () => driver });
     expect(asked.sort()).toEqual(['cp1', 'w1']);
@@ -67,7 +67,7 @@ describe('a check', () => {
     expect(exitCodeOf(report)).toBe(12);
   });
 
-  it('of some machines asks only these, and not the API', async () => {
+  it('queries only the named machines, and not the API', async () => {
     const { asked, driver } = countingDriver();
     const choice = { machines: ['w1'], sections: ['4.2', '5.2'] };
     const report = await checkSecurity(recordingContext(), spec, choice, { drivers: () => driver });

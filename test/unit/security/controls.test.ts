@@ -103,14 +103,14 @@ describe('controls of quorate', () => {
     });
   });
 
-  it('are not passed while a machine is silent, or a program does not run', () => {
+  it('are not passed while a machine is unreachable, or a component is not running', () => {
     const of = check({ machines: [hardened('cp1')] });
     expect([of('4.2.1').state, of('1.2.1').state]).toEqual(['unknown', 'passed']);
     const { etcd, ...programs } = hardened('cp1').programs;
     expect(etcd).toBeDefined();
     expect(check({ machines: [{ ...hardened('cp1'), programs }, hardened('w1')] })('2.1')).toMatchObject({
       state: 'unknown',
-      evidence: [{ found: 'etcd does not run', machines: ['cp1'] }],
+      evidence: [{ found: 'etcd is not running', machines: ['cp1'] }],
     });
   });
 });

@@ -40,10 +40,10 @@ const granting = (
   ],
 });
 
-describe('rights', () => {
+describe('RBAC permissions', () => {
   const ALICE = { kind: 'User', name: 'alice' };
 
-  it('of Kubernetes and quorate do not count', () => {
+  it('do not count when Kubernetes or quorate holds them', () => {
     const of = check({});
     const all = ['5.1.1', '5.1.2', '5.1.3', '5.1.4', '5.1.8', '5.1.9', '5.1.10', '5.1.11', '5.1.12', '5.1.13'];
     expect(all.filter((cis) => of(cis).state !== 'passed')).toEqual([]);
@@ -66,7 +66,7 @@ describe('rights', () => {
     expect(check(granting(ALICE, ['*', '*', '*']))(cis).state).toBe('yours');
   });
 
-  it('of accounts that a user creates in kube-system do count, and of groups with everybody', () => {
+  it('count for user-created accounts in kube-system, and for groups that include everybody', () => {
     const secrets = ['', 'secrets', 'get'] as const;
     const tiller = { kind: 'ServiceAccount', name: 'tiller', namespace: 'kube-system' };
     expect(found(check(granting(tiller, secrets))('5.1.2'))).toBe('ServiceAccount kube-system/tiller');
@@ -74,7 +74,7 @@ describe('rights', () => {
     expect(found(check(granting(all, secrets))('5.1.2'))).toBe('Group system:authenticated');
   });
 
-  it('with wildcards are listed by role, and cluster-admin by who has it', () => {
+  it('are listed by role for wildcards, and by subject for cluster-admin', () => {
     expect(found(check(granting(ALICE, ['', '*', 'get']))('5.1.3'))).toBe('own');
     const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name: 'cluster-admin' };
     const bindings = [...EMPTY.bindings, { metadata: { name: 'ops' }, roleRef, subjects: [ALICE] }];
@@ -103,7 +103,9 @@ describe('Pod Security', () => {
   ])('%s names the pods that a stricter level would refuse', (cis, bad) => {
     const securityContext = { allowPrivilegeEscalation: false, runAsNonRoot: true, capabilities: { drop: ['ALL'] } };
     expect(found(check({ pods: [bad] })(cis))).toBe('not enforced in default; 1 pod would be refused: default/app');
-    expect(found(check({ pods: [pod({}, { securityContext })] })(cis))).toBe('not enforced in default; no pod does it');
+    expect(found(check({ pods: [pod({}, { securityContext })] })(cis))).toBe(
+      'not enforced in default; no pod would be refused',
+    );
   });
 
   it('passes by a label of the namespace, up to its level', () => {

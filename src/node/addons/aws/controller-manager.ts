@@ -8,7 +8,7 @@ import { LOCKED_DOWN, NAMESPACE, ON_CONTROL_PLANES, workload } from './placement
 const NAME = 'aws-cloud-controller-manager';
 const SUBJECT: Subject = { kind: 'ServiceAccount', name: NAME, namespace: NAMESPACE };
 const PORT = 10_258;
-/** One for each minor version of Kubernetes. Many git tags have no image: take only tags that others deploy. */
+/** By Kubernetes minor version. Many git tags have no image, so use only tags that other projects deploy. */
 const VERSIONS: Readonly<Record<number, string>> = { 34: 'v1.34.0', 35: 'v1.35.2', 36: 'v1.36.1', 37: 'v1.37.0' };
 
 export function controllerManagerObjects(spec: ClusterSpec): readonly KubeObject[] {

@@ -1,4 +1,4 @@
-// Upstream's controllers for AWS. Nodes pull their images when the pods start; quorate brings none.
+// Upstream's controllers for AWS. Nodes pull their images when the pods start; quorate does not preload them.
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
 import { controllerManagerObjects } from './controller-manager.ts';

@@ -1,4 +1,4 @@
-// The EBS CSI driver, without snapshots: these need resources that Kubernetes does not have by itself.
+// The EBS CSI driver, without snapshots: they need CRDs that Kubernetes does not ship.
 import { type ClusterSpec, controlPlanes } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
 import {
@@ -18,7 +18,7 @@ const CONTROLLER = 'ebs-csi-controller';
 const NODE = 'ebs-csi-node';
 const KUBELET_DIR = '/var/lib/kubelet';
 const PLUGIN_DIR = `${KUBELET_DIR}/plugins/${DRIVER}`;
-/** Both can run on one machine, in the host's network. */
+/** The ports differ because both pods can run in one machine's host network. */
 const HEALTH_PORTS = { [CONTROLLER]: 9808, [NODE]: 9809 } as const;
 
 /** The versions that the driver's release is tested with. */

@@ -40,7 +40,7 @@ function podSpec(spec: ClusterSpec): object {
     ...placeBesideFlannel(spec),
     priorityClassName: 'system-node-critical',
     serviceAccountName: NAME,
-    // What it has put into the kernel goes on working without it.
+    // The agent's BPF programs keep working after it exits.
     terminationGracePeriodSeconds: 1,
     tolerations: [{ operator: 'Exists' }],
     volumes: [

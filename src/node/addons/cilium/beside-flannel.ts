@@ -8,21 +8,21 @@ export const CILIUM_NODE_LABEL = { 'quorate/pod-network': 'cilium' } as const;
 /** flannel's routes have metric 0. Cilium's take over when these are deleted. */
 const ROUTE_METRIC = 100;
 
-/** For good, in a cluster that had flannel. */
+/** Permanent settings of a cluster that migrated from flannel. */
 export function tunnelSettings({ tunnelPort }: CiliumSettings): Record<string, string> {
   return tunnelPort === undefined ? {} : { 'tunnel-port': String(tunnelPort), 'route-metric': String(ROUTE_METRIC) };
 }
 
-/** Until the last node has changed. */
+/** Temporary settings, until the last node has migrated. */
 export function settingsBesideFlannel({ networking }: ClusterSpec): Record<string, string> {
   if (networking.former === undefined) return {};
   return {
-    // Agents do not know who sends from the other nodes, so policies would block them.
+    // Agents cannot identify pods on flannel nodes, so policies would block their traffic.
     'enable-policy': 'never',
     'enable-host-legacy-routing': 'true',
-    // An agent compiles all programs again when one of its devices goes. flannel's are no devices of Cilium.
+    // Exclude flannel's devices: an agent recompiles all BPF programs when one of its devices disappears.
     devices: '!flannel.1 !veth+',
-    // Finds the others. Without it, Cilium would have none.
+    // Detects the remaining devices. Otherwise Cilium would have no device.
     'force-device-detection': 'true',
   };
 }

@@ -15,9 +15,9 @@ import { CILIUM_CONFLIST_PATH } from '../../paths.ts';
 import { settingsBesideFlannel, tunnelSettings } from './beside-flannel.ts';
 
 export const CONFIG_NAME = 'cilium-config';
-/** Where both have the files. */
+/** Where agent and operator mount the ConfigMap. */
 export const CONFIG_DIR = '/tmp/cilium/config-map';
-/** Its cgroup v2 tree, with the programs that translate addresses of Services. */
+/** Cilium's cgroup v2 mount, with the BPF programs that translate Service addresses. */
 export const CGROUP_ROOT = '/run/cilium/cgroupv2';
 export const BPF_ROOT = '/sys/fs/bpf';
 /** Only pods on the machine itself reach it. */
@@ -55,7 +55,7 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     'cni-log-file': '/var/run/cilium/cilium-cni.log',
     'bpf-root': BPF_ROOT,
     'cgroup-root': CGROUP_ROOT,
-    // Of the machine's memory. Upstream's value.
+    // Share of the machine's memory; upstream's default.
     'bpf-map-dynamic-size-ratio': '0.0025',
     'preallocate-bpf-maps': 'false',
     'operator-api-serve-addr': '127.0.0.1:9234',
@@ -70,12 +70,12 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
   };
 }
 
-/** The pods read their settings only when they start, so changed ones have to replace them. */
+/** The pods read their settings only when they start, so a change has to roll the pods. */
 export function configMark(spec: ClusterSpec): { readonly annotations: Record<string, string> } {
   return { annotations: { 'quorate/config': sha256(toYaml(ciliumConfig(spec))) } };
 }
 
-/** Of both. They use the endpoint, because they start before the Service of the API can be reached. */
+/** For agent and operator. They use the endpoint because they start before the `kubernetes` Service works. */
 export function environment({ endpoint }: ClusterSpec): readonly object[] {
   return [
     { name: 'K8S_NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
@@ -99,14 +99,14 @@ function services({ kubeProxyReplacement }: CiliumSettings): Record<string, stri
     'kube-proxy-replacement': value,
     'enable-bpf-masquerade': value,
     ...(kubeProxyReplacement
-      ? // Load balancers of clouds ask there whether a node serves Services.
+      ? // Cloud load balancers probe this address to see whether a node serves Services.
         { 'kube-proxy-replacement-healthz-bind-address': `0.0.0.0:${KUBE_PROXY_HEALTH_PORT}` }
-      : // Cilium serves hostPort only without kube-proxy. This plugin does it otherwise, as with flannel.
+      : // Cilium serves hostPort only without kube-proxy. Otherwise portmap does, as with flannel.
         { 'cni-chaining-mode': 'portmap' }),
   };
 }
 
-/** It listens on a socket only: `quorate hubble` reads it through the API. */
+/** Hubble listens on a Unix socket only: `quorate hubble` reads it through the API. */
 function hubble({ hubble: isOn }: CiliumSettings): Record<string, string> {
   return isOn ? { 'enable-hubble': 'true', 'hubble-socket-path': HUBBLE_SOCKET } : { 'enable-hubble': 'false' };
 }

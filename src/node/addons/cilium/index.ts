@@ -1,4 +1,4 @@
-// Cilium: its agent runs on every node, and its operator twice. Names as in upstream's Helm chart, so that the
+// Cilium: its agent runs on every node, its operator in two replicas. Names as in upstream's Helm chart, so that the
 // `cilium` command line works with the cluster.
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';

@@ -46,7 +46,7 @@ function podSpec(spec: ClusterSpec): object {
         volumeMounts: [{ name: 'config', mountPath: CONFIG_DIR, readOnly: true }],
       },
     ],
-    // Nodes have no pod network before it has run.
+    // Nodes have no pod network until the operator has run.
     hostNetwork: true,
     nodeSelector: { 'kubernetes.io/os': 'linux' },
     priorityClassName: 'system-cluster-critical',
@@ -54,7 +54,7 @@ function podSpec(spec: ClusterSpec): object {
     tolerations: [
       { operator: 'Exists', effect: 'NoSchedule' },
       { key: 'CriticalAddonsOnly', operator: 'Exists' },
-      // Nodes become Ready only when it has defined the agents' custom resources.
+      // Nodes become Ready only after the operator has created the agents' CRDs.
       { key: 'node.kubernetes.io/not-ready', operator: 'Exists' },
       { key: 'node.kubernetes.io/unreachable', ...LEAVES_LOST_NODE },
     ],

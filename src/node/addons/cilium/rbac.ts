@@ -5,7 +5,7 @@ import { clusterRole, clusterRoleBinding, type RbacRule, role, roleBinding, serv
 const READ = ['get', 'list', 'watch'];
 const CILIUM = ['cilium.io'];
 
-/** Kinds of Cilium; each agent watches those that it has a use for. */
+/** Cilium's custom resources. Each agent watches those that it needs. */
 const WATCHED = [
   'ciliumbgpadvertisements',
   'ciliumbgpnodeconfigs',
@@ -28,7 +28,7 @@ const WATCHED = [
   'ciliumpodippools',
 ];
 
-/** Those that the operator also defines. */
+/** The CRDs that the operator creates. */
 const DEFINED = [...WATCHED, 'ciliumbgpclusterconfigs', 'ciliumbgpnodeconfigoverrides', 'ciliumgatewayclassconfigs'];
 
 export function agentRbac(namespace: string): readonly KubeObject[] {

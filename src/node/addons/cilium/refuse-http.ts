@@ -38,7 +38,7 @@ export function refuseHttpRules(): readonly KubeObject[] {
         ],
         validations: (['ingress', 'egress'] as const).map((direction) => ({
           expression: withoutEnvoy(direction),
-          message: `rules for HTTP and TLS need Envoy, which this cluster's image of Cilium lacks (docs/guides/network-policies.md)`,
+          message: `HTTP and TLS rules need Envoy, which this cluster's Cilium image lacks (docs/guides/network-policies.md)`,
         })),
       },
     },

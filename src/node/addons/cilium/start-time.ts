@@ -1,2 +1,2 @@
-/** An agent compiles its programs before its first pod starts. Local machines do that at once, on the same cores. */
+/** An agent compiles BPF programs before its first pod starts. Local machines all compile at once on shared cores. */
 export const CILIUM_START_MS = 600_000;

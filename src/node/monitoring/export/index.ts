@@ -34,7 +34,7 @@ export function exportMonitoring(spec: ClusterSpec, format: ExportFormat, option
 
 function headOf({ name }: ClusterSpec): string {
   return `# Written by quorate for the cluster ${name}.
-# For a Prometheus that watches this cluster and no other: among the members of two, a lost quorum goes unnoticed.
+# Use a Prometheus that scrapes only this cluster: with etcd members of two clusters, a lost quorum goes unnoticed.
 `;
 }
 

@@ -91,7 +91,7 @@ function credentials({ scheme, serverName }: ExportedJob): object {
 
 /** Sets the labels of our rules and dashboard: job, instance, zone. */
 function relabelings({ job, machines }: ExportedJob): readonly object[] {
-  // The operator decides which of the two exists.
+  // Only one of these labels exists, depending on the Prometheus operator's discovery role.
   const hostname = ['__meta_kubernetes_endpoint_hostname', '__meta_kubernetes_endpointslice_endpoint_hostname'];
   const name = machines === undefined ? ['__meta_kubernetes_pod_node_name'] : hostname;
   return [

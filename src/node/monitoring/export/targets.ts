@@ -17,7 +17,7 @@ export interface ExportedJob {
   readonly port: number;
   /** https uses the token of Prometheus' service account. */
   readonly scheme: 'http' | 'https';
-  /** Name on the certificate. Absent: the component signs its certificate itself. */
+  /** Name on the certificate. Absent: the certificate is self-signed. */
   readonly serverName?: string;
   readonly pods?: Readonly<Record<string, string>>;
   readonly machines?: readonly MachineSpec[];

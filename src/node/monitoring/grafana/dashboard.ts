@@ -36,7 +36,7 @@ export function grafanaDashboard(spec: ClusterSpec): object {
 /** Without panels for parts that the cluster does not have. */
 function controlPlaneSections(spec: ClusterSpec): readonly PanelSection[] {
   return [
-    { title: 'Does it survive the next failure?', panels: [...answer(spec), ...holders(spec), ...care()] },
+    { title: 'Can the cluster survive the next failure?', panels: [...answer(spec), ...holders(spec), ...care()] },
     { title: 'etcd', panels: etcd() },
     { title: 'API servers', panels: apiServers() },
     ...(loadBalancers(spec).length > 0 && spec.loadBalancer.type === 'haproxy'
@@ -53,19 +53,19 @@ function answer(spec: ClusterSpec): readonly Panel[] {
   const taking = countOf(`etcd_server_has_leader${ETCD} == 1`);
   return [
     stat(
-      'More failures it survives',
-      `Of machines with a member of etcd. Below 0 the quorum is lost: no writes. ${quorum(voters)} of ${voters} members are needed.`,
+      'Failures tolerated',
+      `How many more etcd members can fail. Below 0 the quorum is lost: no writes. ${quorum(voters)} of ${voters} members are needed.`,
       { expr: `${taking} - ${quorum(voters)}`, legend: '' },
       { steps: atLeast(1, 0) },
     ),
     stat(
-      'Members of etcd that take part',
-      `Of ${voters}. One that is cut off from its peers does not count.`,
+      'etcd members with a leader',
+      `Of ${voters}. A member that is cut off from its peers does not count.`,
       { expr: taking, legend: '' },
       { steps: atLeast(voters, quorum(voters)) },
     ),
     stat(
-      'API servers that answer',
+      'API servers up',
       `Of ${apis}.`,
       { expr: countOf(`up{${API}} == 1`), legend: '' },
       { steps: atLeast(apis, 1) },
@@ -76,12 +76,12 @@ function answer(spec: ClusterSpec): readonly Panel[] {
 function holders(spec: ClusterSpec): readonly Panel[] {
   const leads = (job: string) => byMachine(`leader_election_master_status{job="${job}",name="${job}"} == 1`);
   return [
-    stat('Leads etcd', 'Every write goes through it.', byMachine(`etcd_server_is_leader${ETCD} == 1`), named),
+    stat('etcd leader', 'Every write goes through it.', byMachine(`etcd_server_is_leader${ETCD} == 1`), named),
     stat('Leading scheduler', 'The others stand by.', leads(JOBS.scheduler), named),
     stat('Leading controller-manager', 'The others stand by.', leads(JOBS.controllerManager), named),
     ...(spec.endpoint.vip === undefined || loadBalancers(spec).length === 0
       ? []
-      : [stat('Holds the virtual IP', spec.endpoint.vip, byMachine(`${MACHINE_METRICS.virtualIpHeld} == 1`), named)]),
+      : [stat('Virtual IP holder', spec.endpoint.vip, byMachine(`${MACHINE_METRICS.virtualIpHeld} == 1`), named)]),
   ];
 }
 
@@ -89,20 +89,20 @@ function care(): readonly Panel[] {
   const seconds = { unit: 's' } as const;
   return [
     stat(
-      'First certificate to end',
-      'Machines renew below 30 days.',
+      'Next certificate expiry',
+      'Machines renew certificates 30 days before expiry.',
       { expr: `min(${MACHINE_METRICS.certificateNotAfter}) - time()`, legend: '' },
       { ...seconds, steps: atLeast(28 * DAY, 7 * DAY) },
     ),
     stat(
       'Newest backup',
-      'A restore would lose what came after it.',
+      'A restore would lose all later changes.',
       { expr: `time() - max(${MACHINE_METRICS.backupLastSuccess})`, legend: '' },
       seconds,
     ),
     stat(
-      'Last rehearsal of a restore',
-      'The last one that succeeded.',
+      'Last restore rehearsal',
+      'Time since the last successful rehearsal.',
       { expr: `time() - max(${MACHINE_METRICS.rehearsalLastSuccess})`, legend: '' },
       { ...seconds, steps: below(60 * DAY, 90 * DAY) },
     ),
@@ -116,10 +116,10 @@ function etcd(): readonly Panel[] {
   const p99 = (metric: string) => byMachine(quantile(0.99, `${metric}_bucket${ETCD}`));
   const size = (metric: string, legend: string) => ({ expr: `${metric}${ETCD}`, legend });
   return [
-    curves('Sync of the log, p99', 'Every write waits for it. Below 10 ms is good; above 100 ms an alert fires.', 's', [
+    curves('WAL fsync, p99', 'Every write waits for it. Below 10 ms is good; above 100 ms an alert fires.', 's', [
       p99('etcd_disk_wal_fsync_duration_seconds'),
     ]),
-    curves('Commit of the database, p99', 'Above 250 ms an alert fires.', 's', [
+    curves('Backend commit, p99', 'Above 250 ms an alert fires.', 's', [
       p99('etcd_disk_backend_commit_duration_seconds'),
     ]),
     curves('Round trip between members, p99', 'From a machine to each of its peers.', 's', [
@@ -128,15 +128,15 @@ function etcd(): readonly Panel[] {
         legend: '{{instance}} to {{To}}',
       },
     ]),
-    curves('Changes of the leader within an hour', 'More than three fire an alert.', 'short', [
+    curves('Leader changes per hour', 'More than three fire an alert.', 'short', [
       byMachine(`increase(etcd_server_leader_changes_seen_total${ETCD}[1h])`),
     ]),
-    curves('Database', 'Its file, what of it is in use, and the quota at which etcd takes no writes.', 'bytes', [
+    curves('Database', 'File size, bytes in use, and the quota at which etcd rejects writes.', 'bytes', [
       size('etcd_mvcc_db_total_size_in_bytes', '{{instance}}'),
       size('etcd_mvcc_db_total_size_in_use_in_bytes', '{{instance}}, in use'),
       { expr: `min(etcd_server_quota_backend_bytes${ETCD})`, legend: 'quota' },
     ]),
-    curves('Failed proposals', 'Writes that were given up.', 'short', [
+    curves('Failed proposals', 'Writes that etcd abandoned.', 'short', [
       byMachine(`increase(etcd_server_proposals_failed_total${ETCD}${RANGE})`),
     ]),
   ];
@@ -146,26 +146,26 @@ function apiServers(): readonly Panel[] {
   const rate = (selector: string) => `sum by (instance) (rate(apiserver_request_total{${API}${selector}}${RANGE}))`;
   const short = 'verb!~"WATCH|CONNECT",subresource!~"log|exec|attach|portforward|proxy"';
   return [
-    curves('Time of a request, p95', 'Without watches, logs and exec. Above a second an alert fires.', 's', [
+    curves('Request latency, p95', 'Without watches, logs and exec. Above a second an alert fires.', 's', [
       byMachine(quantile(0.95, `apiserver_request_duration_seconds_bucket{${API},${short}}`)),
     ]),
-    curves('Answers with an error of the server', 'Codes 500 to 599. Above 5 % an alert fires.', 'percentunit', [
+    curves('Server errors', 'Codes 500 to 599. Above 5 % an alert fires.', 'percentunit', [
       byMachine(`${rate(',code=~"5.."')} / ${rate('')}`),
     ]),
-    curves('Requests', 'A server that has none is out of the load balancers.', 'reqps', [byMachine(rate(''))]),
+    curves('Requests', 'Load balancers are not using a server that has no requests.', 'reqps', [byMachine(rate(''))]),
   ];
 }
 
 function balancers(): readonly Panel[] {
   const backend = `job="${JOBS.haproxy}",proxy="kube-apiserver"`;
   return [
-    curves('API servers that each load balancer takes for ready', 'It sends clients only to these.', 'short', [
+    curves('Ready API servers per load balancer', 'Only these servers get new connections.', 'short', [
       byMachine(`sum by (instance) (haproxy_server_status{${backend},state="UP"})`),
     ]),
     curves('Connections to each API server', 'Through the endpoint, all load balancers together.', 'short', [
       { expr: `sum by (server) (haproxy_server_current_sessions{${backend}})`, legend: '{{server}}' },
     ]),
-    curves('Moves of the virtual IP within an hour', 'Each one breaks the connections through it.', 'short', [
+    curves('Virtual IP moves per hour', 'Each move breaks all connections through the virtual IP.', 'short', [
       byMachine(`increase(${MACHINE_METRICS.virtualIpTaken}[1h])`),
     ]),
   ];
@@ -173,16 +173,21 @@ function balancers(): readonly Panel[] {
 
 function cilium(): readonly Panel[] {
   return [
-    curves('Connections that policies block', 'Packets a second. `quorate hubble observe` shows which ones.', 'short', [
-      {
-        expr: `sum by (direction) (rate(hubble_policy_verdicts_total{action="dropped"}${RANGE}))`,
-        legend: '{{direction}}',
-      },
-    ]),
-    curves('Dropped packets by reason', 'A second, on all nodes.', 'short', [
+    curves(
+      'Connections that policies block',
+      'Packets per second. `quorate hubble observe` shows which ones.',
+      'short',
+      [
+        {
+          expr: `sum by (direction) (rate(hubble_policy_verdicts_total{action="dropped"}${RANGE}))`,
+          legend: '{{direction}}',
+        },
+      ],
+    ),
+    curves('Dropped packets by reason', 'Per second, across all nodes.', 'short', [
       { expr: `sum by (reason) (rate(cilium_drop_count_total${RANGE}))`, legend: '{{reason}}' },
     ]),
-    curves('Nodes that a node does not reach', 'As its agent sees them. Above 0 an alert may fire.', 'short', [
+    curves('Unreachable nodes', 'As seen by the Cilium agent of each node. Above 0 an alert may fire.', 'short', [
       byMachine('max by (instance) (cilium_node_health_connectivity_status{status="unreachable"})'),
     ]),
   ];
@@ -193,8 +198,8 @@ function machines(): readonly Panel[] {
   return [
     {
       type: 'state-timeline',
-      title: 'Machines that answer',
-      description: 'Red: nothing on the machine answers.',
+      title: 'Machines up',
+      description: 'Red: no component on the machine responds.',
       unit: 'none',
       width: 16,
       height: 7,
@@ -204,7 +209,7 @@ function machines(): readonly Panel[] {
         { color: 'green', value: 1 },
       ],
     },
-    curves('Free disk', 'The fullest of / and /var/lib/etcd. Below a tenth an alert fires.', 'percentunit', [
+    curves('Free disk', 'The fuller of / and /var/lib/etcd. Below 10 % an alert fires.', 'percentunit', [
       byMachine(`min by (instance) (${disk('avail')} / ${disk('size')})`),
     ]),
   ];

@@ -42,7 +42,7 @@ function certificateRules(): readonly AlertRule[] {
       expr: `${left} < ${VERY_SOON_DAYS * DAY_SECONDS}`,
       summary,
       description:
-        'Programs that use it will stop working. A negative time means that it has expired. Start with: quorate certs renew.',
+        'Components that use the certificate will stop working. A negative time means that it has expired. Start with: quorate certs renew.',
       runbook: 'certificates-expired',
     }),
     alert('CertificateRenewalFailed', {
@@ -50,7 +50,8 @@ function certificateRules(): readonly AlertRule[] {
       for: '5m',
       expr: `${MACHINE_METRICS.renewalOk} == 0`,
       summary: '{{ $labels.instance }} could not renew its certificates',
-      description: 'It tries again every day. Start with: journalctl -u quorate-renew-certificates on the machine.',
+      description:
+        'The machine retries every day. Start with: journalctl -u quorate-renew-certificates on the machine.',
       runbook: 'certificates-expired',
     }),
   ];

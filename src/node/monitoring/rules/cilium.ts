@@ -20,7 +20,7 @@ function agentDown(): AlertRule {
     expr: `${downOf(AGENT)} ${UNLESS_MACHINE_DOWN}`,
     summary: "Cilium's agent on {{ $labels.instance }} is down, but its machine is up",
     description:
-      'Pods there keep their connections, but new ones do not start, and changes of policies and Services do not apply. Start with: quorate kubectl -- -n kube-system get pods -l k8s-app=cilium -o wide.',
+      'Pods there keep their connections, but new pods do not start, and policy and Service changes do not apply. Start with: quorate kubectl -- -n kube-system get pods -l k8s-app=cilium -o wide.',
     runbook: RUNBOOK,
   });
 }
@@ -32,7 +32,7 @@ function nodesUnreachable(): AlertRule {
     severity: 'warning',
     for: '5m',
     expr: `max(${unreachable}) > ${countOf(`up${AGENT} == 0`)}`,
-    summary: 'Pods do not reach all nodes, although Cilium runs there',
+    summary: 'Some nodes are unreachable over the pod network, although their Cilium agents are up',
     description: `Reported by: ${machinesOf(`${unreachable} > 0`)}. A firewall may block the pod network. Start with: quorate health, which names the nodes.`,
     runbook: 'node-cut-off',
   });
@@ -45,16 +45,16 @@ function policies(): readonly AlertRule[] {
       expr: 'max(increase(cilium_policy_change_total{outcome="fail"}[1h])) > 0',
       summary: 'Cilium cannot load a network policy',
       description:
-        'Its rules do not apply, so pods may be open that you think are protected. The log names the policy: quorate kubectl -- -n kube-system logs ds/cilium -c cilium-agent.',
+        'Its rules do not apply, so pods that you consider protected may be exposed. The log names the policy: quorate kubectl -- -n kube-system logs ds/cilium -c cilium-agent.',
       runbook: RUNBOOK,
     }),
     alert('CiliumPolicyNotApplied', {
       severity: 'warning',
       for: '10m',
       expr: 'sum by (instance) (increase(cilium_endpoint_regenerations_total{outcome="fail"}[5m])) > 0',
-      summary: 'Pods on {{ $labels.instance }} do not get changes of network policies',
+      summary: 'Pods on {{ $labels.instance }} do not get network policy changes',
       description:
-        "Cilium's agent cannot renew their programs in the kernel, and tries again and again. The old rules still apply. The log of the agent says why.",
+        "Cilium's agent cannot regenerate their BPF programs, and keeps retrying. The old rules still apply. The log of the agent says why.",
       runbook: RUNBOOK,
     }),
   ];
@@ -65,9 +65,9 @@ function operatorDown(): AlertRule {
     severity: 'warning',
     for: '10m',
     expr: `${countOf(`up${OPERATOR} unless ${downOf(OPERATOR)}`)} == 0 and on () max(up${AGENT}) == 1`,
-    summary: 'No operator of Cilium runs',
+    summary: 'No Cilium operator is running',
     description:
-      'Pods go on working. What they leave behind is not removed, and after days new pods may get no identity. Start with: quorate kubectl -- -n kube-system describe deployment cilium-operator.',
+      'Pods keep working. Unused identities and endpoints are not removed, and after days new pods may get no identity. Start with: quorate kubectl -- -n kube-system describe deployment cilium-operator.',
     runbook: RUNBOOK,
   });
 }

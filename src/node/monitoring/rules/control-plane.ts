@@ -29,7 +29,7 @@ function apiDown(count: number): readonly AlertRule[] {
       for: '1m',
       // Fires when two are down, or the only one. Counts those that are up: a missing target is down as well.
       expr: `${countOf(`up{${API}} == 1`)} < ${Math.max(1, count - 1)}`,
-      summary: `Only {{ $value }} of ${count} API servers answer`,
+      summary: `Only {{ $value }} of ${count} API servers are up`,
       description: `Down: ${down}. Without an API server, kubectl fails and nothing in the cluster can change. Start with: quorate status.`,
       runbook: 'api-server-trouble',
     }),
@@ -76,7 +76,7 @@ function noLeader(name: string, job: string, effect: string): AlertRule {
     for: '30s',
     // A killed instance has no series, and a standby reports 0.
     expr: `(max(leader_election_master_status{job="${job}",name="${job}"}) or vector(0)) == 0`,
-    summary: `No ${job} has led for 30 seconds`,
+    summary: `No ${job} has been the leader for 30 seconds`,
     description: `${effect}. Normally a standby takes over within 20 seconds. Start with: quorate status, which shows the leaders.`,
     runbook: 'no-leader-elected',
   });

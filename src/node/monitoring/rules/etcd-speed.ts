@@ -55,7 +55,7 @@ function requestRules(): readonly AlertRule[] {
       expr: `${quantileByMachine(0.99, `etcd_server_apply_duration_seconds_bucket${ETCD}`)} > 0.15`,
       summary: 'etcd on {{ $labels.instance }} takes {{ $value | humanizeDuration }} to apply a request (p99)',
       description:
-        'The machine lacks CPU time, or a client reads very much at once. Check for clients that list all objects.',
+        'The machine lacks CPU time, or a client reads a lot of data at once. Check for clients that list all objects.',
       runbook: RUNBOOK,
     }),
   ];

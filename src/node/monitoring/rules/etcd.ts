@@ -27,7 +27,7 @@ function quorumRules(voters: number): readonly AlertRule[] {
       severity: 'critical',
       for: '1m',
       expr: `${countOf(`up${ETCD} == 1`)} < ${needed}`,
-      summary: `etcd has lost its quorum: {{ $value }} of ${voters} members answer, ${needed} are needed`,
+      summary: `etcd has lost its quorum: {{ $value }} of ${voters} members are up, ${needed} are needed`,
       description: `The cluster accepts no changes. Running pods continue. Down: ${missing}. Start with: quorate recover, which shows how to fix it.`,
       runbook: 'quorum-lost-machines-down',
     }),
@@ -64,7 +64,7 @@ function memberRules(voters: number): readonly AlertRule[] {
       expr: `${downOf(ETCD)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'The etcd member on {{ $labels.instance }} is down, but its machine is up',
       description:
-        'It does not start, or keeps crashing. Start with: quorate machine logs {{ $labels.instance }} --component etcd.',
+        'The member does not start, or keeps crashing. Start with: quorate machine logs {{ $labels.instance }} --component etcd.',
       runbook: 'etcd-member-lost',
     }),
     ...(voters < 2 ? [] : [memberCutOff()]),
@@ -88,7 +88,7 @@ function memberCutOff(): AlertRule {
     for: '2m',
     expr: `${HAS_LEADER} == 0 and on () max(${HAS_LEADER}) == 1`,
     summary: 'The etcd member on {{ $labels.instance }} is cut off from the leader',
-    description: 'It cannot reach its peers. Check TCP port 2380 between the machines, in both directions.',
+    description: 'The member cannot reach its peers. Check TCP port 2380 between the machines, in both directions.',
     runbook: 'etcd-no-leader',
   });
 }
@@ -123,8 +123,7 @@ function spaceRules(): readonly AlertRule[] {
       for: '10m',
       expr: `predict_linear(${SIZE}[4h], 4 * 3600) > ${QUOTA} and ${SIZE} / ${QUOTA} <= ${FULL}`,
       summary: 'The etcd database on {{ $labels.instance }} will reach its quota within four hours',
-      description:
-        'A program creates objects without end, such as events. Check which kind of object is the most frequent.',
+      description: 'A client keeps creating objects, such as Events. Check which kind of object is the most frequent.',
       runbook: 'etcd-nospace',
     }),
   ];

@@ -34,7 +34,7 @@ function haproxyRules(): readonly AlertRule[] {
       expr: `count by (instance) (label_replace(${down}, "instance", "$1", "server", "(.+)")) and on (instance) up{job="${JOBS.apiServer}"} == 1`,
       summary: 'Load balancers do not use the API server on {{ $labels.instance }}, although it is up',
       description:
-        'It is not ready, has a wrong certificate, or {{ $value }} load balancers cannot reach it. Start with: quorate status.',
+        'The API server is not ready, has a wrong certificate, or {{ $value }} load balancers cannot reach it. Start with: quorate status.',
       runbook: RUNBOOK,
     }),
   ];
@@ -66,7 +66,7 @@ function virtualIpRules(vip: string): readonly AlertRule[] {
       expr: `sum(increase(${MACHINE_METRICS.virtualIpTaken}[15m])) >= 4`,
       summary: `The virtual IP ${vip} has moved {{ $value | printf "%.0f" }} times within 15 minutes`,
       description:
-        'Each move breaks all connections through the address. Check for packet loss, and for a load balancer that fails its checks at times.',
+        'Each move breaks all connections through the address. Check for packet loss, and for a load balancer that fails its checks intermittently.',
       runbook: RUNBOOK,
     }),
   ];

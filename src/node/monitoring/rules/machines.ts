@@ -39,7 +39,7 @@ function down(): readonly AlertRule[] {
       expr: `${MACHINE_UP} == 0 and ${IS_CONTROL_PLANE}`,
       summary: 'Control plane {{ $labels.instance }} is down',
       description:
-        'No program on this machine has answered for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate recover.',
+        'No component on this machine has responded for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate recover.',
       runbook: 'control-plane-lost',
     }),
     alert('MachineDown', {
@@ -48,7 +48,7 @@ function down(): readonly AlertRule[] {
       expr: `${MACHINE_UP} == 0 unless ${IS_CONTROL_PLANE}`,
       summary: 'Machine {{ $labels.instance }} is down',
       description:
-        'No program on this machine has answered for five minutes. Pods of a worker start on other nodes. Start with: quorate status.',
+        'No component on this machine has responded for five minutes. Pods of a worker start on other nodes. Start with: quorate status.',
       runbook: 'machine-down',
     }),
   ];
@@ -78,7 +78,7 @@ function worn(): readonly AlertRule[] {
       expr: `abs(${ahead} - on () group_left () quantile(0.5, ${ahead})) > ${MAX_SKEW_SECONDS}`,
       summary: 'The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off',
       description:
-        'New certificates and tokens may be refused there. Start with: timedatectl on the machine. Its time service does not run, or reaches no server.',
+        'New certificates and tokens may be refused there. Start with: timedatectl on the machine. Its time service is not running, or cannot reach an NTP server.',
       runbook: 'clock-skew',
     }),
   ];

@@ -16,7 +16,7 @@ export function selfRules(): readonly AlertRule[] {
       expr: `${downOf(`{job!~"${others}"}`)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'Prometheus cannot read metrics from {{ $labels.job }} on {{ $labels.instance }}',
       description:
-        'The program does not run, or Prometheus cannot reach it. Alerts that need its metrics cannot fire. The first command of the runbook shows the reason.',
+        'The component is not running, or Prometheus cannot reach it. Alerts that need its metrics cannot fire. The first command of the runbook shows the reason.',
       runbook: RUNBOOK,
     }),
     alert('AlertsNotSent', {

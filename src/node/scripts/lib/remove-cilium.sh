@@ -25,7 +25,7 @@ remove_cilium() {
   if command -v ipset >/dev/null; then
     for set in $(ipset list -n | grep '^cilium_'); do ipset destroy "$set"; done
   fi
-  # Rules for its proxy, before which it puts the one for the machine's own addresses.
+  # Cilium moves the `lookup local` rule to priority 100 to make room for its proxy rules. Move it back.
   if ip rule show priority 100 | grep -q 'lookup local'; then
     ip rule add priority 0 lookup local 2>/dev/null
     ip rule delete priority 100

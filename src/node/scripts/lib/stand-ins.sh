@@ -1,6 +1,6 @@
 . lib/delete.sh
 
-# end_stand_ins: stops what stands in for lost members of etcd (ADR 0013), and no longer redirects packets to it.
+# end_stand_ins: stops the stand-ins for lost etcd members (ADR 0013), and removes the packet redirects.
 end_stand_ins() {
   for unit in $(systemctl list-units --plain --no-legend --all 'quorate-stand-in-*' | awk '{ print $1 }'); do
     systemctl stop "$unit"
