@@ -105,7 +105,7 @@ export async function lookUp(key: FileKey, recipes: readonly string[] = []): Pro
   return await compareContent(path, record, info.mtimeMs);
 }
 
-/** Its owner could change a file and keep its size and time. The owner of the directory is trusted anyway. */
+/** Another user could change a file and keep its size and mtime. The directory's owner is trusted anyway. */
 async function isForeign(path: string, uid: number): Promise<boolean> {
   return uid !== 0 && uid !== process.geteuid?.() && uid !== (await stat(dirname(path))).uid;
 }
@@ -115,11 +115,11 @@ async function takeOver(key: FileKey, record: FileRecord, uid: number): Promise<
   const path = cachePath(key);
   const unchecked = { ...record, mtimeMs: 0 };
   try {
-    // First, so that the content is compared even after a crash.
+    // Done first, so that the content is compared even after a crash.
     await writeRecord(path, unchecked);
     await makeOwn(key, path);
   } catch {
-    return { state: 'corrupt', path, reason: `it belongs to the user ${uid}` };
+    return { state: 'corrupt', path, reason: `it is owned by user ${uid}` };
   }
   return await compareContent(path, unchecked, (await stat(path)).mtimeMs);
 }
@@ -241,7 +241,7 @@ async function freeBytesOf(directory: string): Promise<number> {
 }
 
 function isDiskFull(error: unknown): boolean {
-  // The second is apt's.
+  // The second phrase is apt's.
   if (hasCode(error, 'COMMAND_FAILED')) return /no space left on device|enough free space/i.test(error.message);
   return ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
 }

@@ -45,7 +45,7 @@ export interface ClusterNeeds {
   readonly kubernetesVersion: string;
   readonly monitoring?: { readonly enabled: boolean };
   readonly fips?: boolean;
-  /** Default: flannel. */
+  /** The pod network. Default: flannel. */
   readonly networking?: {
     readonly cni: string;
     readonly former?: string;
@@ -129,7 +129,7 @@ export function allArtifacts(kubernetesVersion: string): readonly Artifact[] {
   ];
 }
 
-/** Programs that rehearse a restore on the operator's host. Machines have the API server only as an image. */
+/** Binaries that rehearse a restore on the operator's host. Machines have the API server only as an image. */
 export function rehearsalPrograms(kubernetesVersion: string): readonly BinaryArtifact[] {
   const versions = componentVersions(kubernetesVersion);
   return [
@@ -138,7 +138,7 @@ export function rehearsalPrograms(kubernetesVersion: string): readonly BinaryArt
   ];
 }
 
-/** Adds the binaries that open and rehearse backups. */
+/** Adds the binaries that decrypt and rehearse backups. */
 export function withRehearsal(artifacts: readonly Artifact[], kubernetesVersion: string): readonly Artifact[] {
   const isNew = ({ name }: Artifact) => !artifacts.some((known) => known.kind === 'binary' && known.name === name);
   const isFips = artifacts.some(({ fips }) => fips !== undefined);

@@ -1,4 +1,4 @@
-// The version of every part of a Kubernetes release.
+// The version of every component of a Kubernetes release.
 import { QuorateError } from '../core/errors.ts';
 import { KUBERNETES_VERSIONS, testedRelease, whyUnsupported } from '../spec/releases.ts';
 import { isOlder } from '../spec/versions.ts';
@@ -27,18 +27,18 @@ type Parts = Omit<ComponentVersions, 'kubernetes'>;
 interface Release {
   /** h1: hash of the module k8s.io/kubernetes, as in the Go checksum database. */
   readonly moduleSum: string;
-  /** Parts that differ from COMPONENTS. */
+  /** Components that differ from COMPONENTS. */
   readonly parts?: Partial<Parts>;
 }
 
-/** Older releases keep older parts, so that an upgrade of Kubernetes upgrades these too. */
+/** Older releases keep older components, so that a Kubernetes upgrade also upgrades the components. */
 const IN_1_36 = { etcd: 'v3.6.16', coredns: 'v1.14.2' } as const;
 const EARLIER = { ...IN_1_36, etcd: 'v3.6.14', containerd: 'v2.4.1' } as const;
 const BEFORE_1_36 = { ...EARLIER, coredns: 'v1.13.1' } as const;
 
 /**
  * Never change a line, and add only the newest patch release of a minor version: a release that is not listed has the
- * parts of the one before it, and clusters that run it must keep them.
+ * components of the previous listed release, and clusters that run it must keep them.
  */
 const RELEASES: Readonly<Record<(typeof KUBERNETES_VERSIONS)[number], Release>> = {
   'v1.37.3': { moduleSum: 'h1:pdZOIMZqh0tZRW6V/fkDfxMQqRdYKWM/IN5E26rfIk8=' },
@@ -74,8 +74,8 @@ export function supportedKubernetesVersions(): readonly string[] {
 }
 
 /**
- * The parts of a release that is not listed are those of the listed one before it, or newer where its own kubeadm
- * names newer ones. Until releases/learn.ts has asked kubeadm, they are the former. Throws SPEC_UNSUPPORTED.
+ * An unlisted release has the components of the previous listed release, or newer versions if its own kubeadm names
+ * them. The listed versions apply until releases/learn.ts has asked kubeadm. Throws SPEC_UNSUPPORTED.
  */
 export function componentVersions(kubernetesVersion: string): ComponentVersions {
   const listed = releaseOf(kubernetesVersion);
@@ -85,7 +85,7 @@ export function componentVersions(kubernetesVersion: string): ComponentVersions 
   return { kubernetes: kubernetesVersion, ...before, ...newerParts(before, learnedParts(kubernetesVersion)) };
 }
 
-/** True when the parts of a release are certain. */
+/** True if the component versions of a release are known for certain. */
 export function isKnownRelease(kubernetesVersion: string): boolean {
   return releaseOf(kubernetesVersion) !== undefined || learnedParts(kubernetesVersion) !== undefined;
 }
@@ -115,7 +115,7 @@ function releaseBefore(version: string): string {
   return listed.find((known) => isOlder(known, version)) ?? listed.at(-1) ?? '';
 }
 
-/** A patch release never takes a part back to an older version. */
+/** A patch release never downgrades a component. */
 function newerParts(before: Parts, learned: KubeadmParts | undefined): Partial<Parts> {
   const parts = Object.entries(learned ?? {}) as [keyof KubeadmParts, string][];
   return Object.fromEntries(parts.filter(([name, version]) => isOlder(before[name], version)));

@@ -15,9 +15,9 @@ const MIN_BYTES = 8 * 1024 * 1024;
 /** Higher levels take much longer, and save little. */
 const LEVEL = 1;
 
-/** Copies that are being made: machines want the same ones at the same time. */
+/** Copies in progress: several machines request the same archive at the same time. */
 const pending = new Map<string, Promise<string | undefined>>();
-/** The copy that was started last. Copies queue here, so that one does not fail on the lock of another. */
+/** The most recently started copy. Copies queue here, so that none fails on the lock of another. */
 let last: Promise<unknown> = Promise.resolve();
 
 /**

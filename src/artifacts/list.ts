@@ -1,4 +1,4 @@
-// What the cache contains: a quick look for plans, a full check for `artifacts verify`.
+// Lists the cache: a quick check for plans, and a full check for `artifacts verify`.
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -22,7 +22,7 @@ export interface ListedArtifact {
   readonly signedBy?: string;
 }
 
-/** Looks at sizes and modification times. Reads no content, takes no lock. */
+/** Checks sizes and modification times. Reads no content, takes no lock. */
 export async function listArtifacts(artifacts: readonly Artifact[]): Promise<readonly ListedArtifact[]> {
   return await Promise.all(
     artifacts.map(async (artifact) => {
@@ -50,9 +50,13 @@ export async function verifyArtifacts(
   });
   const corrupt = states.flatMap((state) => (state.state === 'corrupt' ? [`${state.path}: ${state.reason}`] : []));
   if (corrupt.length > 0) {
-    throw new QuorateError('ARTIFACT_CORRUPT', `changed since they were stored:\n  ${corrupt.join('\n  ')}`, {
-      data: { corrupt },
-    });
+    throw new QuorateError(
+      'ARTIFACT_CORRUPT',
+      `these files changed after they were cached:\n  ${corrupt.join('\n  ')}`,
+      {
+        data: { corrupt },
+      },
+    );
   }
   const missing = artifacts.filter((_artifact, index) => states[index]?.state === 'missing').map(({ name }) => name);
   if (missing.length > 0) {

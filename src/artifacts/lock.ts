@@ -36,7 +36,7 @@ export function readLock(path: string): Lock {
   }
 }
 
-/** Ends the pull: either the server or the lock file is not what it should be. */
+/** Ends the pull: either the server or the lock file is wrong. */
 export function differsFromLock(subject: string, actual: string, locked: string): QuorateError {
   return new QuorateError('ARTIFACT_CORRUPT', `${subject} has the digest ${actual}, the lock file pins ${locked}`, {
     hint: 'check your proxy or mirror; if upstream has replaced the release, update quorate',

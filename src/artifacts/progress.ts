@@ -12,7 +12,7 @@ const MIN_FRACTION = 0.02;
 
 /**
  * Emits artifact.progress while `work` runs: at once, twice a second with the latest state, and at the end. So the
- * elapsed time keeps moving while a linker is silent.
+ * elapsed time keeps moving while a linker prints nothing.
  */
 export async function withProgress<T>(
   ctx: Context,

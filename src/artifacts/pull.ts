@@ -94,10 +94,10 @@ async function fill(
   const images = options.images ?? fromRegistries;
   if (options.sources === undefined) void knock(ctx, network, upstreamUrls(uncached, registries));
   const unpulled = await withoutPulled(ctx, uncached, images, options.neverBuilds);
-  // What was packed before and is still the best there is.
+  // Previously packed images that no registry could replace.
   const missing = options.replacesPacked ? await withoutCached(ctx, unpulled, undefined) : unpulled;
   await checkHostTools(missing);
-  // Before the builds, which can take half an hour: a package mirror may not answer.
+  // Before the builds, which can take half an hour: a package mirror may be unreachable.
   const packers = new Map<Artifact, Packer>();
   for (const artifact of missing)
     if (artifact.kind === 'image') packers.set(artifact, await preparePacker(ctx, artifact, network));
@@ -155,7 +155,7 @@ async function withoutCached(
   }
   if (bundle !== undefined && missing.length > 0) {
     const names = missing.map(({ name, version }) => `${name} ${version}`).join(', ');
-    ctx.emit('note', { text: `the bundle ${bundle.dir} lacks ${names}; looking elsewhere` });
+    ctx.emit('note', { text: `the bundle ${bundle.dir} lacks ${names}; trying other sources` });
   }
   return missing;
 }
@@ -204,7 +204,7 @@ function binariesFor(artifact: Artifact): readonly BinaryRecipe[] {
 }
 
 /**
- * Asks the sources in order; each gets what those before it did not have. The caller holds the lock of the cache.
+ * Asks the sources in order; each is asked for what earlier sources lacked. The caller holds the lock of the cache.
  * Throws ARTIFACT_UNAVAILABLE with the reasons of every source.
  */
 export async function obtainBinaries(
@@ -229,10 +229,10 @@ export async function obtainBinaries(
 }
 
 function warnOfCorrupt(ctx: Context, { name, version }: { name: string; version: string }, reason: string): void {
-  ctx.emit('warning', { text: `${name} ${version} changed in the cache (${reason}); getting it again` });
+  ctx.emit('warning', { text: `${name} ${version} changed in the cache (${reason}); fetching it again` });
 }
 
-/** One error for all binaries; those with the same reasons share a line. */
+/** One error for all binaries. Binaries that failed for the same reasons share a line. */
 function unavailable(missing: readonly BinaryRecipe[], attempts: ReadonlyMap<BinaryRecipe, string[]>): QuorateError {
   const reasonsOf = (recipe: BinaryRecipe) => (attempts.get(recipe) ?? []).map((line) => `\n    ${line}`).join('');
   const groups = groupBy(missing, (recipe) => `${recipe.project.id}${reasonsOf(recipe)}`);
@@ -240,7 +240,7 @@ function unavailable(missing: readonly BinaryRecipe[], attempts: ReadonlyMap<Bin
     const [first] = group;
     return first ? `  ${group.map(({ name }) => name).join(', ')} ${first.version}${reasonsOf(first)}` : '';
   });
-  return new QuorateError('ARTIFACT_UNAVAILABLE', `no source has:\n${lines.join('\n')}`, {
+  return new QuorateError('ARTIFACT_UNAVAILABLE', `no source provides:\n${lines.join('\n')}`, {
     hint: nextStep([...attempts.values()].flat().join('\n')),
     data: { missing: missing.map(({ name, version }) => ({ name, version })) },
   });
@@ -287,7 +287,7 @@ export function upstreamUrls(artifacts: readonly Artifact[], registries?: Regist
   return [...new Map(urls.map((url) => [new URL(url).host, url])).values()];
 }
 
-/** Tries all hosts at once, so that the network knows the unreachable ones: one by one they would cost 5 s each. */
+/** Probes all hosts in parallel to find the unreachable hosts: one by one, each would cost 5 s. */
 async function knock(ctx: Context, network: ReleaseNetwork, urls: readonly string[]): Promise<void> {
   const requests = urls.map(async (url) => (await network.open(ctx, url)).destroy());
   await Promise.allSettled(requests);

@@ -223,7 +223,7 @@ export function unknownArtifact({ name, version }: Artifact): QuorateError {
 }
 
 /**
- * The binary of the first release that has the artifact: each Kubernetes version has fixed versions of its parts. The
+ * The binary of the first release that has the artifact: each Kubernetes version has fixed versions of components. The
  * first one is the default, so that a new cluster needs the source code of one release only.
  */
 function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {

@@ -22,7 +22,7 @@ export interface StockOptions extends Pick<PullOptions, 'bundle'> {
   readonly mayBuild: boolean;
 }
 
-/** Warns of what cannot be had: the cluster runs without it. Throws only ABORTED. */
+/** Warns about artifacts that are unavailable: the cluster runs without them. Throws only ABORTED. */
 export async function stockCache(
   ctx: Context,
   spec: ClusterSpec,

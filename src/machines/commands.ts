@@ -6,10 +6,10 @@ import { scaled, TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 /** /usr/local comes first, where quorate installs programs. */
 const MACHINE_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Starts a command without any variable of the operator or the login. `terminal` is the value of TERM. */
+/** Starts a command without any environment variable of the operator or the login shell. `terminal` is TERM. */
 export function cleanEnvironment({ env, cwd }: Pick<ExecOptions, 'env' | 'cwd'>, terminal?: string): readonly string[] {
   const base = { PATH: MACHINE_PATH, HOME: '/root', USER: 'root', LANG: 'C.UTF-8' };
-  // The shell calculates with whole numbers.
+  // Shell arithmetic supports only integers.
   const factor = scaled(1) === 1 ? {} : { [TIME_FACTOR_VARIABLE]: scaled(1) };
   const environment = { ...base, ...factor, ...(terminal === undefined ? {} : { TERM: terminal }), ...env };
   return [

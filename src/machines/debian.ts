@@ -7,7 +7,7 @@ import { LOCAL_SYSTEMS, type LocalSystem } from '../spec/types.ts';
 
 const CODENAMES: Readonly<Record<LocalSystem, string>> = { 'debian-12': 'bookworm', 'debian-13': 'trixie' };
 
-/** Systems of hosts over SSH, by ID and VERSION_ID of os-release(5). */
+/** Operating systems supported on SSH hosts, by ID and VERSION_ID of os-release(5). */
 const HOST_CODENAMES: Readonly<Record<string, string>> = {
   ...CODENAMES,
   'ubuntu-22.04': 'jammy',
@@ -58,7 +58,7 @@ export async function releaseOf(os: LocalSystem | undefined): Promise<string> {
 
 /**
  * Writes this host's package sources for a release to a directory, and returns their paths. Without sources for that
- * release, uses the mirrors of this host's own. Throws HOST_UNFIT if there are none.
+ * release, uses the mirrors of this host's release. Throws HOST_UNFIT if there are none.
  */
 export async function writeSources(codename: string, directory: string): Promise<string[]> {
   const files = await readSources();

@@ -38,7 +38,7 @@ export async function fetchPackages(
 
 /**
  * Like fetchPackages, from the packages of a bundle. Undefined if it has none for the machine's system. Throws
- * HOST_PACKAGES_MISSING if they do not suffice, ARTIFACT_CORRUPT if one is damaged.
+ * HOST_PACKAGES_MISSING if packages are missing, ARTIFACT_CORRUPT if a package is corrupt.
  */
 export async function packagesFromBundle(
   ctx: Context,

@@ -15,11 +15,11 @@ export interface Fleet {
   machine(name: string): Machine;
   /** Only for machines that quorate creates. */
   readonly provider?: MachineProvider;
-  /** Leaving ones come last. */
+  /** Machines that are being removed come last. */
   readonly controlPlanes: readonly Machine[];
 }
 
-/** The specification including leaving machines, which the others must accept until they are gone. */
+/** The specification plus the machines being removed, which the other machines must accept until they are gone. */
 export function withLeaving(spec: ClusterSpec, leaving: readonly MachineSpec[]): ClusterSpec {
   return leaving.length === 0 ? spec : { ...spec, machines: [...spec.machines, ...leaving] };
 }

@@ -40,7 +40,7 @@ interface CachedFile {
   readonly source: Origin;
 }
 
-/** Throws as Machine.exec. */
+/** Throws the errors of Machine.exec. */
 export async function readInventory(
   ctx: Context,
   machine: Machine,
@@ -70,7 +70,7 @@ async function readCached(output: string, needs: ClusterNeeds): Promise<Cached> 
   return new Map((await Promise.all([...programs, ...images])).flat());
 }
 
-/** `output`: of INVENTORY_SCRIPT. */
+/** `output`: the output of INVENTORY_SCRIPT. */
 export function judgeInventory(output: string, cached: Cached): readonly InstalledComponent[] {
   const sourceOf = (key: string, digest?: string) =>
     cached.get(key)?.digest === digest ? cached.get(key)?.source : undefined;
@@ -92,7 +92,7 @@ export function judgeInventory(output: string, cached: Cached): readonly Install
     };
   });
   const images = rowsOf(output, 'image')
-    // containerd has further names for the same images.
+    // containerd lists additional names for the same images.
     .filter(([reference = '', , digest = '']) => digest.startsWith('sha256:') && !/^sha256:|@/.test(reference))
     .map(([reference = '', , digest = '']): InstalledComponent => {
       const wanted = cached.get(reference)?.digest;
@@ -108,7 +108,7 @@ export function judgeInventory(output: string, cached: Cached): readonly Install
         state,
       };
     });
-  // Configuration files are there to be changed.
+  // Configuration files are expected to change.
   const changed = new Set(rowsOf(output, 'changed').flatMap(([name = '', , mark]) => (mark === 'c' ? [] : name)));
   const packages = rowsOf(output, 'package')
     .filter(([status]) => status === 'ii')

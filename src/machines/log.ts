@@ -8,7 +8,7 @@ import type { MachineSpec } from '../spec/types.ts';
 
 /** Static pods of control planes. On a machine of its own, etcd is a service. */
 export const STATIC_PODS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] as const;
-/** Containers of the pod network, on any node. Without it, `kubectl logs` may not reach them. */
+/** Containers of the pod network, on any node. If the pod network is down, `kubectl logs` may not reach them. */
 const NETWORK_PODS = ['kube-flannel', 'cilium-agent', 'cilium-operator'] as const;
 /** Components that have a log. */
 export const COMPONENTS = [
@@ -32,12 +32,12 @@ export interface LogOptions {
 
 const POD_LOG_SCRIPT = renderScript(podLog);
 
-/** Without what containerd adds: time, stream, and whether the line is complete. */
+/** Strips containerd's prefix: time, stream, and whether the line is complete. */
 export function withoutPrefix(line: string): string {
   return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '');
 }
 
-/** What prints the log; `root` is the machine's disk where it runs. */
+/** The command that prints the log. `root` is the path of the machine's disk where the command runs. */
 export function logArguments(
   machine: Pick<MachineSpec, 'role'>,
   { component, lines, follow }: LogOptions,

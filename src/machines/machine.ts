@@ -8,12 +8,12 @@ import type { LogOptions } from './log.ts';
 
 export type { FileContent };
 
-/** Runs commands as root. Every method throws MACHINE_UNREACHABLE if the machine does not answer. */
+/** Runs commands as root. Every method throws MACHINE_UNREACHABLE if the machine is unreachable. */
 export interface Machine {
   readonly name: string;
   /** The IPv4 address that other machines use. */
   readonly address: string;
-  /** Files reach it through a network, compressed ones sooner. */
+  /** True if files reach the machine over a network, so that compression speeds up uploads. */
   readonly isDistant?: boolean;
   /** Runs argv without a shell. Throws COMMAND_FAILED on a non-zero exit code unless `allowFailure`. */
   exec(ctx: Context, argv: readonly string[], options?: ExecOptions): Promise<ExecResult>;
@@ -43,7 +43,7 @@ export interface MachineStatus {
   readonly detail?: string;
 }
 
-/** Creates and powers machines. Drivers for machines that others own have none. All methods are idempotent. */
+/** Creates, starts and stops machines. Absent for drivers of user-owned machines. All methods are idempotent. */
 export interface MachineProvider {
   /** Prepares this host: operating system image, network, kernel settings. Repairs what a crash left half-done. */
   prepareHost(ctx: Context, spec: ClusterSpec): Promise<void>;
@@ -55,7 +55,7 @@ export interface MachineProvider {
   start(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;
   /** Shuts down, and kills after `timeoutMs` (default 30 000). */
   stop(ctx: Context, spec: ClusterSpec, machine: MachineSpec, timeoutMs?: number): Promise<void>;
-  /** As a power cut: the network goes silent first, so that no peer receives a RST. */
+  /** Simulates a power cut: the link goes down first, so that no peer receives a RST. */
   kill(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;
   /** Kills the machine and removes its disk. */
   destroy(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;

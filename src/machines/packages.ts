@@ -44,7 +44,7 @@ const VIRTUAL_IP_PACKAGES: readonly string[] = ['keepalived'];
 const SEALING_PACKAGES: readonly string[] = ['age'];
 const BUCKET_PACKAGES: readonly string[] = ['rclone'];
 
-/** Every package that a machine may need. Facts say which of them are installed. */
+/** Every package that a machine may need. The machine's facts list which are installed. */
 export const HOST_PACKAGES: readonly string[] = [
   ...NODE_PACKAGES,
   ...Object.values(BALANCER_PACKAGES).flat(),
@@ -84,7 +84,7 @@ const PUSH_DIRECTORY = '/var/cache/quorate/packages';
 export const INSTALL_SCRIPT = renderScript(installScript, { LOCK_DEADLINE_SECONDS: LOCK_DEADLINE_S });
 
 /**
- * `proxies`: for apt, as environment variables. `bundle`: asked first. Throws HOST_PACKAGES_MISSING if neither the
+ * `proxies`: for apt, as environment variables. `bundle`: tried first. Throws HOST_PACKAGES_MISSING if neither the
  * machine nor this host can download the packages, and COMMAND_FAILED with apt's message if they do not install.
  */
 export async function installPackages(
@@ -109,7 +109,7 @@ export async function installPackages(
   await push(ctx, machine, packages, files);
 }
 
-/** False if the bundle lacks some of them; then others are asked. */
+/** False if the bundle lacks some of the packages; other sources are tried then. */
 async function installFromBundle(
   ctx: Context,
   machine: Machine,
@@ -126,11 +126,11 @@ async function installFromBundle(
     }
     const { id, versionId } = facts.os;
     ctx.emit('note', {
-      text: `the bundle ${opened.dir} has no packages for ${id}-${versionId}; ${machine.name} asks its own sources`,
+      text: `the bundle ${opened.dir} has no packages for ${id}-${versionId}; ${machine.name} uses its own package sources`,
     });
   } catch (error) {
     if (!hasCode(error, 'HOST_PACKAGES_MISSING')) throw error;
-    ctx.emit('warning', { text: `the bundle's packages do not suffice for ${machine.name}: ${error.message}` });
+    ctx.emit('warning', { text: `the bundle's packages are not sufficient for ${machine.name}: ${error.message}` });
   }
   return false;
 }

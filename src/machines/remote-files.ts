@@ -1,4 +1,4 @@
-// Everything that a machine does, on top of running commands there. All drivers share it.
+// File and stream operations of a machine, built on running commands there. All drivers share this code.
 import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { Duplex } from 'node:stream';
@@ -20,7 +20,7 @@ export type Exec = (ctx: Context, argv: readonly string[], options?: ExecOptions
 const PREFIX = '.quorate-';
 /** Exit code of READ_SCRIPT. */
 const NO_SUCH_FILE = 44;
-/** For a large file over a slow line. */
+/** Allows for a large file over a slow link. */
 export const UPLOAD_DEADLINE_MS = 30 * 60_000;
 
 const WRITE_SCRIPT = renderScript(writeFiles, { TEMPORARY_PREFIX: PREFIX });

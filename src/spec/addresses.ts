@@ -1,5 +1,5 @@
-// Assigns addresses to machines. Each depends only on the machines before it, so a new one at the end changes no
-// other.
+// Assigns machine addresses. An address depends only on earlier machines, so appending a machine changes no other
+// address.
 import { type Cidr, cidrOf, formatIPv4, nthAddress, parseIPv4 } from './cidr.ts';
 import { FIRST_OFFSET, GATEWAY_OFFSET, LOCAL_PREFIX_LENGTH } from './defaults.ts';
 import type { DriverKind, Role } from './types.ts';
@@ -8,7 +8,7 @@ import type { DriverKind, Role } from './types.ts';
 export interface Addressee {
   readonly role: Role | undefined;
   readonly driver: DriverKind | undefined;
-  /** As written; null for something else than an address. */
+  /** As written in the file; null if the value is not an address. */
   readonly address?: string | null;
   /** ssh.host, the default address for ssh. */
   readonly sshHost: string | undefined;
@@ -25,7 +25,7 @@ export function gatewayOf(network: Cidr): string {
   return formatIPv4(network.first + GATEWAY_OFFSET);
 }
 
-/** Machines without an address get the first free one of their role's range. Undefined if there is none. */
+/** A machine without an address gets the first free address in its role's range; undefined if the range is full. */
 export function assignAddresses(
   machines: readonly Addressee[],
   network: Cidr | undefined,

@@ -1,15 +1,15 @@
-// The two ways to seal backups (ADR 0012), and which one a cluster uses.
+// The two ciphers that encrypt backups (ADR 0012), and which cipher a cluster uses.
 
 export type CipherName = 'age' | 'cms';
 
 export interface CipherFormat {
-  /** Opens archives. Its Debian package has the same name. */
+  /** The program that decrypts backups. Its Debian package has the same name. */
   readonly program: string;
-  /** Ends the name of an archive. */
+  /** File name suffix of a backup. */
   readonly suffix: string;
-  /** Begins every public key. */
+  /** Prefix of every public key. */
   readonly recipientPrefix: string;
-  /** What messages call such a key. */
+  /** Name of such a key in messages. */
   readonly recipientTitle: string;
 }
 
@@ -23,10 +23,10 @@ export const CIPHER_FORMATS: Readonly<Record<CipherName, CipherFormat>> = {
   },
 };
 
-/** A cluster lists, opens and removes archives of every kind. */
+/** A cluster lists, decrypts and deletes backups of every cipher. */
 export const ARCHIVE_SUFFIXES: readonly string[] = Object.values(CIPHER_FORMATS).map(({ suffix }) => suffix);
 
-/** For new backups. FIPS 140-3 does not approve the algorithms of age. */
+/** The cipher for new backups. FIPS 140-3 does not approve the algorithms of age. */
 export function cipherNameOf({ fips }: { readonly fips?: boolean | null | undefined }): CipherName {
   return fips ? 'cms' : 'age';
 }

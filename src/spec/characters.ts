@@ -1,4 +1,4 @@
-// Reports characters in cluster.yaml that are not what they look like, instead of the errors that they cause.
+// Reports invisible and lookalike characters in cluster.yaml, instead of the errors that they cause.
 import { asMeant, hiddenCharacter, wrongCharacters } from '../core/yaml-characters.ts';
 import { type Finding, type Problem, type SpecPath, warning } from './problem.ts';
 import { show } from './shape.ts';
@@ -7,7 +7,7 @@ import { show } from './shape.ts';
 export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<Finding> {
   if (typeof value === 'string') {
     const hidden = hiddenCharacter(value);
-    if (hidden) yield warning(path, `${show(value)} has ${hidden.what}`, `${hidden.fix}, unless it is meant`);
+    if (hidden) yield warning(path, `${show(value)} has ${hidden.what}`, `${hidden.fix}, unless it is intended`);
   } else if (typeof value === 'object' && value !== null) {
     for (const [key, child] of Object.entries(value)) {
       yield* checkCharacters(child, [...path, Array.isArray(value) ? Number(key) : key]);
@@ -32,7 +32,7 @@ export function blameCharacters(
   const problemsAsMeant = check(asMeant(text));
   const isBetter = problemsAsMeant.filter(isError).length < errors.length;
   const blamed = isBetter ? wrong : wrong.filter(({ isUnreadable }) => isUnreadable);
-  // Saving the file as UTF-8 corrects all unreadable ones.
+  // Saving the file as UTF-8 fixes all undecodable characters at once.
   const shown = blamed.filter((each) => !each.isUnreadable || each === blamed.find(({ isUnreadable }) => isUnreadable));
   const others = isBetter ? problemsAsMeant : problems;
   return [

@@ -46,7 +46,7 @@ export function formatCidr(cidr: Cidr): string {
   return `${formatIPv4(cidr.first)}/${cidr.prefixLength}`;
 }
 
-/** 10.42.0.5/16 has bits after its prefix. */
+/** True for a network such as 10.42.0.5/16, which has host bits set. */
 export function hasHostBits(cidr: Cidr): boolean {
   return cidr.address !== cidr.first;
 }

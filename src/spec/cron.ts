@@ -5,7 +5,7 @@ interface Field {
   readonly name: string;
   readonly min: number;
   readonly max: number;
-  /** The first name is `min`. */
+  /** The first name stands for the value `min`. */
   readonly names?: readonly string[];
 }
 
@@ -59,7 +59,7 @@ export interface CronTimes {
   readonly months: readonly number[];
   /** 0 is Sunday. */
   readonly weekdays: readonly number[];
-  /** Both days are restricted, so one match is enough (github.com/robfig/cron, dayMatches). */
+  /** Day of month and day of week are both restricted, so either may match (github.com/robfig/cron, dayMatches). */
   readonly isEitherDay: boolean;
 }
 

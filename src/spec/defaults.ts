@@ -34,5 +34,5 @@ export const FIRST_OFFSET = { 'control-plane': 11, worker: 21, etcd: 31, loadbal
 /** Pod network of each node, the controller manager's default. */
 export const NODE_CIDR_PREFIX_LENGTH = 24;
 
-/** The name is part of others: directories, control groups, kubeconfig contexts. */
+/** The name is embedded in other names: directories, cgroups, kubeconfig contexts. */
 export const MAX_CLUSTER_NAME = 32;

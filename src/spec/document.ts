@@ -39,12 +39,12 @@ export interface SpecDocument {
   readonly syntax: readonly SyntaxProblem[];
   /** The place of a path, or of its nearest parent in the file. */
   place(path: SpecPath, at?: 'key' | 'value'): Place;
-  /** The last line of a value. For an empty one the next line, which may have its content. */
+  /** The last line of a value. For an empty value, the next line, which may hold the intended content. */
   lastLine(path: SpecPath): number;
   has(path: SpecPath): boolean;
   /** A value without quotes as it was written: 1.30, 007. */
   written(path: SpecPath): string | undefined;
-  /** Keys that YAML reads as other numbers than written. */
+  /** Keys that YAML parses as a different number than written: 1.30 becomes 1.3. */
   readonly respeltKeys: readonly { readonly path: SpecPath; readonly written: string }[];
 }
 
@@ -94,20 +94,22 @@ function withoutExtensions(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).filter(([key]) => !key.startsWith('x-')));
 }
 
-/** An alias without an anchor, a merge of something else than a map, or too many nested aliases. */
+/** An alias without an anchor, a merge of a value that is not a map, or too many nested aliases. */
 function aliasProblem(document: Document.Parsed, error: unknown, text: string, lines: LineCounter) {
   const broken = brokenAlias(document);
   if (broken === undefined) {
-    const message = `an alias cannot be followed: ${messageOf(error)}`;
+    const message = `cannot resolve an alias: ${messageOf(error)}`;
     return { ...placeOf(undefined, text, lines), message, fix: 'write the value itself instead of the *alias' };
   }
   const { range, isMerge, source } = broken;
-  const message = isMerge ? '<< merges maps, and this is not one' : `*${source} refers to nothing above it`;
-  const fix = isMerge ? 'write <<: *NAME, where &NAME marks a map' : `mark the value that is meant with &${source}`;
+  const message = isMerge
+    ? '<< merges only maps, and this value is not a map'
+    : `*${source} refers to nothing above it`;
+  const fix = isMerge ? 'write <<: *NAME, where &NAME marks a map' : `mark the intended value with &${source}`;
   return { ...placeOf(range, text, lines), message, fix };
 }
 
-/** One syntax error causes others: keeps the first, and one on each line. */
+/** One syntax error causes others: keeps the first error, drops follow-up token errors, and keeps one per line. */
 function withoutFollowUps(errors: readonly YAMLError[], lines: LineCounter): readonly YAMLError[] {
   const isSyntax = ({ code }: YAMLError) => code !== 'DUPLICATE_KEY';
   const lineOf = ({ pos }: YAMLError) => lines.linePos(pos[0]).line;
@@ -132,7 +134,7 @@ function placeOf(range: readonly number[] | null | undefined, text: string, line
 
 const FIXES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'indent with spaces',
-  BAD_INDENT: 'indent the lines of one list or map alike, and close every bracket',
+  BAD_INDENT: 'indent the lines of one list or map equally, and close every bracket',
   MISSING_CHAR: 'close the bracket or quote, or add the missing character',
 };
 
@@ -142,9 +144,7 @@ function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string
   if (error.code === 'DUPLICATE_KEY') {
     const place = placeOf(keyRangeAt(document, start) ?? [start, end], text, lines);
     const message = `${formatPath(path)} is written twice`;
-    const fix = isCollection(nodeAt(document, path).node)
-      ? 'join the content of the two in one'
-      : 'remove one of the two';
+    const fix = isCollection(nodeAt(document, path).node) ? 'merge the two into one' : 'remove one of the two';
     return { ...place, path: formatPath(path), message, fix, breaksStructure: false };
   }
   // Without quotes, [2001:db8::10]:6443 is a list.

@@ -6,7 +6,7 @@ import { quoteTexts, writeYaml } from '../core/yaml.ts';
 import { asParsed, dataOf, isFlow, lineStart, withLines } from './edit.ts';
 import { formatPath, type SpecPath } from './problem.ts';
 
-/** Adds an entry below the one at `after`, and writes it as that one is written: in braces or on several lines. */
+/** Adds an entry below the entry at `after`, in the same style: flow or block. */
 export function withEntry(text: string, path: SpecPath, after: number, value: unknown): string {
   return withChange(text, path, (entries) => entries.splice(after + 1, 0, value), {
     lines: (source, list) => {
@@ -34,7 +34,7 @@ export function withoutEntry(text: string, path: SpecPath, index: number): strin
 interface Ways {
   /** Changes only the lines of the entry. */
   readonly lines: (source: string, list: YAMLSeq) => string;
-  /** The last resort: the whole file in the parser's own layout. */
+  /** The last resort: reformats the whole file with the parser's layout. */
   readonly layout: (list: YAMLSeq, createNode: (value: unknown) => Node) => unknown;
 }
 
@@ -54,8 +54,8 @@ function withChange(text: string, path: SpecPath, change: (entries: unknown[]) =
   });
   const whole = layoutOf(() => document.toString({ lineWidth: 0 }));
   if (hasData(whole, wanted)) return whole;
-  throw new QuorateError('SPEC_INVALID', `other lines refer to an entry of ${formatPath(path)} that has to go`, {
-    hint: 'replace the *alias by what it stands for, then run the same command again',
+  throw new QuorateError('SPEC_INVALID', `other lines refer to an entry of ${formatPath(path)} that must be removed`, {
+    hint: 'replace the *alias with its value, then run the same command again',
   });
 }
 

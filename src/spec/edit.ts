@@ -47,7 +47,7 @@ export function withValues(text: string, edits: readonly Edit[]): string {
   }, text);
 }
 
-/** Writes out the aliases that are on the way to a value, or that would change with it. */
+/** Expands aliases on the path to a value, and aliases that would change with the value. */
 function withoutSharing(text: string, path: SpecPath): string {
   const document = parseDocument(asParsed(text), { merge: true });
   const way = path.map((_key, index) => document.getIn(path.slice(0, index + 1), true));
@@ -66,7 +66,7 @@ function withoutSharing(text: string, path: SpecPath): string {
   return withoutSharing(replaced(text, shared.range, shared.resolve(document)?.toJS(document), true), path);
 }
 
-/** A new map would hide the one that `<<` brings in, so it gets that one's fields. */
+/** A new map would hide the map that `<<` merges in, so it gets a copy of the merged fields. */
 function withInherited(text: string, { path, value }: Edit): Edit {
   const document = parseDocument(asParsed(text));
   const depth = path.findIndex((_key, index) => !document.hasIn(path.slice(0, index + 1))) + 1;
@@ -75,7 +75,7 @@ function withInherited(text: string, { path, value }: Edit): Edit {
   return { path: path.slice(0, depth), value: merged(inherited, nested(path.slice(depth), value)) };
 }
 
-/** Comments inside a value that was replaced go above it. */
+/** Comments inside a replaced value move above the new value. */
 function withComments(before: string, after: string, path: SpecPath): string {
   const kept = commentsOf(after);
   const lost = commentsOf(before).filter(
@@ -91,7 +91,7 @@ export function commentsOf(text: string): string[] {
   return [...new Lexer().lex(asParsed(text))].filter(isComment).map((one) => one.trim());
 }
 
-/** The lexer puts a mark before text, which may begin with # too. */
+/** The lexer emits a marker before a scalar, which may also begin with #. */
 const isComment = (token: string, index: number, all: readonly string[]) =>
   token.startsWith('#') && all[index - 1] !== CST.SCALAR;
 
@@ -120,10 +120,10 @@ function withValue(text: string, { path, value }: Edit): string {
   return isDeepStrictEqual(dataOf(result), dataOf(whole)) ? result : whole.replaceAll('\n', endOf(text));
 }
 
-/** The parser does not know the line ends of old Macs. Offsets stay the same. */
+/** The parser does not recognize CR line endings. Replacing them keeps all offsets. */
 export const asParsed = (text: string) => text.replace(/\r(?!\n)/g, '\n');
 
-/** In braces or brackets. */
+/** In flow style: braces or brackets. */
 export const isFlow = (node: unknown) => isCollection(node) && node.flow === true;
 
 /** `isInline`: on one line, in braces or brackets. */
@@ -137,7 +137,7 @@ function replaced(text: string, [start, end]: readonly number[], value: unknown,
 
 export const lineStart = (text: string) => Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r')) + 1;
 
-/** Of the lines of a file. */
+/** The line ending that the file uses. */
 const endOf = (text: string) => /\r\n?|\n/.exec(text)?.[0] ?? '\n';
 
 interface Place {
@@ -172,7 +172,7 @@ export function dataOf(text: string): unknown {
   return document.errors.length === 0 ? document.toJS() : undefined;
 }
 
-/** Undefined if the file does not have it. */
+/** Undefined if the path is not in the file. */
 export function valueAt(text: string, path: SpecPath): unknown {
   return valueIn(dataOf(text), path);
 }

@@ -35,7 +35,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       cloud: spec.cloud,
       failover: spec.failover,
       timeFactor: spec.timeFactor,
-      // Clusters from before there was monitoring have this text on their control planes, without the field.
+      // Clusters created before the monitoring field existed store this text on their control planes without the field.
       monitoring:
         enabled || alertmanagerConfig || runbookBaseURL ? { enabled, alertmanagerConfig, runbookBaseURL } : undefined,
       ...{ featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy },
@@ -49,7 +49,7 @@ export function clusterFileText(spec: ClusterSpec): string {
   });
 }
 
-/** Without what quorate finds in the cluster. */
+/** Omits values that quorate discovers in the cluster. */
 function ciliumOf(settings: ClusterSpec['networking']['cilium']) {
   const { tunnelPort: _found, ...written } = settings ?? {};
   return settings && written;

@@ -1,4 +1,4 @@
-// Suggests what to write instead of a wrong value, close to what the author meant.
+// Suggests a replacement for an invalid value, close to what the author meant.
 import { writeYaml } from '../core/yaml.ts';
 import { CIDR_PATTERN, IPV4_PATTERN } from './cidr.ts';
 import { type JsonSchema, schemaAt } from './json-schema.ts';
@@ -76,7 +76,7 @@ function mapFix(path: SpecPath, pairs: Pairs): string {
   return withLosses(`write: ${assignment(path, Object.fromEntries(map))}`, lost);
 }
 
-/** Every fix that rewrites what a person wrote names the parts that it does not carry over. */
+/** A fix that rewrites the user's text must name the parts that it drops. */
 export function withLosses(fix: string, lost: readonly string[]): string {
   return lost.length === 0 ? fix : `${fix}; this leaves out ${lost.join(', ')}`;
 }
@@ -97,20 +97,20 @@ export function formatFix(path: SpecPath, value: unknown): string {
   return withLosses(`write: ${assignment(path, text)}`, others);
 }
 
-/** Undefined if the value does not show what was meant. */
+/** Undefined if the intended value cannot be guessed. */
 function corrected(schema: JsonSchema | undefined, text: string): string | undefined {
   const meant = CORRECTIONS.get(schema?.pattern ?? '')?.(text);
   return schema !== undefined && meant !== undefined && accepts(schema, meant) ? meant : undefined;
 }
 
-/** By the pattern of a field. */
+/** Keyed by the pattern of a field. */
 const CORRECTIONS: ReadonlyMap<string, (text: string) => string | undefined> = new Map([
   [LABEL_NAME.source, toLabelName],
   [MEMORY.source, toMemory],
   [KUBERNETES_VERSION.source, testedRelease],
   // 10.87.0.10/24, 10.87.0.10:6443
   [IPV4_PATTERN.source, (text) => text.split(/[\s,/:]+/).find((part) => IPV4_PATTERN.test(part))],
-  // The IPv4 network of a pair.
+  // The IPv4 network of a dual-stack pair.
   [CIDR_PATTERN.source, (text) => text.split(/[\s,]+/).find((part) => CIDR_PATTERN.test(part))],
   [REGISTRY_PREFIX.source, toRegistryPrefix],
   [MIRROR_URL.source, toMirrorUrl],
@@ -118,7 +118,7 @@ const CORRECTIONS: ReadonlyMap<string, (text: string) => string | undefined> = n
   [NO_PROXY.source, toNoProxy],
 ]);
 
-/** If the value does not show what was meant. */
+/** The fallback if the intended value cannot be guessed. */
 export function exampleFix(path: SpecPath): string {
   const example = schemaAt(path)?.examples?.[0];
   return example === undefined

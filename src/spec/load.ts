@@ -36,7 +36,7 @@ export async function loadSpec(path: string, options: ParseOptions = {}): Promis
   return { spec: Object.freeze({ ...spec, file: resolve(path) }), warnings };
 }
 
-/** The same with another Kubernetes version. Throws SPEC_INVALID if that version lacks a flag or field of the file. */
+/** Loads the file with another Kubernetes version. Throws SPEC_INVALID if that version lacks a flag or field in use. */
 export async function specWithVersion(spec: ClusterSpec, version: string): Promise<ClusterSpec> {
   const text = spec.file === undefined ? clusterFileText(spec) : await readSpecFile(spec.file);
   const changed = withValues(text, [{ path: ['spec', 'kubernetesVersion'], value: version }]);
@@ -77,11 +77,11 @@ export function parseSpec(text: string, file = 'cluster.yaml', options: ParseOpt
   );
 }
 
-/** Without an excerpt: such files have tokens and keys. */
+/** Shows no excerpt, because files of other tools contain tokens and keys. */
 function refuseOtherFile(text: string, file: string): void {
   const other = otherFile(text);
   if (other === undefined) return;
-  const message = `${file} is ${other.what}, not a cluster.yaml of quorate`;
+  const message = `${file} is ${other.what}, not a quorate cluster.yaml`;
   const place = { path: '', line: 1, column: 1, length: 1 };
   const problems: readonly Problem[] = [{ kind: 'invalid', code: 'SPEC_INVALID', ...place, message, fix: other.hint }];
   throw new QuorateError('SPEC_INVALID', message, { hint: other.hint, data: { file, problems } });
@@ -119,7 +119,7 @@ function syntaxProblems(document: SpecDocument): readonly Problem[] {
   );
 }
 
-/** Adds places. After a syntax error nothing can be trusted, so only findings about values before it remain. */
+/** Adds line and column. After a syntax error, only findings about values before the error are kept. */
 function placed(document: SpecDocument, findings: readonly Finding[]): readonly Problem[] {
   const broken = document.syntax.filter(({ breaksStructure }) => breaksStructure).map(({ line }) => line);
   const trusted = Math.min(...broken, Number.POSITIVE_INFINITY);
@@ -139,7 +139,7 @@ function problemOf(document: SpecDocument, finding: Finding): Problem {
   };
 }
 
-/** In the order of the file, without repetitions by aliases. */
+/** In file order, without duplicates caused by aliases. */
 function sortProblems(problems: readonly Problem[]): readonly Problem[] {
   const seen = new Set<string>();
   const isNew = ({ line, column, fix }: Problem) => {

@@ -32,7 +32,7 @@ export const LOCAL_DIFFERENCES = {
   checks: {
     local: '`quorate doctor` checks CPU, memory, disk and kernel once, on this host',
     ssh: 'it checks them on every host',
-    reason: 'all local machines have the same',
+    reason: 'all local machines share these resources',
   },
   clock: {
     local: 'drills that set the clock are skipped',

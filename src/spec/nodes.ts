@@ -75,7 +75,7 @@ function isKeyed(entry: unknown): entry is { key: { value: unknown } } {
   return isScalar((entry as { key?: unknown } | null)?.key);
 }
 
-/** Keys that YAML reads as other numbers than written: 1.30 becomes 1.3. */
+/** Keys that YAML parses as a different number than written: 1.30 becomes 1.3. */
 export function respeltKeys(
   document: Document.Parsed,
 ): readonly { readonly path: SpecPath; readonly written: string }[] {
@@ -90,7 +90,7 @@ export function respeltKeys(
   return keys;
 }
 
-/** The first alias without an anchor, or merged value that is no map. */
+/** The first alias without an anchor, or the first merged value that is not a map. */
 export function brokenAlias(
   document: Document.Parsed,
 ): { readonly range: Node['range']; readonly isMerge: boolean; readonly source: string } | undefined {

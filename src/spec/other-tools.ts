@@ -1,9 +1,9 @@
-// Recognises files of other tools, so that they are reported as one mistake and not as a cluster.yaml with many.
+// Recognises files of other tools, to report one clear error instead of many field errors.
 import { parseAllDocuments } from 'yaml';
 import { type Fields, isMap, isScalar, valueIn } from './values.ts';
 
 export interface OtherFile {
-  /** Continues `cluster.yaml is `. */
+  /** Printed after `cluster.yaml is `. */
   readonly what: string;
   readonly hint: string;
 }
@@ -40,43 +40,43 @@ const inField = (field: string): string => `put its fields below ${field} of a c
 
 const RANCHER_KEYS =
   /^(?:server|token|token-file|agent-token|tls-san|cluster-init|cluster-cidr|service-cidr|cni|disable|profile|node-(?:name|ip|label|taint)|write-kubeconfig-mode|flannel-backend|etcd-snapshot-.+|(?:kube.+|etcd)-arg)\+?$/;
-/** Patches have only some of them. */
+/** A patch has only some of these keys. */
 const TALOS_FIELDS = [
   ...['type', 'token', 'install', 'network', 'kubelet'].map((field) => ['machine', field]),
   ...['controlPlane', 'clusterName', 'apiServer', 'network', 'proxy'].map((field) => ['cluster', field]),
 ];
 const KUBESPRAY_GROUPS = /\b(?:kube[_-](?:control_plane|master|node)|k8s[_-]cluster)\b/;
 const INVENTORY = tool(
-  'an inventory of kubespray',
+  'a kubespray inventory',
   (document) => hasKey(/^all$|^kube[_-]/)(document) && KUBESPRAY_GROUPS.test(JSON.stringify(document)),
 );
 
-/** The first that matches any document counts: files of tools also have ordinary objects. */
+/** The first entry that matches any document wins, because such files also contain ordinary objects. */
 const FORMATS: readonly Format[] = [
   tool(
-    'a cluster of Cluster API',
+    'a Cluster API manifest',
     ofGroup(/(?:^|\.)cluster\.x-k8s\.io\//),
     `quorate does not create cloud machines: make them with Terraform (docs/guides/terraform.md), or ${HOSTS}`,
   ),
   tool(
-    'a configuration of kind',
+    'a kind configuration',
     ofGroup(/^kind\.(?:x-k8s|sigs\.k8s)\.io\//),
     'for a cluster on this host, run: quorate init -f new.yaml',
   ),
-  tool('a configuration of k3d', ofGroup(/^k3d\.io\//), 'for a cluster on this host, run: quorate init -f new.yaml'),
-  tool('a configuration of kubeadm', ofGroup(/^kubeadm\.k8s\.io\//), translate('your settings into it')),
-  tool('a configuration of k0sctl', ofGroup(/^k0sctl\.k0sproject\.io\//)),
-  tool('a configuration of k0s', ofGroup(/^k0s\.k0sproject\.io\//), translate('your settings into it')),
-  tool('a configuration of KubeOne', ofGroup(/^kubeone\.(?:k8c\.)?io\//)),
-  tool('a configuration of KubeKey', ofGroup(/^kubekey\.kubesphere\.io\//)),
-  tool('a configuration of kOps', ofGroup(/^kops(?:\.k8s\.io)?\//), 'for a cluster on AWS, see docs/guides/aws.md'),
-  tool('a configuration of eksctl', ofGroup(/^eksctl\.io\//), 'for a cluster on AWS, see docs/guides/aws.md'),
+  tool('a k3d configuration', ofGroup(/^k3d\.io\//), 'for a cluster on this host, run: quorate init -f new.yaml'),
+  tool('a kubeadm configuration', ofGroup(/^kubeadm\.k8s\.io\//), translate('your settings into it')),
+  tool('a k0sctl configuration', ofGroup(/^k0sctl\.k0sproject\.io\//)),
+  tool('a k0s configuration', ofGroup(/^k0s\.k0sproject\.io\//), translate('your settings into it')),
+  tool('a KubeOne configuration', ofGroup(/^kubeone\.(?:k8c\.)?io\//)),
+  tool('a KubeKey configuration', ofGroup(/^kubekey\.kubesphere\.io\//)),
+  tool('a kOps configuration', ofGroup(/^kops(?:\.k8s\.io)?\//), 'for a cluster on AWS, see docs/guides/aws.md'),
+  tool('an eksctl configuration', ofGroup(/^eksctl\.io\//), 'for a cluster on AWS, see docs/guides/aws.md'),
   tool(
-    'a machine configuration of Talos',
+    'a Talos machine configuration',
     (document) => hasKey(/^(?:machine|cluster)$/)(document) && TALOS_FIELDS.some((path) => valueIn(document, path)),
     translate('your settings into it'),
   ),
-  tool('a configuration of talhelper, for Talos', hasKey(/^talosVersion$/)),
+  tool('a talhelper configuration for Talos', hasKey(/^talosVersion$/)),
   tool(
     'a kubeconfig',
     (document) => Array.isArray(document.clusters) && ('contexts' in document || document.kind === 'Config'),
@@ -84,15 +84,15 @@ const FORMATS: readonly Format[] = [
   ),
   INVENTORY,
   tool(
-    'a file of variables for kubespray',
+    'a kubespray variables file',
     hasKey(/^kube_(?:version|network_plugin|pods_subnet|service_addresses|proxy_mode)$/),
     translate('your settings into it'),
   ),
   tool(
-    'a cluster.yml of RKE',
+    'an RKE cluster.yml',
     (document) => hasKey(/^nodes$/)(document) && valueIn(document, ['nodes', 0, 'address']) !== undefined,
   ),
-  tool('a config.yaml of RKE2 or k3s', hasKey(RANCHER_KEYS), translate('your settings into it')),
+  tool('an RKE2 or k3s config.yaml', hasKey(RANCHER_KEYS), translate('your settings into it')),
   ...Object.entries(FIELDS).map(([kind, field]) => tool(`Kubernetes' ${kind}`, ofKind(kind), inField(field))),
   tool('an audit policy', isAuditPolicy, inField(AUDIT_POLICY)),
   tool(
@@ -103,7 +103,7 @@ const FORMATS: readonly Format[] = [
   ),
 ];
 
-/** Also one whose apiVersion is wrong or missing. */
+/** Also matches a policy whose apiVersion is wrong or missing. */
 function isOurs(document: Fields): boolean {
   const has = (field: string) => valueIn(document.spec ?? (document.apiVersion ? {} : document), [field]);
   return (
@@ -125,7 +125,7 @@ function documentsOf(text: string): readonly Fields[] {
   });
 }
 
-/** Undefined for a cluster.yaml, however wrong, and for a file that is not known. */
+/** Undefined for a cluster.yaml, even an invalid one, and for an unrecognised file. */
 export function otherFile(text: string): OtherFile | undefined {
   const documents = documentsOf(text);
   if (documents.some(isOurs) || /^\W*apiVersion\W+quorate/m.test(text)) return undefined;

@@ -10,15 +10,15 @@ export const KUBELET_PORT = 10250;
 export const CONTROLLER_MANAGER_PORT = 10257;
 export const SCHEDULER_PORT = 10259;
 export const KUBE_PROXY_METRICS_PORT = 10249;
-/** For load balancers of clouds. */
+/** For health checks by cloud load balancers. */
 export const KUBE_PROXY_HEALTH_PORT = 10256;
 export const HAPROXY_METRICS_PORT = 8404;
 export const NODE_EXPORTER_PORT = 9100;
 /** UDP; Linux' default for VXLAN, which flannel and Cilium use. IANA's is 4789. */
 export const VXLAN_PORT = 8472;
-/** Cilium's in a cluster that had flannel: Linux allows only one kind of VXLAN device on each port. */
+/** Cilium's VXLAN port after a migration from flannel: Linux allows only one kind of VXLAN device per port. */
 export const SECOND_VXLAN_PORT = 8473;
-/** Cilium's agents check from here whether they reach each other and each other's pods. */
+/** Cilium agents use this port to check connectivity to each other and to each other's pods. */
 export const CILIUM_HEALTH_PORT = 4240;
 /** Metrics, with monitoring only. */
 export const CILIUM_AGENT_METRICS_PORT = 9962;

@@ -12,9 +12,9 @@ export interface Finding {
   readonly kind: ProblemKind;
   readonly code?: 'SPEC_INVALID' | 'SPEC_UNSUPPORTED';
   readonly path: SpecPath;
-  /** The place if `path` is not in the file, as for default values. */
+  /** The fallback location if `path` is not in the file, as for default values. */
   readonly fallback?: SpecPath;
-  /** Where the caret points; default value. */
+  /** What the caret points at. Default: the value. */
   readonly at?: 'key' | 'value';
   readonly message: string;
   readonly fix: string;

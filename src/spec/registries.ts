@@ -1,4 +1,4 @@
-// Names of container registries, as images, mirrors and Docker's logins write them.
+// Names of container registries, as they appear in images, mirrors and Docker credentials.
 import type { RegistriesSpec } from './types.ts';
 
 export const DOCKER_HUB = 'docker.io';
@@ -23,7 +23,7 @@ export function apiRoot(url: string): string {
   return /^\/v2(\/|$)/.test(path) ? `${origin}${path}` : `${origin}${path}/v2`;
 }
 
-/** The same for the beginning of image names: registry.example.com/k8s. Registries on loopback have no TLS. */
+/** The API root for an image name prefix: registry.example.com/k8s. Registries on loopback have no TLS. */
 export function apiRootOf(prefix: string): string {
   const [, host = '', path = ''] = /^([^/]+)(.*)$/.exec(prefix) ?? [];
   const scheme = /^(localhost|127\.[\d.]+)(:\d+)?$/.test(host) ? 'http' : 'https';

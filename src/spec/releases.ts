@@ -39,7 +39,7 @@ export function minorRelease(version: string): MinorRelease | undefined {
 export function whyUnsupported(version: string): string | undefined {
   if (!/^v?\d+\.\d+\.\d+$/.test(version)) {
     return parseVersion(version)?.prerelease === undefined
-      ? 'is not a release of Kubernetes, such as v1.37.3'
+      ? 'is not a Kubernetes release, such as v1.37.3'
       : 'is a pre-release, and clusters run releases only';
   }
   if (minorRelease(version) !== undefined) return undefined;

@@ -18,20 +18,20 @@ import * as syntax from './syntax.ts';
 const networking = z.strictObject({
   podSubnet: about(
     cidr().default(DEFAULTS.podSubnet),
-    'Addresses of pods. Each node takes a /24 of it.',
+    'Pod CIDR. Each node gets a /24 of this network.',
     '10.42.0.0/16',
   ),
   serviceSubnet: about(
     cidr().default(DEFAULTS.serviceSubnet),
-    'Addresses of Services, from /12 to /28. The first is the API, the tenth the DNS.',
+    'Service CIDR, from /12 to /28. The first address is the API, and the tenth is the cluster DNS.',
     '10.43.0.0/16',
   ),
   dnsDomain: about(z.string().default(DEFAULTS.dnsDomain), 'DNS domain of Services and pods.', 'cluster.local'),
-  // `none` comes first: it is the fix for names of other networks.
+  // `none` comes first, so that it is suggested for the names of other CNI plugins.
   cni: about(
     z.enum(['none', 'flannel', 'cilium']).default('flannel'),
     'Pod network. flannel: small, does not enforce NetworkPolicy. cilium: enforces it, and shows connections. none: you ' +
-      'install one, such as Calico, and let it take addresses of podSubnet. A running cluster can only change from ' +
+      'install one, such as Calico, and configure it to use podSubnet. A running cluster can only change from ' +
       'flannel to cilium.',
     'flannel',
   ),
@@ -84,7 +84,7 @@ const loadBalancer = z.strictObject({
 
 const spec = z.strictObject({
   kubernetesVersion: about(
-    matching(syntax.KUBERNETES_VERSION, 'is not a release of Kubernetes (vMAJOR.MINOR.PATCH)'),
+    matching(syntax.KUBERNETES_VERSION, 'is not a Kubernetes release (vMAJOR.MINOR.PATCH)'),
     'Version of Kubernetes on all machines.',
     'v1.37.3',
   ),
@@ -107,8 +107,8 @@ const spec = z.strictObject({
   failover: about(
     z.enum(['default', 'fast']).default('default'),
     "How quickly failures are detected. default: upstream's values, with leader leases of 15s/10s/2s and nodes lost after 50s; " +
-      'load balancers drop a silent API server after 3.3s. fast: 6s/4s/1s, 20s and 1.4s; etcd elects a leader after half a ' +
-      'second, and pods leave a lost node after 30s. For machines on one LAN with their own disks. See docs/reference/measurements.md.',
+      'load balancers drop an unresponsive API server after 3.3s. fast: 6s/4s/1s, 20s and 1.4s; etcd elects a leader after half a ' +
+      'second, and pods are evicted from a lost node after 30s. For machines on one LAN with their own disks. See docs/reference/measurements.md.',
     'fast',
   ),
   timeFactor: about(
@@ -128,11 +128,11 @@ const spec = z.strictObject({
   ),
   fips: about(
     z.boolean().optional(),
-    'true: builds all programs of the cluster from source with the FIPS 140-3 module of Go, which takes much longer than a ' +
+    'true: builds all cluster components from source with the Go FIPS 140-3 module, which takes much longer than a ' +
       'download, and encrypts Secrets and backups with AES. For new clusters. docs/guides/fips.md says what it does not cover.',
     true,
   ),
-  registries: about(registries.optional(), 'Mirrors, logins and certificates of container registries.', {
+  registries: about(registries.optional(), 'Mirrors, credentials and CA certificates of container registries.', {
     mirrors: { 'docker.io': ['https://mirror.example.com'] },
   }),
   proxy: about(proxy.optional(), 'Proxies through which the machines pull images and install packages.', {

@@ -49,7 +49,7 @@ type Issue = z.core.$ZodIssue;
 
 interface ShapeFinding extends Finding {
   readonly isMissing?: boolean;
-  /** The probable path of a misspelt key, which is not reported as missing too. */
+  /** The intended path of a misspelt key, so that the key is not also reported as missing. */
   readonly meant?: string;
 }
 
@@ -95,7 +95,7 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
   }
 }
 
-/** The first value is no safe guess: it may be the level privileged. */
+/** The first choice is not a safe guess: it may be the level privileged. */
 function choiceFix(path: SpecPath, value: unknown, values: readonly string[]): string {
   const isOnly = values.length === 1 || path.at(-1) === 'cni';
   const meant = didYouMean(String(value), values) ?? (isOnly ? values[0] : undefined);
@@ -123,7 +123,8 @@ function unknownKey(path: SpecPath, root: unknown): ShapeFinding {
   const moved = meant === undefined ? moveFix(path, value, known) : undefined;
   if (moved !== undefined) return invalid(path, message, moved, { at: 'key' });
   const where = parent.length === 0 ? 'the top of the file' : formatPath(parent);
-  const fix = meant === undefined ? `${removal(value)}; ${where} knows: ${known.join(', ')}` : `did you mean ${meant}?`;
+  const fix =
+    meant === undefined ? `${removal(value)}; ${where} accepts: ${known.join(', ')}` : `did you mean ${meant}?`;
   const finding = invalid(path, message, fix, { at: 'key' });
   return meant === undefined ? finding : { ...finding, meant: formatPath([...parent, meant]) };
 }
@@ -151,7 +152,7 @@ function typeProblem(path: SpecPath, name: string, expected: string, value: unkn
 }
 
 const ARTICLES: Readonly<Record<string, string>> = {
-  string: 'a text',
+  string: 'a string',
   int: 'a whole number',
   number: 'a number',
   object: 'a map',
@@ -171,7 +172,7 @@ export function describe(value: unknown): string {
   return show(value);
 }
 
-/** A value for messages: texts have quotes, and long ones are cut. */
+/** Formats a value for messages: strings are quoted, and long strings are truncated. */
 export function show(value: unknown): string {
   const text = typeof value === 'string' ? JSON.stringify(value) : String(value);
   return text.length <= 80 ? text : `${text.slice(0, 77)}...`;

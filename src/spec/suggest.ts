@@ -19,7 +19,7 @@ export function editDistance(a: string, b: string): number {
   return last[b.length] ?? 0;
 }
 
-/** The known word that was probably meant. Undefined if more than a third differs and the word is no abbreviation. */
+/** The known word that was probably meant. Undefined if over a third differs and the word is not an abbreviation. */
 export function didYouMean(word: string, known: readonly string[]): string | undefined {
   const plain = (text: string) => text.toLowerCase().replaceAll(/[-_]/g, '');
   const ranked = known

@@ -6,7 +6,7 @@ import { CIDR_PATTERN, IPV4_PATTERN } from './cidr.ts';
 export const LABEL_NAME: RegExp = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 /** kubernetes.io, "Labels and Selectors". May be empty. */
 export const LABEL_VALUE: RegExp = /^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$/;
-/** RFC 1123 subdomain, without its length. */
+/** RFC 1123 subdomain, without the length limit. */
 const SUBDOMAIN: RegExp = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 /** host or host:port */
 export const ENDPOINT: RegExp = /^[A-Za-z0-9.-]+(:[0-9]{1,5})?$/;
@@ -60,7 +60,7 @@ export function isQualifiedName(key: string): boolean {
   return name !== '' && LABEL_VALUE.test(name) && (prefix === undefined || isSubdomain(prefix));
 }
 
-/** Bytes; undefined for other texts. */
+/** Bytes; undefined if the text is not a memory size. */
 export function parseMemory(text: string): number | undefined {
   if (!MEMORY.test(text)) return undefined;
   const unit = text.includes('G') ? 2 ** 30 : 2 ** 20;

@@ -27,7 +27,7 @@ export interface MachineSpec {
   readonly providerID?: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
-  /** KubeletConfiguration of this machine, over that of the cluster. */
+  /** KubeletConfiguration of this machine, which overrides the cluster's. */
   readonly kubelet?: ConfigFields;
   /** A control plane that also runs ordinary pods. */
   readonly takesWorkloads?: true;
@@ -37,7 +37,7 @@ export interface MachineSpec {
   readonly fake?: { readonly latencyMs: number };
 }
 
-/** Where machines and quorate reach the API: never by a name if there is an address. */
+/** The API endpoint for machines and quorate. Uses the IP address rather than a name whenever there is one. */
 export interface Endpoint {
   /** The virtual IP, or the DNS name of an external load balancer. */
   readonly host: string;
@@ -48,11 +48,11 @@ export interface Endpoint {
   readonly url: string;
   /** The virtual IP, when host is an IPv4 address. */
   readonly vip?: string;
-  /** A DNS name for the virtual IP. Only kubeconfigs of people contain it. */
+  /** A DNS name for the virtual IP. Only user kubeconfigs contain it. */
   readonly name?: string;
 }
 
-/** The URL for people: with the DNS name, if the cluster has one. */
+/** The URL for users: with the DNS name, if the cluster has one. */
 export function publicUrl({ host, port, name = host }: Endpoint): string {
   return `https://${name}:${port}`;
 }
@@ -63,7 +63,7 @@ export interface CiliumSettings {
   /** Without kube-proxy. */
   readonly kubeProxyReplacement: boolean;
   readonly hubble: boolean;
-  /** UDP port of its tunnels, in a cluster that had flannel. The cluster's record has it. Absent: VXLAN_PORT. */
+  /** UDP port of Cilium's tunnels after a migration from flannel, from the cluster record. Absent: VXLAN_PORT. */
   readonly tunnelPort?: number;
 }
 
@@ -77,9 +77,9 @@ export interface Networking {
   readonly dnsDomain: string;
   /** Which pod network quorate brings: node/cni.ts. */
   readonly cni: OwnNetwork | 'none';
-  /** The other network, while some nodes still have it. Found in the cluster (cluster/observe/former-network.ts). */
+  /** The previous CNI, while some nodes still run it. Found in the cluster (cluster/observe/former-network.ts). */
   readonly former?: OwnNetwork;
-  /** Exactly when cni or former is cilium. */
+  /** Set if and only if cni or former is cilium. */
   readonly cilium?: CiliumSettings;
   /** The Service `kubernetes`: the first address of serviceSubnet. */
   readonly apiServiceIP: string;
@@ -155,12 +155,12 @@ export interface SecuritySpec {
     readonly default: 'allow' | 'deny';
     readonly exemptNamespaces?: readonly string[];
   };
-  /** Service account tokens in pods. Absent: upstream's year. */
+  /** Whether service account tokens in pods are long-lived. Absent: upstream's default of one year. */
   readonly longLivedTokens?: boolean;
 }
 
 export interface CloudSpec {
-  /** external: its owner installs the controllers of the cloud. */
+  /** external: the cluster's owner installs the cloud controllers. */
   readonly provider: 'aws' | 'external';
   /** false: without the driver for the cloud's volumes. */
   readonly volumes?: boolean;
@@ -186,7 +186,7 @@ export interface ClusterSpec extends ComponentSettings {
   };
   readonly cloud?: CloudSpec;
   readonly failover: 'default' | 'fast';
-  /** Absent for 1. */
+  /** Absent if the factor is 1. */
   readonly timeFactor?: number;
   readonly monitoring: MonitoringSpec;
   readonly security?: SecuritySpec;

@@ -40,13 +40,13 @@ export function compareVersions(a: Version, b: Version): number {
   return a.major - b.major || a.minor - b.minor || a.patch - b.patch || comparePrerelease(a.prerelease, b.prerelease);
 }
 
-/** Leaves out what is no version. */
+/** Omits strings that are not versions. */
 export function newestFirst(versions: readonly string[]): readonly string[] {
   const parsed = versions.flatMap((text) => parseVersion(text) ?? []);
   return parsed.sort((a, b) => compareVersions(b, a)).map(formatVersion);
 }
 
-/** False if one of them is no version. */
+/** False if either string is not a version. */
 export function isOlder(a: string, b: string): boolean {
   const [left, right] = [parseVersion(a), parseVersion(b)];
   return left !== undefined && right !== undefined && compareVersions(left, right) < 0;

@@ -1,6 +1,6 @@
 // Majorities of voters (etcd FAQ, "What is failure tolerance?").
 
-/** Voters that must be up for etcd to answer. */
+/** The number of voters that must be up for etcd to serve requests. */
 export function quorum(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }

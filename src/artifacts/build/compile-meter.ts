@@ -48,7 +48,7 @@ export class CompileMeter {
     return this.#unknown > 0 || this.#total === 0 ? undefined : this.#done / this.#total;
   }
 
-  /** Called once for each build: it has been added, or has failed before. */
+  /** Called once per build, after the build was added or failed before it could be added. */
   announced(): void {
     this.#unknown--;
   }

@@ -11,7 +11,7 @@ import { type DownloadedModule, downloadModules, writeWrapper } from './modules.
 import { modulesOf, type SourceBuild } from './projects.ts';
 import { goEnv } from './tools.ts';
 
-/** Kubernetes takes a small part of this on two slow cores. */
+/** Building Kubernetes takes a small fraction of this time, even on two slow cores. */
 const TIMEOUT_MS = 6 * 60 * 60_000;
 
 export interface Compiler {

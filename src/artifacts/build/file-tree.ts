@@ -13,7 +13,7 @@ export async function filesBelow(directory: string): Promise<readonly string[]> 
     .sort();
 }
 
-/** Only the owner's right to execute is kept. `to` is the directory in the image, without a leading slash. */
+/** Only the owner's execute bit is kept. `to` is the directory in the image, without a leading slash. */
 export async function treeEntries(directory: string, paths: readonly string[], to = ''): Promise<readonly TarEntry[]> {
   return await mapLimit(paths, 16, async (path) => {
     const source = join(directory, path);

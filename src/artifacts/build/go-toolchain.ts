@@ -1,4 +1,4 @@
-// The Go for builds: this host's own if it is new enough, else a release that quorate downloads.
+// The Go toolchain for builds: this host's Go if it is new enough, otherwise a release that quorate downloads.
 import { constants, mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -39,7 +39,7 @@ const RELEASE: GoRelease = {
 /** The module that the go command itself downloads to switch versions. */
 const MODULE = 'golang.org/toolchain';
 
-/** All but the network is for tests. */
+/** All fields except the network are for tests. */
 interface GoOptions {
   readonly network?: ReleaseNetwork;
   readonly release?: GoRelease;
@@ -139,7 +139,7 @@ async function fromProxy(
   await rm(zip, { force: true });
   if (sum !== release.moduleSums[goArch()])
     throw new Error(`${withoutSecrets(url)} has the hash ${sum}, which is not Go's`);
-  // Modules have no permissions.
+  // Module zips do not store file modes.
   await runCommand(ctx, ['chmod', '-R', 'a+x', join(tree, 'bin'), join(tree, 'pkg/tool')]);
   return tree;
 }

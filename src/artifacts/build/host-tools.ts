@@ -11,7 +11,7 @@ const HOST_TOOLS: Readonly<Record<string, { readonly path: string; readonly debi
   nft: { path: '/usr/sbin/nft', debianPackage: 'nftables' },
 };
 
-/** The Debian packages of those that are not installed. */
+/** The Debian packages of the programs that are not installed. */
 export async function missingHostTools(names: readonly string[]): Promise<readonly string[]> {
   const missing: string[] = [];
   for (const name of names) {
@@ -25,14 +25,14 @@ export async function missingHostTools(names: readonly string[]): Promise<readon
 export async function hostToolEntries(ctx: Context, name: string): Promise<readonly TarEntry[]> {
   const { path, debianPackage } = toolNamed(name);
   if (!(await exists(path))) {
-    throw new QuorateError('HOST_TOOL_MISSING', `${path} is not on this host; an image needs it`, {
+    throw new QuorateError('HOST_TOOL_MISSING', `${path} is needed for an image but is not installed on this host`, {
       hint: `on Debian: apt-get install ${debianPackage}`,
     });
   }
   const { stdout } = await runCommand(ctx, ['ldd', path], { env: { LC_ALL: 'C' } });
   return await Promise.all(
     [path, ...linkedLibraries(stdout)].map(async (linked) => {
-      // The file itself under the name of the link.
+      // Stores the link's target under the name of the link.
       const source = await realpath(linked);
       return fileEntry(linked.slice(1), source, (await stat(source)).size, 0o755);
     }),

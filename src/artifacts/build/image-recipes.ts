@@ -6,11 +6,11 @@ export interface ImageRecipe extends Pick<ImageConfig, 'entrypoint' | 'cmd' | 'e
   readonly name: string;
   /** Binaries of recipes.ts and their absolute paths in the image. */
   readonly files: readonly { readonly binary: string; readonly path: string }[];
-  /** Empty directories beside those of every image. */
+  /** Empty directories, in addition to the directories that every image has. */
   readonly directories?: readonly string[];
   /** Programs of this host that upstream's image has too, with their shared libraries. */
   readonly hostTools?: readonly string[];
-  /** Debian packages whose programs it has, with their shared libraries. */
+  /** Debian packages whose programs the image contains, with their shared libraries. */
   readonly packages?: readonly string[];
   /** Files and directories of the source code that its first binary is built from. */
   readonly sources?: readonly SourceFiles[];
@@ -21,13 +21,13 @@ export interface ImageRecipe extends Pick<ImageConfig, 'entrypoint' | 'cmd' | 'e
 }
 
 export interface SourceFiles {
-  /** In the main module. */
+  /** Path in the main module. */
   readonly from: string;
   /** Absolute path in the image. */
   readonly to: string;
-  /** Of a single file. Default: 0644, because Go modules have no permissions. */
+  /** Mode of a single file. Default: 0644, because Go modules store no file modes. */
   readonly mode?: number;
-  /** What a directory has and the image does not need. */
+  /** Entries of a directory to leave out of the image. */
   readonly except?: readonly string[];
 }
 

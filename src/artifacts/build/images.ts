@@ -16,7 +16,7 @@ import { type ImageRecipe, imageRecipe, type SourceFiles } from './image-recipes
 /** Increase it when the packer's output changes. */
 const FORMAT = 1;
 
-/** Identifies how an image is packed, its binaries aside. */
+/** Identifies how an image is packed, not counting its binaries. */
 export function packingHash({ name, reference }: ImageArtifact): string {
   const facts = { format: FORMAT, arch: goArch(), reference, recipe: imageRecipe(name) };
   return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 16);

@@ -28,7 +28,7 @@ export { findGo } from './tools.ts';
 
 /** The builds of one pull. */
 interface Workshop extends Compiler {
-  /** Runs one build at a time: each uses all processors, and two would compile shared packages twice. */
+  /** Runs one build at a time: each uses all CPUs, and two would compile shared packages twice. */
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
 }
 
@@ -38,7 +38,7 @@ export function buildSource(network?: ReleaseNetwork): BinarySource {
 
 async function buildAll(ctx: Context, wanted: readonly BinaryRecipe[], network?: ReleaseNetwork): Promise<Failures> {
   const builds = planBuilds(wanted);
-  // Before the first build, not after ten minutes of it.
+  // Check before the first build, not ten minutes into it.
   const missing = await missingTools(
     ctx,
     builds.flatMap((build) => build.projects),

@@ -17,7 +17,7 @@ interface ZipEntry {
   readonly name: string;
   readonly isDeflated: boolean;
   readonly packedSize: number;
-  /** Of its local header. */
+  /** Offset of the entry's local header. */
   readonly offset: number;
 }
 
@@ -63,7 +63,7 @@ async function readEntries(file: FileHandle): Promise<readonly ZipEntry[]> {
   const directory = await readAt(file, tail.readUInt32LE(end + 16), tail.readUInt32LE(end + 12));
   const entries: ZipEntry[] = [];
   for (let at = 0; at < directory.length; ) {
-    if (directory.readUInt32LE(at) !== ENTRY.signature) throw new Error('the list of files is damaged');
+    if (directory.readUInt32LE(at) !== ENTRY.signature) throw new Error('the zip directory is corrupt');
     const [nameSize = 0, extraSize = 0, commentSize = 0] = [28, 30, 32].map((place) =>
       directory.readUInt16LE(at + place),
     );

@@ -10,7 +10,7 @@ import { orDiskFull } from '../cache.ts';
 import { type GoModule, modulesOf, type SourceBuild, type SourceProject } from './projects.ts';
 import { goEnv, goSetting } from './tools.ts';
 
-/** For slow lines: the Kubernetes module has about 40 MB. */
+/** Allows for slow connections: the Kubernetes module is about 40 MB. */
 const DOWNLOAD_TIMEOUT_MS = 15 * 60_000;
 
 const downloadSchema = z.object({
@@ -43,7 +43,7 @@ export async function downloadModules(
   const env = { ...goEnv(false), ...(isPinned ? {} : await checkedByGo(ctx, go)) };
   const options = { cwd: directory, env, timeoutMs: DOWNLOAD_TIMEOUT_MS, allowFailure: true };
   const { stdout, stderr } = await runCommand(ctx, argv, options);
-  // One JSON object after the other.
+  // The output is a sequence of JSON objects.
   const texts = stdout.split(/^(?=\{)/m).filter((text) => text.trim() !== '');
   const answers = texts.map((text) => downloadSchema.parse(JSON.parse(text)));
   return modules.map((module) => {
@@ -52,11 +52,11 @@ export async function downloadModules(
   });
 }
 
-/** Makes go compare every module with the checksum database. Throws COMMAND_FAILED where that is switched off. */
+/** Makes go compare every module with the checksum database. Throws COMMAND_FAILED if GOSUMDB is off. */
 async function checkedByGo(ctx: Context, go: string): Promise<Record<string, string>> {
   // GONOSUMDB exempts modules by pattern. An empty value would count as unset.
   if ((await goSetting(ctx, go, 'GOSUMDB')) !== 'off') return { GONOSUMDB: 'none' };
-  throw new QuorateError('COMMAND_FAILED', 'GOSUMDB is off, so nothing vouches for source code that is not pinned', {
+  throw new QuorateError('COMMAND_FAILED', 'GOSUMDB is off, so source code that is not pinned cannot be verified', {
     hint: 'run again with GOSUMDB=sum.golang.org, or pass --bundle DIR made on another host',
   });
 }

@@ -47,7 +47,7 @@ export interface SourceProject {
   readonly fips?: FipsModule;
 }
 
-/** The same project, built with Go's validated cryptographic module. */
+/** The variant of this project that is built with Go's FIPS module. */
 export function withFips(project: SourceProject, fips: FipsModule): SourceProject {
   const { id, builtWith } = project;
   const lead = builtWith === undefined ? {} : { builtWith: withFips(builtWith, fips) };
@@ -195,7 +195,7 @@ const prometheusVersionFlag = (version: string) =>
 
 /**
  * Prometheus and promtool, with discovery by DNS only: the other kinds bring the clients of a dozen clouds. A build
- * from source has the API and no pages, which need npm. The module of v3.15.0 is v0.315.0.
+ * from source has the API and no web UI, which need npm. The module of v3.15.0 is v0.315.0.
  */
 export function prometheus(version: string): SourceProject {
   const [major = '', minor = '', patch = ''] = version.slice(1).split('.');
@@ -207,7 +207,7 @@ export function prometheus(version: string): SourceProject {
   });
 }
 
-/** Its module has no pages either, and does not compile without a file in their place. */
+/** Alertmanager's module has no web UI either, and does not compile without a placeholder file. */
 export function alertmanager(version: string): SourceProject {
   return goProject('alertmanager', [goModule('github.com/prometheus/alertmanager', version)], {
     flags: [prometheusVersionFlag(version)],

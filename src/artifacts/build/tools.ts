@@ -53,7 +53,7 @@ export function goEnv(cgo: boolean, env: NodeJS.ProcessEnv = process.env): Recor
     GOFLAGS: '-mod=mod',
     GOWORK: 'off',
     GO111MODULE: 'on',
-    // Each go command knows its own.
+    // Each go command finds its own GOROOT.
     GOROOT: '',
     // Compilers and linkers exit before their garbage matters, so they collect it only near the limit.
     GOGC: 'off',
@@ -64,7 +64,7 @@ export function goEnv(cgo: boolean, env: NodeJS.ProcessEnv = process.env): Recor
 }
 
 /**
- * Memory for one compiler. There is one for each processor; half of the memory stays free, and a linker needs 1 GiB.
+ * Memory for one compiler. One compiler runs per CPU; half of the memory stays free, and a linker needs 1 GiB.
  */
 export function memoryLimitMiB(totalBytes: number, processors: number): number {
   const share = Math.floor(totalBytes / 2 / processors / 1024 ** 2);

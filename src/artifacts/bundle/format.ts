@@ -2,7 +2,7 @@
 // that `sha256sum -c` reads.
 import { join } from 'node:path';
 
-/** Lists every other file. It is written last, so that a partial copy is no bundle. */
+/** Lists every other file. Written last, so that a partial copy is not taken for a bundle. */
 export const SUMS = 'SHA256SUMS';
 export const SIGNATURE = 'SHA256SUMS.sig';
 /** CycloneDX. It is written first. */
@@ -22,7 +22,7 @@ export function repositoryOf(system: string): string {
 
 /** A file to put into a bundle. */
 export interface BundleFile {
-  /** In the bundle. Without white space, which the list of checksums could not show. */
+  /** Path in the bundle. Must not contain white space, which the checksum list cannot represent. */
   readonly path: string;
   /** A file of this host, or the content. */
   readonly from: string | { readonly content: string };

@@ -25,7 +25,7 @@ export interface Bundle {
   readonly signedBy?: string;
 }
 
-/** Opens a bundle on first use. Throws as openBundle. */
+/** Opens a bundle on first use. Throws the same errors as openBundle. */
 export type BundleOpener = (ctx: Context) => Promise<Bundle>;
 
 /** `keyFile`: the public key that must have signed the bundle. */
@@ -34,7 +34,7 @@ export function bundleAt(dir: string, keyFile?: string): BundleOpener {
 }
 
 /**
- * Verifies the signature, and that every file is there. Throws ARTIFACT_UNAVAILABLE if the directory is no bundle,
+ * Verifies the signature, and that every file is there. Throws ARTIFACT_UNAVAILABLE if the directory is not a bundle,
  * ARTIFACT_CORRUPT if a file is missing, BUNDLE_UNFIT, BUNDLE_UNTRUSTED, USAGE for a bad key file.
  */
 export async function openBundle(ctx: Context, dir: string, keyFile?: string): Promise<Bundle> {
@@ -57,8 +57,8 @@ export async function openBundle(ctx: Context, dir: string, keyFile?: string): P
 }
 
 /**
- * Refuses a bad bundle before anything is changed. One that is not there is missed only when something of it is needed.
- * Throws as openBundle.
+ * Rejects a bad bundle before anything is changed. A missing bundle is an error only when a file from it is needed.
+ * Throws the same errors as openBundle.
  */
 export async function refuseBadBundle(ctx: Context, bundle: BundleOpener | undefined): Promise<void> {
   await bundle?.(ctx).catch((error: unknown) => {
@@ -70,7 +70,7 @@ async function noBundle(dir: string, cause: unknown): Promise<QuorateError> {
   const isUnfinished = await exists(join(dir, SBOM));
   return isUnfinished
     ? new QuorateError('BUNDLE_UNFIT', `${dir} is an unfinished bundle: it has no ${SUMS}`, {
-        hint: `run the command that writes it again; it continues: quorate artifacts bundle ${dir}`,
+        hint: `resume writing the bundle: quorate artifacts bundle ${dir}`,
         cause,
       })
     : new QuorateError('ARTIFACT_UNAVAILABLE', `${dir} is not a bundle: ${messageOf(cause)}`, {
@@ -92,28 +92,28 @@ async function verifySignature(
     throw untrusted(`${join(dir, SIGNATURE)} cannot be read: ${error.message}`, 'copy the bundle again');
   });
   if (signature === undefined && key === undefined) {
-    const text = `the bundle ${dir} is not signed: its checksums show damage, but not who made it`;
+    const text = `the bundle ${dir} is not signed: its checksums detect corruption, but do not prove who created it`;
     ctx.emit('note', { text });
     return undefined;
   }
   if (signature === undefined) {
-    const hint = 'sign it where it is made: quorate artifacts bundle DIR --sign-key FILE';
-    throw untrusted(`${dir} is not signed, and --bundle-key asks for a signature`, hint);
+    const hint = 'sign the bundle when you create it: quorate artifacts bundle DIR --sign-key FILE';
+    throw untrusted(`${dir} is not signed, and --bundle-key requires a signature`, hint);
   }
   if (key === undefined) {
-    const hint = 'add --bundle-key FILE with the public key of its maker';
+    const hint = 'add --bundle-key FILE with the public key of the signer';
     throw untrusted(`${dir} is signed, and there is no key to verify it with`, hint);
   }
   if (isSignedBy(list, signature, key)) return fingerprintOf(key);
-  const text = `${join(dir, SUMS)} was changed after it was signed, or signed with another key than ${keyFile}`;
-  throw untrusted(text, `compare the fingerprint with its maker, and copy the bundle again: ${fingerprintOf(key)}`);
+  const text = `${join(dir, SUMS)} was changed after it was signed, or signed with a key other than ${keyFile}`;
+  throw untrusted(text, `confirm the fingerprint with the signer, and copy the bundle again: ${fingerprintOf(key)}`);
 }
 
 function untrusted(message: string, hint: string): QuorateError {
   return new QuorateError('BUNDLE_UNTRUSTED', message, { hint });
 }
 
-/** `file`: in the bundle. */
+/** `file`: the path in the bundle. */
 export function damaged(message: string, file: string): QuorateError {
   return new QuorateError('ARTIFACT_CORRUPT', message, {
     hint: 'repair the bundle where it was made, with the same command: quorate artifacts bundle DIR',
@@ -124,7 +124,7 @@ export function damaged(message: string, file: string): QuorateError {
 /** e_machine in the header of an ELF file (elf(5)). */
 const ELF_MACHINES: Readonly<Record<number, string>> = { 62: 'amd64', 183: 'arm64', 243: 'riscv64', 22: 's390x' };
 
-/** The architecture that a program is for. Undefined if the file is no program. */
+/** The architecture of a binary. Undefined if the file is not an ELF binary. */
 async function architectureOf(path: string): Promise<string | undefined> {
   const file = await open(path, 'r');
   try {
@@ -137,7 +137,7 @@ async function architectureOf(path: string): Promise<string | undefined> {
   }
 }
 
-/** Reads every file. Throws ARTIFACT_CORRUPT with all that have changed. */
+/** Reads every file. Throws ARTIFACT_CORRUPT with all changed files. */
 export async function checkBundle(ctx: Context, { dir, sums }: Bundle): Promise<void> {
   const corrupt: string[] = [];
   await withProgress(ctx, 'bundle', 'cache', { fraction: 0 }, async (update) => {
@@ -152,10 +152,14 @@ export async function checkBundle(ctx: Context, { dir, sums }: Bundle): Promise<
   const [first] = corrupt;
   if (first === undefined) return;
   const { hint } = damaged('', first);
-  throw new QuorateError('ARTIFACT_CORRUPT', `changed since the bundle was made:\n  ${corrupt.sort().join('\n  ')}`, {
-    hint,
-    data: { corrupt },
-  });
+  throw new QuorateError(
+    'ARTIFACT_CORRUPT',
+    `these files changed after the bundle was created:\n  ${corrupt.sort().join('\n  ')}`,
+    {
+      hint,
+      data: { corrupt },
+    },
+  );
 }
 
 /** Whether a bundle has an artifact. */
@@ -180,7 +184,7 @@ export async function copyFromBundle({ dir, sums }: Bundle, path: string, target
   return sha256;
 }
 
-/** Copies one artifact to the cache. Throws an Error if the bundle does not have it, and as copyFromBundle. */
+/** Copies one artifact to the cache. Throws an Error if the bundle lacks it, and the errors of copyFromBundle. */
 export async function takeFromBundle(bundle: Bundle, key: FileKey, recipe?: string): Promise<void> {
   const start = Date.now();
   const staging = await makeStaging(`bundle-${key.name}-${key.file}`);

@@ -94,7 +94,7 @@ function render({ type, name, version, licence, purl: id, sha256, url, source, p
   );
   return {
     type,
-    // A package can be there for several systems.
+    // A package can be in the bundle for several systems.
     'bom-ref': path === undefined ? id : `${id}#${path}`,
     name,
     version,

@@ -1,4 +1,4 @@
-// Signatures of bundles: Ed25519 over SHA256SUMS, with keys in PEM files. openssl makes and checks the same.
+// Bundle signatures: Ed25519 over SHA256SUMS, with keys in PEM files. Compatible with openssl.
 import {
   createHash,
   createPrivateKey,
@@ -22,7 +22,7 @@ export interface SigningKey {
   readonly fingerprint: string;
 }
 
-/** Writes a new key and, beside it, its public half. Throws FILE_EXISTS: bundles of an old key would lose it. */
+/** Writes a new key pair. Throws FILE_EXISTS rather than overwrite a key that may have signed bundles. */
 export async function createSigningKey(path: string): Promise<SigningKey> {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   const [file, publicPath] = [expandHome(path), `${expandHome(path)}.pub`];
@@ -41,17 +41,17 @@ async function writeNew(path: string, content: string | Buffer, mode: number): P
     await writeFile(path, content, { flag: 'wx', mode });
   } catch (error) {
     const isThere = (error as NodeJS.ErrnoException).code === 'EEXIST';
-    if (isThere) throw new QuorateError('FILE_EXISTS', `${path} exists already`, { hint: 'name a file that does not' });
+    if (isThere) throw new QuorateError('FILE_EXISTS', `${path} already exists`, { hint: 'choose another file name' });
     throw new QuorateError('USAGE', `cannot write ${path}: ${messageOf(error)}`, { hint: 'name another file' });
   }
 }
 
-/** Throws USAGE if the file is no private Ed25519 key. */
+/** Throws USAGE if the file is not a private Ed25519 key. */
 export function readSigningKey(path: string): Promise<KeyObject> {
   return readKey(path, createPrivateKey, 'make one with: quorate artifacts create-key FILE');
 }
 
-/** Throws USAGE if the file is no Ed25519 key. */
+/** Throws USAGE if the file is not an Ed25519 key. */
 export function readVerificationKey(path: string): Promise<KeyObject> {
   return readKey(path, createPublicKey, 'name the .pub file of the key that signed the bundle');
 }
@@ -65,7 +65,7 @@ async function readKey(path: string, parse: (pem: string) => KeyObject, hint: st
   try {
     key = parse(pem);
   } catch (error) {
-    throw refuse('contains no key in PEM form', error);
+    throw refuse('contains no PEM key', error);
   }
   if (key.asymmetricKeyType !== 'ed25519') throw refuse(`is a key for ${key.asymmetricKeyType}, not for Ed25519`);
   return key;

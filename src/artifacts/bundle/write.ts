@@ -29,7 +29,7 @@ export async function writeBundle(
   { key, freeBytes }: WriteOptions = {},
 ): Promise<void> {
   await orDiskFull(dir, () => mkdir(dir, { recursive: true }));
-  await withProgress(ctx, 'bundle', 'pack', { detail: 'looking for files that are there' }, async (update) => {
+  await withProgress(ctx, 'bundle', 'pack', { detail: 'checking existing files' }, async (update) => {
     const missing: BundleFile[] = [];
     for (const file of files) {
       throwIfAborted(ctx);
@@ -37,7 +37,7 @@ export async function writeBundle(
     }
     const total = missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     await requireSpace(dir, total, freeBytes);
-    // From here on the directory is no bundle, until the new list is there.
+    // From here on, the directory is not a valid bundle until the new list is written.
     for (const name of [SIGNATURE, SUMS]) await rm(join(dir, name), { force: true });
     let done = 0;
     for (const file of missing) {
@@ -84,7 +84,7 @@ async function put(ctx: Context, dir: string, { path, from, sha256 }: BundleFile
   throw new QuorateError('ARTIFACT_CORRUPT', text, { hint: 'check the source with: quorate artifacts verify' });
 }
 
-/** The place of an artifact is the same as in the cache. */
+/** An artifact has the same relative path as in the cache. */
 export function artifactFile({ artifact, path, sha256, sizeBytes }: CachedArtifact): BundleFile {
   return { path: relativePath(fileKey(artifact)), from: path, sha256, sizeBytes };
 }

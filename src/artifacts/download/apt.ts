@@ -14,7 +14,7 @@ export interface AptPaths {
   readonly root: string;
   /** Where the packages go. */
   readonly archives: string;
-  /** A file in the format of /var/lib/dpkg/status: what is installed where the packages are for. */
+  /** A file in the format of /var/lib/dpkg/status: the packages installed on the target system. */
   readonly status: string;
 }
 
@@ -64,7 +64,7 @@ export async function downloadPackages(
     );
   // Old lists may be sufficient; if not, the download fails.
   const update = await apt(['update'], { allowFailure: true });
-  // Files of earlier runs, where a newer version has replaced them.
+  // Removes files of earlier runs that a newer version has replaced.
   await apt(['autoclean'], { allowFailure: true });
   await apt(['install', '--no-install-recommends', '--download-only', ...packages]).catch((error: unknown) => {
     const complaints = update.stderr.split('\n').filter((line) => /^(E|W: Failed)/.test(line));

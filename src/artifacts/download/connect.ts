@@ -12,13 +12,13 @@ import { type HostResolver, hostResolver, ResolverTimeout } from './resolve.ts';
 
 /** TCP repeats a lost first packet after 1 s. Node's default abandons each address but the last after 250 ms. */
 const DEADLINES_MS = { address: 2_500, connect: 5_000, response: 20_000, idle: 30_000 } as const;
-/** Debian's list of trusted authorities. A proxy that reads TLS adds its own here. */
+/** Debian's CA bundle. A TLS-intercepting proxy adds its CA here. */
 const SYSTEM_AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt';
 
 export interface Surroundings {
   readonly env: NodeJS.ProcessEnv;
   readonly resolve: HostResolver;
-  /** More authorities as PEM, by the host[:port] whose certificate they sign. */
+  /** Additional CA certificates as PEM, keyed by the host[:port] whose certificate they sign. */
   readonly authorities: ReadonlyMap<string, string>;
 }
 
@@ -96,7 +96,7 @@ export function getter({
   };
 }
 
-/** A connection that the proxy forwards unread (RFC 9110, 9.3.6). */
+/** A CONNECT tunnel through the proxy (RFC 9110, 9.3.6). */
 async function tunnel(request: ClientRequest, place: string, attempt: number): Promise<Socket> {
   const connected = new Promise<Socket>((resolve) => request.once('connect', (_response, socket) => resolve(socket)));
   const { statusCode = 0, statusMessage } = await answerTo(request, place, attempt);
@@ -126,13 +126,13 @@ function answerTo(request: ClientRequest, place: string, attempt: number, isOpen
         isConnected = true;
       });
     });
-    request.setTimeout(scaled(DEADLINES_MS.idle), () => request.destroy(new Error('the connection went silent')));
+    request.setTimeout(scaled(DEADLINES_MS.idle), () => request.destroy(new Error('the connection stalled')));
     for (const event of ['response', 'connect'])
       request.once(event, (answer: IncomingMessage) => {
         end();
         resolve(answer);
       });
-    // Not once: the connection can break while the answer is read.
+    // `on`, not `once`: the connection can also break while the response is read.
     request.on('error', (error: NodeJS.ErrnoException) => {
       end();
       reject(new RequestError(`${place}: ${error.code ?? error.message}`, faultOf(error, isConnected)));
@@ -154,7 +154,7 @@ export function isTransient(status: number): boolean {
   return [408, 429, 500, 502, 503, 504].includes(status);
 }
 
-/** Node's list, the system's and the user's: Node alone would refuse what curl and go accept. */
+/** The CAs of Node, the system and the user: Node's list alone would reject what curl and go accept. */
 function trusted(env: NodeJS.ProcessEnv): string[] {
   const files = [env.SSL_CERT_FILE || SYSTEM_AUTHORITIES, env.NODE_EXTRA_CA_CERTS ?? ''].filter((path) => path !== '');
   return [

@@ -17,7 +17,7 @@ interface Download {
 
 /**
  * Returns who signed the file; undefined if that is not checked. Removes a file whose signature is wrong or missing,
- * and throws as `discarded`. Throws ABORTED, or an Error with a short reason if the server is busy or away.
+ * and throws the error of `discarded`. Throws ABORTED, or an Error if the server is busy or unreachable.
  */
 export async function verifyFileSignature(
   ctx: Context,
@@ -34,7 +34,7 @@ export async function verifyFileSignature(
   const verify = await verifierFor(url, signing, async (address) => {
     const { status, body } = await readSmall(ctx, network, address, options);
     if (status === 200) return body;
-    const reason = `${address} answered ${status}`;
+    const reason = `${address} returned HTTP ${status}`;
     throw isTransient(status) ? new Error(reason) : await discard(missingSignature(url, signing.signer, reason));
   });
   try {

@@ -7,7 +7,7 @@ import { getter, isTransient, RequestError, type Surroundings } from './connect.
 import { InterruptedError } from './interrupted.ts';
 
 const MAX_REDIRECTS = 5;
-/** Before each further attempt. */
+/** The pause before each retry. */
 const PAUSES_MS: readonly number[] = [1_000, 2_000, 4_000, 8_000];
 /** The longest pause that a server may ask for (Retry-After, RFC 9110). */
 const MAX_PAUSE_MS = 30_000;
@@ -20,11 +20,11 @@ export interface RequestOptions {
 
 /** HTTP GET for one run. */
 export interface ReleaseNetwork {
-  /** Returns the last answer, whatever its status. Throws RequestError, InterruptedError, ABORTED. */
+  /** Returns the last response, whatever its status. Throws RequestError, InterruptedError, ABORTED. */
   open(ctx: Context, url: string, options?: RequestOptions): Promise<IncomingMessage>;
 }
 
-/** Tests use another environment, other name servers and shorter pauses. */
+/** Tests use another environment, other DNS servers and shorter pauses. */
 export interface NetworkOptions extends Partial<Surroundings> {
   readonly pausesMs?: readonly number[];
 }
@@ -36,7 +36,7 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
   const unreachable = new Map<string, RequestError>();
   /** Hosts that failed after all pauses get one attempt for each further file. */
   const failing = new Set<string>();
-  /** These hosts are never taken for unreachable. */
+  /** These hosts are never marked unreachable. */
   const responded = new Set<string>();
 
   const attempt = async (ctx: Context, url: URL, headers: RequestOptions['headers'], nth: number): Promise<Outcome> => {
@@ -57,7 +57,7 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
     for (const [index, pauseMs] of (failing.has(url.host) ? [] : pausesMs).entries()) {
       const waitMs = pauseAfter(outcome, pauseMs, index === 0, responded.has(url.host));
       if (waitMs === undefined) break;
-      const reason = outcome instanceof Error ? outcome.message : `${url.host} answered ${outcome.statusCode}`;
+      const reason = outcome instanceof Error ? outcome.message : `${url.host} returned HTTP ${outcome.statusCode}`;
       onWait?.(`${reason}; trying again in ${formatDuration(waitMs)}`);
       if (!(outcome instanceof Error)) outcome.resume();
       await sleep(waitMs, ctx);
@@ -101,7 +101,7 @@ function following(request: Request): ReleaseNetwork['open'] {
 /** Undefined if another attempt would fail again, or the server wants a longer pause than allowed. */
 function pauseAfter(outcome: Outcome, pauseMs: number, isFirst: boolean, hasResponded: boolean): number | undefined {
   if (outcome instanceof Error) {
-    // A firewall that drops packets looks like a lossy line, so an unknown host gets one more attempt only.
+    // A firewall that drops packets looks like a lossy link, so an unknown host gets only one retry.
     const isRepeated = { final: false, broken: true, unconnected: hasResponded || isFirst, unreachable: hasResponded };
     return isRepeated[outcome.fault] ? pauseMs : undefined;
   }
@@ -116,7 +116,7 @@ function retryAfterMs(value = ''): number {
   return Number.isNaN(ms) ? 0 : ms;
 }
 
-/** Undefined if the response is no redirect. An https address never leads to an http one. */
+/** Undefined if the response is not a redirect. Redirects from https to http are refused. */
 function redirectTarget(from: URL, { statusCode = 0, headers }: IncomingMessage): URL | undefined {
   if (statusCode < 300 || statusCode > 399 || headers.location === undefined) return undefined;
   const target = new URL(headers.location, from);
@@ -142,10 +142,10 @@ interface SmallAnswer {
 }
 
 const MAX_SMALL_BYTES = 4 * 1024 * 1024;
-/** Attempts to read an answer whose connection breaks. */
+/** The number of attempts to read a response whose connection breaks. */
 const MAX_READS = 3;
 
-/** An answer of at most 4 MiB, whatever its status. Throws an Error with a short reason, ABORTED. */
+/** A response of at most 4 MiB, whatever its status. Throws an Error with a short reason, ABORTED. */
 export async function readSmall(
   ctx: Context,
   network: ReleaseNetwork,
@@ -167,7 +167,7 @@ export async function readSmall(
       if (read < MAX_READS) continue;
       throw new InterruptedError(`${withoutSecrets(url)}: ${(error as Error).message}`);
     }
-    if (size > MAX_SMALL_BYTES) throw new Error(`${withoutSecrets(url)}: the answer is too long`);
+    if (size > MAX_SMALL_BYTES) throw new Error(`${withoutSecrets(url)}: the response is too large`);
     return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) };
   }
 }
@@ -181,5 +181,5 @@ export async function readText(
 ): Promise<string> {
   const { status, body } = await readSmall(ctx, network, url, options);
   if (status === 200) return body.toString();
-  throw new Error(`${withoutSecrets(url)} answered ${status}`);
+  throw new Error(`${withoutSecrets(url)} returned HTTP ${status}`);
 }

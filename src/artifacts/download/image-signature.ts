@@ -26,7 +26,7 @@ const listsSchema = z.object({ layers: entriesSchema, manifests: entriesSchema }
 type Found = { readonly claim: Buffer; readonly signature: KeylessSignature } | { readonly attestation: Buffer };
 
 /**
- * Returns who signed the digest; undefined if the image is used without a signature. Throws as `discarded` for a wrong
+ * Returns who signed the digest; undefined if the image is used without a signature. Calls `discarded` for an invalid
  * one, SIGNATURE_MISSING, InterruptedError, ABORTED.
  */
 export async function verifyImageSignature(
@@ -69,14 +69,14 @@ async function* signaturesOf(
       yield* find(ctx, repository, digest);
     } catch (error) {
       throwIfAborted(ctx);
-      // A bad line must not turn a signed image into an unsigned one.
+      // A network failure must not make a signed image look unsigned.
       if (error instanceof InterruptedError) throw error;
       yield { failure: messageOf(error) };
     }
   }
 }
 
-/** As cosign 2 stores them. */
+/** Signatures in the format of cosign 2. */
 async function* claimsOf(ctx: Context, repository: Repository, digest: string): AsyncGenerator<Found> {
   const { layers } = await listsAt(ctx, repository, `manifests/${tagFor(digest)}.sig`);
   for (const { digest: blob, annotations = {} } of layers.filter(({ mediaType }) => mediaType === CLAIM_TYPE)) {
@@ -87,7 +87,7 @@ async function* claimsOf(ctx: Context, repository: Repository, digest: string): 
   }
 }
 
-/** As cosign 3 and GitHub store them. */
+/** Attestations in the format of cosign 3 and GitHub. */
 async function* attestationsOf(ctx: Context, repository: Repository, digest: string): AsyncGenerator<Found> {
   // Registries without the referrers API refuse it in many ways, and have the same list under a tag.
   const listed = await listsAt(ctx, repository, `referrers/${digest}`).catch(() => undefined);
@@ -111,6 +111,6 @@ async function listsAt(ctx: Context, repository: Repository, path: string): Prom
   try {
     return listsSchema.parse(JSON.parse(body?.toString() ?? '{}'));
   } catch (cause) {
-    throw new Error(`${repository.host} answered ${path} with something that is no manifest`, { cause });
+    throw new Error(`${repository.host} returned an invalid manifest for ${path}`, { cause });
   }
 }

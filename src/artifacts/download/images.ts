@@ -19,7 +19,7 @@ import { type ImagePlace, placesOf } from './places.ts';
 import { openRepository, type Repository } from './registry.ts';
 import type { RegistryAccess } from './registry-access.ts';
 
-/** Returns the reason for each image that it could not provide. Throws as `BinarySource.obtain`. */
+/** Returns the reason for each image that it could not provide. Throws like `BinarySource.obtain`. */
 export type ImageSource = (
   ctx: Context,
   images: readonly ImageArtifact[],
@@ -68,12 +68,12 @@ function lacking(registry: string, failures: ReadonlyMap<ImageArtifact, string>)
   const [{ reference } = { reference: '' }] = failures.keys();
   const copy = `docker://${registry}/${reference.replace(/^[^/]+\//, '')}`;
   return new QuorateError('ARTIFACT_UNAVAILABLE', `cannot get all images from ${registry}:${lines.join('')}`, {
-    hint: `copy missing ones there, for example: skopeo copy --all docker://${reference} ${copy}`,
+    hint: `copy the missing images to the registry, for example: skopeo copy --all docker://${reference} ${copy}`,
     data: { missing: [...failures.keys()].map(({ name, version }) => ({ name, version })) },
   });
 }
 
-/** Tries the places in order. Throws the reasons of all. */
+/** Tries the registries in order. Throws an Error with the reason of each failure. */
 async function pullFromAny(
   pull: Pull,
   places: readonly ImagePlace[],

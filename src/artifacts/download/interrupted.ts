@@ -6,7 +6,7 @@ import { sleep } from '../../core/wait.ts';
 import { isSwitchedOn } from '../settings.ts';
 import { isFatal } from '../source.ts';
 
-/** Downloads at a time: enough to use a fast line while one server is slow. */
+/** Concurrent downloads: enough to fill a fast link while one server is slow. */
 export const CONCURRENCY = 4;
 /** A pull-through cache may be fetching the missing layer. */
 const PAUSE_MS = 3_000;

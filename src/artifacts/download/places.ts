@@ -1,4 +1,4 @@
-// Where images of ours can be had: upstream's registry, or those that cluster.yaml names.
+// Where quorate's images are pulled from: upstream's registry, or the registries that cluster.yaml names.
 import { apiRootOf, mirrorsOf, registryOf } from '../../spec/registries.ts';
 import type { RegistriesSpec } from '../../spec/types.ts';
 import { NO_ACCESS, type RegistryAccess } from './registry-access.ts';

@@ -1,4 +1,4 @@
-// What files on the operator's host say about registries: logins as docker login writes them, and certificates.
+// Reads registry credentials (in docker login's format) and CA certificates from files on the operator's host.
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
@@ -11,7 +11,7 @@ import { registryOf } from '../../spec/registries.ts';
 import type { RegistriesSpec } from '../../spec/types.ts';
 
 export interface RegistryAccess {
-  /** `user:password` in base64, by registry. Other tools than Docker have logins for a path too: r.example.com/team. */
+  /** `user:password` in base64, by registry. Tools other than Docker also key by path: r.example.com/team. */
   readonly logins: ReadonlyMap<string, string>;
   /** CA certificates as PEM, by registry. */
   readonly authorities: ReadonlyMap<string, string>;
@@ -73,11 +73,11 @@ async function readLogins(path: string, registries: RegistriesSpec): Promise<Rea
   if (needed !== undefined) {
     throw unreadable(path, `${path} has no password for ${needed}: ${lacking.get(needed)}`, exampleFor(needed));
   }
-  if (logins.size === 0) throw unreadable(path, `${path} has no login`, exampleFor(namedIn(registries)[0]));
+  if (logins.size === 0) throw unreadable(path, `${path} has no credentials`, exampleFor(namedIn(registries)[0]));
   return logins;
 }
 
-/** `lacking`: why a login has no password. */
+/** `lacking`: why an entry has no password. */
 function sortLogins({ auths, credsStore, credHelpers }: z.infer<typeof dockerConfig>) {
   const logins = new Map<string, string>();
   const lacking = new Map<string, string>();
@@ -85,9 +85,13 @@ function sortLogins({ auths, credsStore, credHelpers }: z.infer<typeof dockerCon
     const { auth, username = '', password = '', identitytoken } = entry;
     const login = auth ? Buffer.from(auth, 'base64').toString().replace(/\0+$/, '') : `${username}:${password}`;
     const helper = credHelpers[name] ?? credsStore;
-    if (identitytoken) lacking.set(keyOf(name), 'its login is an identity token, which kubelets cannot use');
+    if (identitytoken) lacking.set(keyOf(name), 'its credential is an identity token, which kubelets cannot use');
     else if (/^[^:]+:./s.test(login)) logins.set(keyOf(name), Buffer.from(login).toString('base64'));
-    else lacking.set(keyOf(name), helper === undefined ? 'its entry is empty' : `docker-credential-${helper} keeps it`);
+    else
+      lacking.set(
+        keyOf(name),
+        helper === undefined ? 'its entry is empty' : `docker-credential-${helper} stores the password`,
+      );
   }
   return { logins, lacking };
 }
@@ -110,19 +114,19 @@ function namedIn({ default: own, mirrors = {}, caFiles = {} }: RegistriesSpec): 
 }
 
 const exampleFor = (registry = 'registry.example.com') =>
-  `write a file of its own: {"auths": {"${registry}": {"username": "USER", "password": "PASSWORD"}}}`;
+  `write a separate file: {"auths": {"${registry}": {"username": "USER", "password": "PASSWORD"}}}`;
 const EXAMPLE = exampleFor();
 
 async function readAuthority(path: string): Promise<string> {
   const bytes = await readFile(expandHome(path)).catch((error: unknown) => {
     const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : messageOf(error);
-    const hint = 'put the file there, readable for you, or change registries.caFiles';
+    const hint = 'create the file and make it readable, or change registries.caFiles';
     throw unreadable(path, `cannot read ${path}: ${why}`, hint, error);
   });
   try {
     return readCertificates(bytes);
   } catch (error) {
-    const hint = "name the certificate of the authority that signed the registry's own, in PEM form";
+    const hint = "set registries.caFiles to the registry's CA certificate, in PEM format";
     throw unreadable(path, `${path} has no certificate`, hint, error);
   }
 }

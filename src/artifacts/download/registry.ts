@@ -40,7 +40,7 @@ interface RemoteImage {
   readonly blobs: readonly Descriptor[];
 }
 
-/** All methods throw an Error with a short reason, or ABORTED. `image` throws as differsFromLock too. */
+/** All methods throw an Error with a short reason, or ABORTED. `image` also throws differsFromLock. */
 export interface Repository {
   readonly host: string;
   /** A small file below the repository, which the caller verifies. Undefined if the registry does not have it. */
@@ -60,7 +60,7 @@ export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repo
   const manifest = async (ctx: Context, name: string) => {
     const url = `${base}/manifests/${name}`;
     const answer = await read(ctx, url);
-    if (answer.status !== 200) throw new RefusedError(`${url} answered ${answer.status}`, answer.status);
+    if (answer.status !== 200) throw new RefusedError(`${url} returned HTTP ${answer.status}`, answer.status);
     const { body } = answer;
     const digest = `sha256:${createHash('sha256').update(body).digest('hex')}`;
     if (name !== tag && name !== digest) throw new ChecksumError(`${url} has the digest ${digest}`, digest);
@@ -73,7 +73,7 @@ export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repo
     host: new URL(base).host,
     document: async (ctx, path) => {
       const { status, body } = await read(ctx, `${base}/${path}`);
-      if (status !== 200 && status !== 404) throw new Error(`${base}/${path} answered ${status}`);
+      if (status !== 200 && status !== 404) throw new Error(`${base}/${path} returned HTTP ${status}`);
       return status === 200 ? body : undefined;
     },
     image: async (ctx, architecture, pinned) => {
@@ -127,7 +127,7 @@ async function downloadBlob(
   }
 }
 
-/** Requests to one repository, with the login that it asks for. */
+/** Sends requests to one repository, with the authentication that the registry asks for. */
 function clientFor(network: ReleaseNetwork, place: ImagePlace) {
   let challenge: string | undefined;
   let authorization: Record<string, string> = {};
@@ -145,7 +145,7 @@ function clientFor(network: ReleaseNetwork, place: ImagePlace) {
       await logIn(ctx);
       answer = await ask();
     }
-    if (answer.status === 401 && place.login) throw new Error(`${new URL(url).host} refuses the login`);
+    if (answer.status === 401 && place.login) throw new Error(`${new URL(url).host} rejected the credentials`);
     return answer;
   };
 
@@ -165,15 +165,15 @@ async function answerTo(
   const isSafe = URL.canParse(realm) && (realm.startsWith('https:') || base.startsWith('http:'));
   const { host, pathname } = new URL(base);
   if (!/^bearer /i.test(challenge) || !isSafe) {
-    throw new Error(`${host} asks for a login, and registries.credentialsFile has none for it`);
+    throw new Error(`${host} requires credentials, and registries.credentialsFile has none for it`);
   }
   const url = new URL(realm);
   url.searchParams.set('service', fields.get('service') ?? '');
   url.searchParams.set('scope', fields.get('scope') ?? `repository:${pathname.replace('/v2/', '')}:pull`);
   const headers: Record<string, string> = login === undefined ? {} : { authorization: `Basic ${login}` };
   const { status, body } = await readSmall(ctx, network, url.href, { headers });
-  if (status === 401 && login !== undefined) throw new Error(`${url.host} refuses the login for ${host}`);
-  if (status !== 200) throw new Error(`${url.host} answered ${status} to the request for a token`);
+  if (status === 401 && login !== undefined) throw new Error(`${url.host} rejected the credentials for ${host}`);
+  if (status !== 200) throw new Error(`${url.host} returned HTTP ${status} for the token request`);
   const { token, access_token } = tokenSchema.parse(JSON.parse(body.toString()));
   return `Bearer ${token ?? access_token ?? ''}`;
 }

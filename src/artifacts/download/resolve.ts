@@ -1,5 +1,5 @@
-// Resolves host names. The system's resolver waits 5 s for each dead name server (resolv.conf(5)) and blocks a
-// thread. This one asks all servers at once, so a host without a network finds out within three seconds.
+// Resolves host names. The system's resolver waits 5 s for each dead DNS server (resolv.conf(5)) and blocks a
+// thread. This resolver asks all servers at once, so a host without a network finds out within three seconds.
 import type { LookupAddress } from 'node:dns';
 import { getServers, lookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
@@ -13,9 +13,9 @@ export type HostResolver = (host: string) => Promise<readonly LookupAddress[]>;
 export interface NameSystem {
   /** The text of /etc/hosts. */
   readonly hosts: () => Promise<string>;
-  /** Addresses of name servers, with a port if it is not 53. */
+  /** Addresses of DNS servers, with a port if it is not 53. */
   readonly servers: readonly string[];
-  /** Until a server is asked again. It gets twice as long for the second answer. */
+  /** The time before a query is repeated. The second attempt waits twice as long. */
   readonly patienceMs: number;
   /** The system's resolver, which also knows search domains and other sources. */
   readonly lookup: HostResolver;
@@ -88,7 +88,7 @@ async function askServers({ servers, patienceMs }: NameSystem, host: string): Pr
   } catch (error) {
     const reasons = (error as AggregateError).errors as NodeJS.ErrnoException[];
     const isSilent = reasons.length > 0 && reasons.every(({ code }) => code === 'ETIMEOUT');
-    throw isSilent ? new SilenceError('no answer from a name server') : error;
+    throw isSilent ? new SilenceError('no answer from a DNS server') : error;
   } finally {
     for (const resolver of resolvers) resolver.cancel();
   }

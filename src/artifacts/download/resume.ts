@@ -19,7 +19,7 @@ export interface DownloadOptions extends RequestOptions {
 }
 
 /**
- * Downloads a file to a path that may already have a part of it. Throws as downloadResumable, and ChecksumError
+ * Downloads a file to a path that may already have a part of it. Throws like downloadResumable, and ChecksumError
  * after it has removed a file with another sha256.
  */
 export async function downloadVerified(
@@ -39,7 +39,7 @@ export async function downloadVerified(
     await rm(path, { force: true });
     // The first part may be damaged, for example by a power cut.
     if (isContinued) continue;
-    const text = `${withoutSecrets(url)} has sha256 ${actual}, published is ${sha256}`;
+    const text = `${withoutSecrets(url)} has sha256 ${actual}, but the published checksum is ${sha256}`;
     ctx.emit('warning', { text: `${text}; the file was discarded` });
     throw new ChecksumError(text, actual);
   }
@@ -76,7 +76,7 @@ export async function downloadResumable(
         await rm(partial, { force: true });
         throw error;
       }
-      // http.ts has already repeated requests without an answer, and those with a bad status.
+      // http.ts has already retried requests that got no response or a retryable status.
       const isFinal = error instanceof RefusedError || error instanceof RequestError || isRepeated(error);
       if ((await sizeOf(partial)) > before) barren = 0;
       else if (isFinal || ++barren >= MAX_BARREN_ATTEMPTS) throw error;
@@ -88,7 +88,7 @@ function isRepeated(error: unknown): boolean {
   return error instanceof InterruptedError && error.cause instanceof RequestError;
 }
 
-/** The server does not give the file. */
+/** The server refused to serve the file. */
 export class RefusedError extends Error {
   readonly status: number;
 
@@ -118,7 +118,7 @@ async function continueDownload(
   }
   if (statusCode !== 200 && statusCode !== 206) {
     response.resume();
-    throw new RefusedError(`${withoutSecrets(url)} answered ${statusCode}`, statusCode);
+    throw new RefusedError(`${withoutSecrets(url)} returned HTTP ${statusCode}`, statusCode);
   }
   const start = statusCode === 206 ? have : 0;
   const length = Number(headers['content-length'] ?? Number.NaN);

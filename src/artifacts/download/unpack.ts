@@ -3,7 +3,7 @@ import type { Context } from '../../core/context.ts';
 
 const TIMEOUT_MS = 10 * 60_000;
 
-/** Unpacks a tar.gz, or the named entries of it. Throws as runCommand. */
+/** Unpacks a tar.gz, or the named entries of it. Throws the errors of runCommand. */
 export async function unpack(
   ctx: Context,
   archive: string,

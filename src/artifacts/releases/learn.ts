@@ -1,4 +1,4 @@
-// Finds out the parts of a Kubernetes release that components.ts does not list. Its own kubeadm names them, and so does
+// Finds the component versions of a Kubernetes release that components.ts lacks. Its kubeadm names them, and so does
 // kubeadm's source code where only a module proxy can be reached.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { type BinarySource, isFatal } from '../source.ts';
 import { type KubeadmParts, storeParts } from './store.ts';
 
 export interface LearnOptions {
-  /** Asked before the network. */
+  /** Tried before the network. */
   readonly bundle?: BundleOpener;
   /** Asks a machine that runs the release. Returns the output of `kubeadm config images list`, or throws. */
   readonly askMachine?: () => Promise<string>;
@@ -25,7 +25,7 @@ export interface LearnOptions {
 }
 
 /**
- * Makes componentVersions certain about a release. Does nothing for one that is known. Throws SPEC_UNSUPPORTED,
+ * Learns the component versions of a release, unless they are already known. Throws SPEC_UNSUPPORTED,
  * ARTIFACT_UNAVAILABLE with the reasons of all sources, ABORTED, DISK_FULL.
  */
 export async function learnRelease(ctx: Context, version: string, options: LearnOptions = {}): Promise<void> {
@@ -45,7 +45,7 @@ export async function learnRelease(ctx: Context, version: string, options: Learn
       const parts = await ask();
       await storeParts(version, parts);
       const { etcd, coredns, pause } = parts;
-      ctx.emit('note', { text: `kubeadm ${version} names etcd ${etcd}, CoreDNS ${coredns} and pause ${pause}` });
+      ctx.emit('note', { text: `kubeadm ${version} uses etcd ${etcd}, CoreDNS ${coredns} and pause ${pause}` });
       return;
     } catch (error) {
       if (isFatal(error)) throw error;
@@ -53,7 +53,7 @@ export async function learnRelease(ctx: Context, version: string, options: Learn
     }
   }
   throw new QuorateError('ARTIFACT_UNAVAILABLE', `Kubernetes ${version} was not found:\n  ${reasons.join('\n  ')}`, {
-    hint: 'see which releases there are: quorate upgrade; without a network, pass --bundle DIR made on another host',
+    hint: 'list the available releases: quorate upgrade; without a network, pass --bundle DIR made on another host',
     data: { kubernetesVersion: version },
   });
 }

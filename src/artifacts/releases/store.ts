@@ -1,4 +1,4 @@
-// What kubeadm of a release says about its parts, stored on this host: releases/v1.36.8.json in the cache. A release
+// Caches the component versions that a release's kubeadm names, for example in releases/v1.36.8.json. A release
 // never changes, so a file is written once.
 import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -13,7 +13,7 @@ const schema = z.object({
   coredns: z.string().regex(/^v\d+\.\d+\.\d+$/),
   pause: z.string().regex(/^\d+\.\d+(?:\.\d+)?$/),
 });
-/** The parts that kubeadm names. */
+/** The components that kubeadm names. */
 export type KubeadmParts = Readonly<z.infer<typeof schema>>;
 
 const read = new Map<string, KubeadmParts>();
@@ -47,7 +47,7 @@ export async function storeParts(version: string, parts: KubeadmParts): Promise<
   });
 }
 
-/** Releases whose parts are stored. */
+/** Releases whose component versions are stored. */
 export function learnedReleases(): readonly string[] {
   try {
     return readdirSync(directory()).flatMap((name) => /^(v\d+\.\d+\.\d+)\.json$/.exec(name)?.[1] ?? []);

@@ -27,7 +27,7 @@ export interface UpstreamReleases {
   readonly versions: readonly string[];
   /** When upstream was last asked; absent if never. */
   readonly checkedAt?: string;
-  /** Why it could not be asked. */
+  /** Why upstream could not be queried. */
   readonly problem?: string;
 }
 
@@ -52,7 +52,7 @@ interface LookUpOptions {
 /** Asks upstream, or says why that failed and what was known before. Throws only ABORTED. */
 export async function lookUpReleases(
   ctx: Context,
-  // One attempt for each host: people wait for the answer, and an older one will do.
+  // One attempt per host: the user is waiting, and an older list is good enough.
   { network = releaseNetwork({ pausesMs: [] }), env = process.env, now = new Date() }: LookUpOptions = {},
 ): Promise<UpstreamReleases> {
   const proxies = await moduleProxies(ctx, env);

@@ -10,9 +10,9 @@ export interface OpenPgpKey {
 
 interface Signature {
   readonly hash: string;
-  /** Is signed together with the content, after it. */
+  /** Signed together with the content, and appended to it. */
   readonly trailer: Buffer;
-  /** One for RSA, two for Ed25519. */
+  /** One number for RSA, two for Ed25519. */
   readonly numbers: readonly Buffer[];
 }
 
@@ -28,7 +28,9 @@ export function verifyOpenPgp(content: Buffer, armored: string, keys: readonly O
   const signed = Buffer.concat([content, signature.trailer]);
   const key = keys.find(({ jwk }) => isSignedBy(signed, signature, jwk));
   if (key !== undefined) return `${key.owner} (${key.fingerprint})`;
-  throw new Error(`it is for other content, or by none of ${keys.map(({ owner }) => owner).join(', ')}`);
+  throw new Error(
+    `it does not match the content, or was not made by any of ${keys.map(({ owner }) => owner).join(', ')}`,
+  );
 }
 
 function isSignedBy(signed: Buffer, { hash, numbers }: Signature, jwk: JsonWebKey): boolean {
@@ -45,13 +47,13 @@ function padded(numbers: readonly Buffer[], bytes: number): Buffer {
 
 function withoutArmor(text: string): Buffer {
   const [, block] = text.split(/-----(?:BEGIN|END) PGP SIGNATURE-----/);
-  if (block === undefined) throw new Error('it is no OpenPGP signature');
+  if (block === undefined) throw new Error('it is not an OpenPGP signature');
   // Headers have a colon, and the checksum begins with an equals sign.
   const lines = block.split('\n').filter((line) => !line.includes(':') && !line.startsWith('='));
   return Buffer.from(lines.join(''), 'base64');
 }
 
-/** Of the first packet, whose header has one of two formats (RFC 9580, 4.2). */
+/** The body of the first packet, whose header has one of two formats (RFC 9580, 4.2). */
 function packetBody(data: Buffer): Buffer {
   const [header = 0, first = 0, second = 0] = data;
   const isLegacy = (header & 0x40) === 0;

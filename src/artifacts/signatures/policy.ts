@@ -23,8 +23,8 @@ function howToSkip({ name }: Named): string {
 }
 
 export function wrongSignature(subject: string, signer: Named, reason: string): QuorateError {
-  return new QuorateError('SIGNATURE_INVALID', `the signature of ${subject} is wrong: ${reason}`, {
-    hint: `if upstream has announced a new signer, update quorate or ${howToSkip(signer)}; else check your proxy or mirror`,
+  return new QuorateError('SIGNATURE_INVALID', `the signature of ${subject} is invalid: ${reason}`, {
+    hint: `if upstream has announced a new signer, update quorate or ${howToSkip(signer)}; otherwise check your proxy or mirror`,
     data: { subject, signer: signer.name },
   });
 }

@@ -7,7 +7,7 @@ import { RUNC_KEYS } from './runc-keys.ts';
 export interface KeylessSigner {
   /** The signer's name in QUORATE_SKIP_SIGNATURES. */
   readonly name: string;
-  /** The service that the signer logs in to. */
+  /** The OIDC issuer of the signer's identity. */
   readonly issuer: string;
   readonly identities: readonly string[];
 }

@@ -28,14 +28,14 @@ export async function verifyContent(
   const leaf = certificate ? parseCertificate(certificate) : undefined;
   const identity = leaf?.subjectAltName ?? 'an unknown key';
   if (leaf === undefined || !identities.includes(identity)) {
-    throw new OtherSignerError(`it is by ${identity}, expected ${identities.join(' or ')}`);
+    throw new OtherSignerError(`it was signed by ${identity}, expected ${identities.join(' or ')}`);
   }
   const holder = holderOf(leaf);
   const actual = holder.identity?.extensions?.issuer;
-  if (actual !== issuer) throw new Error(`its signer logged in to ${actual}, expected ${issuer}`);
+  if (actual !== issuer) throw new Error(`its OIDC issuer is ${actual}, expected ${issuer}`);
   const verifier = createVerify('sha256');
   for await (const chunk of content()) verifier.update(chunk);
-  if (!verifier.verify(holder.key, Buffer.from(signature, 'base64'))) throw new Error('it is for other content');
+  if (!verifier.verify(holder.key, Buffer.from(signature, 'base64'))) throw new Error('it does not match the content');
   return identity;
 }
 
@@ -53,7 +53,7 @@ function holderOf(leaf: X509Certificate) {
   try {
     // Certificates expire after minutes, so the chain is checked for the time of issue.
     const { scts, signer } = verifyCertificate(leaf, [leaf.notBefore], toTrustMaterial(trustedRoot()));
-    if (scts.length === 0) throw new Error('no certificate log has recorded it');
+    if (scts.length === 0) throw new Error('it is not in a certificate transparency log');
     return signer;
   } catch (cause) {
     throw new Error(`its certificate is not from Sigstore (${messageOf(cause)})`, { cause });
@@ -62,7 +62,7 @@ function holderOf(leaf: X509Certificate) {
 
 const claimSchema = z.object({ critical: z.object({ image: z.object({ 'docker-manifest-digest': z.string() }) }) });
 
-/** cosign signs a small document that names the digest of an image. Returns and throws as verifyContent. */
+/** cosign signs a small document that names the digest of an image. Returns and throws like verifyContent. */
 export async function verifyImageClaim(
   digest: string,
   claim: Buffer,
@@ -71,7 +71,7 @@ export async function verifyImageClaim(
 ): Promise<string> {
   const identity = await verifyContent(() => [claim], signature, signer);
   const claimed = parse(claimSchema, claim, 'claim about an image').critical.image['docker-manifest-digest'];
-  if (claimed !== digest) throw new Error(`it is for other content than ${digest}`);
+  if (claimed !== digest) throw new Error(`it does not match ${digest}`);
   return identity;
 }
 
@@ -85,7 +85,7 @@ const attestationSchema = z.object({
 });
 const statementSchema = z.object({ subject: z.array(z.object({ digest: z.record(z.string(), z.string()) })) });
 
-/** A Sigstore bundle (v0.3) with a statement about digests. Returns and throws as verifyContent. */
+/** A Sigstore bundle (v0.3) with a statement about digests. Returns and throws like verifyContent. */
 export async function verifyAttestation(digest: string, attestation: Buffer, signer: KeylessSigner): Promise<string> {
   const { verificationMaterial, dsseEnvelope } = parse(attestationSchema, attestation, 'Sigstore attestation');
   const statement = Buffer.from(dsseEnvelope.payload, 'base64');
@@ -96,13 +96,13 @@ export async function verifyAttestation(digest: string, attestation: Buffer, sig
   );
   const { subject } = parse(statementSchema, statement, 'in-toto statement');
   if (subject.some((entry) => `sha256:${entry.digest.sha256}` === digest)) return identity;
-  throw new Error(`it is for other content than ${digest}`);
+  throw new Error(`it does not match ${digest}`);
 }
 
 function parse<T>(schema: z.ZodType<T>, json: Buffer, what: string): T {
   try {
     return schema.parse(JSON.parse(json.toString()));
   } catch (cause) {
-    throw new Error(`it is no ${what}`, { cause });
+    throw new Error(`it is not a valid ${what}`, { cause });
   }
 }

@@ -1,4 +1,4 @@
-// The authorities and logs of Sigstore's public instance, as its own client ships them.
+// The CAs and transparency logs of Sigstore's public instance, as its own client ships them.
 import { TrustedRoot } from '@sigstore/protobuf-specs';
 import seeds from '@sigstore/tuf/seeds.json' with { type: 'json' };
 

@@ -1,4 +1,4 @@
-// Each machine has a control group in every hierarchy: for its limits, and to find all of its processes.
+// Each machine has a cgroup in every hierarchy, to enforce its limits and to find all of its processes.
 import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';

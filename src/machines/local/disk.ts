@@ -30,7 +30,7 @@ export async function makeDisk(
   return record;
 }
 
-/** Unmounts what an earlier version or a person mounted at the machine's root. */
+/** Unmounts anything that an earlier quorate version or a user mounted at the machine's root. */
 export async function unmountLeftovers(ctx: Context, layout: MachineLayout): Promise<void> {
   for (let attempt = 0; attempt < 8; attempt += 1) {
     const { exitCode } = await runCommand(ctx, ['mountpoint', '-q', layout.root], { allowFailure: true });

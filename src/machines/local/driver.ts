@@ -102,7 +102,7 @@ async function repairHost(ctx: Context, spec: ClusterSpec): Promise<LocalCluster
   return setUpHost(ctx, spec);
 }
 
-/** An image without other machines returns to the cache. */
+/** An image that no other machine uses moves back to the cache. */
 async function destroy(ctx: Context, cluster: string, machine: string): Promise<void> {
   await pullPlug(ctx, cluster, machine);
   await removeTree(ctx, machineLayout(cluster, machine).dir);
@@ -133,7 +133,7 @@ async function orphans(cluster: string, machine: string, supervisorFile: string)
   const pids = new Set((await Promise.all(groups.map(pidsBelow))).flat());
   return pids.size === 0
     ? undefined
-    : `${count(pids.size, 'process', 'processes')} without a supervisor; start or kill it`;
+    : `${count(pids.size, 'process', 'processes')} without a supervisor; start or kill the machine`;
 }
 
 /**

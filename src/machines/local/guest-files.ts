@@ -7,13 +7,13 @@ import { readTextOrUndefined } from '../../core/file.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { machineNetworkOf } from './network.ts';
 
-/** /etc/hosts, so that machines find each other without a name server. */
+/** /etc/hosts, so that machines find each other without a DNS server. */
 export function hostsFile(spec: ClusterSpec): string {
   const lines = spec.machines.map(({ address, name }) => `${address} ${name}`);
   return ['127.0.0.1 localhost', '::1 localhost ip6-localhost', ...lines, ''].join('\n');
 }
 
-/** Drops name servers at a loopback address of this host, which machines cannot reach. */
+/** Drops DNS servers at a loopback address of this host, which machines cannot reach. */
 export function reachableResolvers(text: string): string {
   return text
     .split('\n')
@@ -58,7 +58,7 @@ export async function writeGuestFiles(spec: ClusterSpec, machine: MachineSpec, u
   await write('etc/hostname', `${machine.name}\n`);
   await write('etc/hosts', hostsFile(spec));
   await write('etc/quorate/network.env', networkEnv(spec, machine));
-  // A link means that the machine has a resolver of its own.
+  // A symlink means that the machine runs its own resolver.
   const isLink = await readlink(join(upper, 'etc/resolv.conf')).catch(() => undefined);
   if (isLink === undefined) await write('etc/resolv.conf', await hostResolvers(spec));
 }

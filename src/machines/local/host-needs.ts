@@ -35,7 +35,7 @@ export function isRoot(): boolean {
   return process.geteuid?.() === 0;
 }
 
-/** Cilium sets it to 1, and the kernel keeps that until it boots again. */
+/** Cilium sets this sysctl to 1, and the kernel keeps that value until a reboot. */
 const UNPRIVILEGED_BPF = 'kernel.unprivileged_bpf_disabled';
 
 /** True if Cilium will change a setting of this host that quorate cannot restore. */
@@ -71,7 +71,7 @@ export async function restoreSysctls(ctx: Context): Promise<void> {
   await runCommand(ctx, ['sh', '-c', renderScript(restoreKernel), 'restore-kernel', savedFile()]);
 }
 
-/** What the machines would load themselves, and the bridge between them. */
+/** The kernel modules that the machines would load themselves, plus the bridge module. */
 export function hostModules(spec: ClusterSpec): readonly string[] {
   const local = spec.machines.filter((machine) => differsIn('kernel', machine));
   return [...new Set(['bridge', 'veth', 'overlay', 'nf_nat', ...local.flatMap((one) => kernelModules(spec, one))])];

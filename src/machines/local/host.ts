@@ -58,7 +58,7 @@ export async function setUpHost(ctx: Context, spec: ClusterSpec): Promise<LocalC
     const bridge = earlier?.bridge ?? (await newBridgeName(ctx, spec));
     const record: LocalClusterRecord = { spec, bridge, createdMs: earlier?.createdMs ?? Date.now() };
     if (earlier === undefined || !isSameSpec(earlier.spec, spec)) await writeClusterRecord(record);
-    // A failure may be a built-in module. `doctor` checks the features themselves.
+    // modprobe may fail because the module is built in. `doctor` checks the features themselves.
     await runCommand(ctx, ['modprobe', '--quiet', '--all', ...hostModules(spec)], { allowFailure: true }).catch(
       () => {},
     );
@@ -66,7 +66,7 @@ export async function setUpHost(ctx: Context, spec: ClusterSpec): Promise<LocalC
     await mountTree(ctx);
     if (await willLockBpf(spec))
       ctx.emit('note', {
-        text: 'Cilium sets kernel.unprivileged_bpf_disabled to 1 on this host, which stays until it boots again',
+        text: 'Cilium sets kernel.unprivileged_bpf_disabled to 1 on this host, until the host reboots',
       });
     await ensureNetwork(ctx, spec, bridge);
     return record;

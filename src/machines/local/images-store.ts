@@ -18,12 +18,12 @@ export interface ImportTools {
   readonly ctr: string;
 }
 
-/** Unpacking computes checksums and writes to the disk; more lanes would only make it seek. */
+/** Unpacking computes checksums and writes to disk; more concurrency would only add seeks. */
 const IMPORT_LANES = 2;
 const IMPORT_DEADLINE_MS = 10 * 60_000;
 const START_DEADLINE_MS = 20_000;
 
-/** containerd's CRI plugin would set the first. */
+/** containerd's CRI plugin would set the first of these labels. */
 const IMAGE_LABELS: readonly string[] = ['io.cri-containerd.image=managed', `${PINNED_LABEL}=pinned`];
 
 /** Parts of a store that belong to one containerd. */
@@ -101,7 +101,7 @@ function runDaemon(ctx: Context, containerd: string, config: string): Promise<un
   const run = runCommand(ctx, [...argv, containerd, '--config', config, '--log-level', 'warn'], {
     timeoutMs: IMPORT_DEADLINE_MS,
   });
-  // Awaited later: an earlier failure is not unhandled.
+  // The promise is awaited later; this keeps an earlier failure from being an unhandled rejection.
   run.catch(() => {});
   return run;
 }
@@ -112,7 +112,7 @@ async function waitForDaemon(ctx: Context, ctr: Ctr, ended: Promise<unknown>): P
   const wait = waitFor(
     // The first attempts always fail, and their errors would look like a problem.
     { ...ctx, emit: () => {} },
-    { condition: 'containerd answers, to import images', deadlineMs: START_DEADLINE_MS, intervalMs: 50 },
+    { condition: 'containerd is ready to import images', deadlineMs: START_DEADLINE_MS, intervalMs: 50 },
     async () => (await ctr(['version'])) && true,
   );
   const early = ended.then(() => {

@@ -1,4 +1,4 @@
-// Makes the images of a cluster's machines before they are needed, and again if they were deleted.
+// Builds the images of a cluster's machines before they are needed, and rebuilds deleted images.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec, LocalSystem, MachineSpec } from '../../spec/types.ts';
@@ -37,7 +37,7 @@ export async function prepareImages(ctx: Context, spec: ClusterSpec, nodeImage: 
 }
 
 /**
- * The read-only layers of a machine's root, topmost first. Makes deleted ones again: the machine's data and its
+ * The read-only layers of a machine's root, topmost first. Rebuilds deleted layers: the machine's data and its
  * upgrades are not part of them.
  */
 export async function layersOf(
@@ -49,7 +49,7 @@ export async function layersOf(
   const missing = await keepImage(ctx, record);
   if (missing.length === 0) return (await keptLayers(record)) ?? [];
   ctx.emit('warning', {
-    text: `the image of machine ${name} was deleted; making it again. The machine keeps its data`,
+    text: `the image of machine ${name} was deleted; rebuilding it. The machine keeps its data`,
   });
   const rootfs = missing.includes('rootfs') ? await ensureBaseImage(ctx, await releaseFor(record)) : record.rootfs;
   const image = missing.includes('layers') ? (await nodeImage())?.id : record.image;
@@ -58,15 +58,17 @@ export async function layersOf(
   await keepImage(ctx, complete);
   const layers = await keptLayers(complete);
   if (layers !== undefined) return layers;
-  throw new QuorateError('MACHINE_FAILED', `the image of machine ${name} was deleted and could not be made again`, {
-    hint: 'make it and start the machine with: quorate up',
+  throw new QuorateError('MACHINE_FAILED', `the image of machine ${name} was deleted and could not be rebuilt`, {
+    hint: 'rebuild the image and start the machine with: quorate up',
   });
 }
 
 async function warnOfOtherRelease(ctx: Context, record: MachineRecord, os: LocalSystem): Promise<void> {
   if ((await releaseFor(record)) === (await releaseOf(os))) return;
   const { name } = record;
-  ctx.emit('warning', { text: `${name} does not run ${os} yet; to create it again: quorate machine replace ${name}` });
+  ctx.emit('warning', {
+    text: `${name} does not run ${os} yet; to recreate the machine: quorate machine replace ${name}`,
+  });
 }
 
 async function releaseFor({ release }: MachineRecord): Promise<string> {

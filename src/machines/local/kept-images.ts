@@ -29,7 +29,7 @@ function withImagesLock<T>(ctx: Context, work: () => Promise<T>): Promise<T> {
   return turn;
 }
 
-/** Undefined if it has to be made. */
+/** Undefined if the image has to be built. */
 export async function findPart(part: Part, id: string): Promise<string | undefined> {
   for (const path of [keptDir(part, id), CACHED[part](id)]) if (await exists(path)) return path;
   return undefined;
@@ -90,7 +90,7 @@ async function usedParts(): Promise<ReadonlySet<string> | undefined> {
   return used;
 }
 
-/** Between file systems it copies, and the original stays: a machine of an earlier version may run on it. */
+/** Copies across file systems and keeps the original: a machine from an earlier version may be running on it. */
 async function move(ctx: Context, from: string, to: string): Promise<void> {
   await mkdir(dirname(to), { recursive: true, mode: 0o755 });
   try {

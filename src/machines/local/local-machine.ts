@@ -25,7 +25,7 @@ export async function leaderOf(cluster: string, machine: string): Promise<number
   const supervisor = await liveSupervisor(machineLayout(cluster, machine).supervisor);
   const leader = supervisor === undefined ? undefined : await findLeader(supervisor);
   if (leader !== undefined) return leader;
-  const how = supervisor === undefined ? 'does not run' : 'is just starting or stopping';
+  const how = supervisor === undefined ? 'is not running' : 'is starting or stopping';
   throw new QuorateError('MACHINE_UNREACHABLE', `machine ${machine} ${how}`, {
     hint: `start it with: quorate machine start ${machine}`,
     data: { machine },
@@ -53,7 +53,7 @@ async function execIn(
       cause: error,
     });
   }
-  // If the machine has stopped meanwhile, the command is not to blame.
+  // If the machine has stopped meanwhile, report that instead of a command failure.
   if (result.exitCode !== 0) await leaderOf(spec.name, machine);
   return requireSuccess(ctx, result, allowFailure);
 }

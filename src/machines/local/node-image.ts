@@ -97,7 +97,7 @@ async function fillLayer(layer: string, binaries: readonly CachedBinary[]): Prom
   await writeFile(join(layer, BINARIES_STAMP), `${JSON.stringify(stamp, null, 2)}\n`, { mode: 0o644 });
 }
 
-/** A link shares its mode with the cache, so the mode must fit. */
+/** A hard link shares its mode with the cached file, so the mode must already be correct. */
 async function linkOrCopy(path: string, target: string): Promise<void> {
   const { mode } = await lstat(path);
   if ((mode & 0o7777) === 0o755) {

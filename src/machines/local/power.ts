@@ -20,7 +20,7 @@ import { findLeader, liveSupervisor } from './supervisor.ts';
 
 /** A machine boots in half a second; during a build it has taken twenty times as long. */
 const BOOT_DEADLINE_MS = 90_000;
-/** A killed process exits after its disk requests; with several clusters on two cores that has taken 40 s. */
+/** A killed process exits only after its disk I/O completes; with several clusters on two cores that took 40 s. */
 const KILL_DEADLINE_MS = 90_000;
 const ASK_DEADLINE_MS = 5_000;
 /** SIGRTMIN+4 is "power off" for systemd (systemd(1)); glibc's SIGRTMIN is 34. */
@@ -73,7 +73,7 @@ async function launch(
 }
 
 async function waitUntilBooted(ctx: Context, machine: string, layout: MachineLayout): Promise<void> {
-  let state: BootState = { is: 'booting', detail: 'not asked yet' };
+  let state: BootState = { is: 'booting', detail: 'not checked yet' };
   const condition = `machine ${machine} has booted`;
   try {
     await waitFor(ctx, { condition, deadlineMs: BOOT_DEADLINE_MS, intervalMs: 50 }, async () => {
@@ -98,22 +98,20 @@ async function bootState(ctx: Context, layout: MachineLayout): Promise<BootState
   const supervisor = await liveSupervisor(layout.supervisor);
   if (supervisor === undefined) {
     const hasBegun = (await readTextOrUndefined(layout.supervisor)) !== undefined;
-    return hasBegun
-      ? { is: 'failed', detail: 'exited while it booted' }
-      : { is: 'booting', detail: 'is being launched' };
+    return hasBegun ? { is: 'failed', detail: 'exited during boot' } : { is: 'booting', detail: 'is being launched' };
   }
   const leader = await findLeader(supervisor);
   if (leader === undefined) return { is: 'booting', detail: 'has no init process yet' };
   // systemctl needs this socket; checking for it is cheaper than a failed call.
   if (!(await exists(`/proc/${leader}/root/run/systemd/private`)))
-    return { is: 'booting', detail: 'its init does not answer yet' };
+    return { is: 'booting', detail: 'its init is not responding yet' };
   const argv = enterArgv(leader, ['systemctl', 'is-system-running', '--wait']);
   const { stdout, stderr } = await runCommand(ctx, argv, { allowFailure: true, timeoutMs: BOOT_DEADLINE_MS });
   const word = stdout.trim();
   if (word === 'running' || word === 'degraded') return { is: 'up', detail: word };
   if (word === 'maintenance') return { is: 'failed', detail: 'is in rescue mode' };
   const isSilent = word === '' || word === 'offline';
-  return { is: 'booting', detail: isSilent ? `its init does not answer: ${stderr.trim()}` : word };
+  return { is: 'booting', detail: isSilent ? `its init is not responding: ${stderr.trim()}` : word };
 }
 
 async function bootError(
@@ -158,7 +156,7 @@ async function isShuttingDown(ctx: Context, layout: MachineLayout): Promise<bool
   return answer !== undefined && answer.stdout !== '';
 }
 
-/** Runs a command in a machine that may be booting or hanging. Undefined if it does not answer in time. */
+/** Runs a command in a machine that may be booting or hanging. Undefined if it does not respond in time. */
 async function ask(ctx: Context, leader: number, argv: readonly string[]): Promise<ExecResult | undefined> {
   try {
     return await runCommand(ctx, enterArgv(leader, argv), { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
@@ -181,7 +179,7 @@ async function untilOff(ctx: Context, cluster: string, machine: string, timeoutM
 }
 
 /**
- * Takes the machine's link down, then kills its processes: its peers see silence, as after a power cut. Leaves no
+ * Takes the machine's link down, then kills its processes: its peers get no response, as after a power cut. Leaves no
  * process, link or control group. Idempotent.
  */
 export async function pullPlug(ctx: Context, cluster: string, machine: string): Promise<void> {

@@ -8,7 +8,7 @@ import { clusterDir, clustersDir, machineLayout } from './layout.ts';
 
 /** cluster.json: a cluster with machines on this host. */
 export interface LocalClusterRecord {
-  /** Complete, so that `machine start` works without cluster.yaml. */
+  /** The complete specification, so that `machine start` works without cluster.yaml. */
   readonly spec: ClusterSpec;
   readonly bridge: string;
   readonly createdMs: number;

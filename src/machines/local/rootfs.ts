@@ -45,7 +45,7 @@ export async function hasBaseImage(codename: string): Promise<boolean> {
 }
 
 /**
- * Returns the id of the image; makes it if necessary. Throws HOST_UNFIT, and COMMAND_FAILED if mirrors do not answer.
+ * Returns the id of the image; makes it if necessary. Throws HOST_UNFIT, and COMMAND_FAILED if mirrors are unreachable.
  */
 export async function ensureBaseImage(ctx: Context, codename: string): Promise<string> {
   const id = baseImageId(codename);

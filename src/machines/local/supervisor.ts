@@ -5,7 +5,7 @@ import { isProcessAlive, type ProcessIdentity, parseStat } from '../../core/proc
 
 type Supervisor = Omit<ProcessIdentity, 'pidNamespace'>;
 
-/** Parses `pid starttime boot-id`. Undefined for other texts. */
+/** Parses `pid starttime boot-id`. Undefined for any other text. */
 export function parseSupervisor(text: string): Supervisor | undefined {
   const match = /^([1-9]\d*) (\d+) ([0-9a-f-]{36})\n?$/.exec(text);
   if (!match) return undefined;

@@ -6,7 +6,7 @@ import { type SshTarget, socketPath, sshConfigFile } from './target.ts';
 
 /** TCP sends its first packet four times within 10 s (tcp(7)). */
 export const CONNECT_TIMEOUT_S = 10;
-/** A connection is dead after 5 × 3 s without an answer; TCP alone needs a quarter of an hour. */
+/** A connection is dead after 5 × 3 s without a response; TCP alone needs a quarter of an hour. */
 const SERVER_ALIVE_INTERVAL_S = 5;
 const SERVER_ALIVE_COUNT = 3;
 /** How long a connection stays open for the next command. */
@@ -37,7 +37,7 @@ export function sshArgv(target: SshTarget, options: ClientOptions, remote: reado
       ConnectTimeout: scaled(CONNECT_TIMEOUT_S),
       ServerAliveInterval: SERVER_ALIVE_INTERVAL_S,
       ServerAliveCountMax: scaled(SERVER_ALIVE_COUNT),
-      // Accepts unknown keys, and never changed ones.
+      // Accepts unknown host keys, but never changed keys.
       ...(options.knownHostsOnly ? {} : { StrictHostKeyChecking: 'accept-new' }),
       // Standard error is for the command, and for the reason of a failed connection.
       LogLevel: 'ERROR',

@@ -14,7 +14,7 @@ import { makeSocketDirectory, type SshTarget, socketPath } from './target.ts';
 
 /** sshd allows 10 sessions on a connection (sshd_config(5)), and another quorate may share it. */
 const SESSIONS_PER_HOST = 8;
-/** A connection that answered this recently is not checked. ssh takes as long to notice a dead one (client.ts). */
+/** A connection that responded this recently is not checked. ssh takes as long to detect a dead peer (client.ts). */
 const FRESH_MS = 15_000;
 const LOGIN_DEADLINE_MS = (3 * CONNECT_TIMEOUT_S + 5) * 1000;
 /** For commands that send nothing to the machine. */

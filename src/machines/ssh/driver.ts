@@ -1,4 +1,4 @@
-// Machines that others own, reached with OpenSSH. quorate has no power over them.
+// User-owned machines, reached with OpenSSH. quorate cannot power them on or off.
 
 import { Semaphore } from '../../core/semaphore.ts';
 import type { MachineDriver } from '../machine.ts';

@@ -30,8 +30,8 @@ const FAILURES: readonly Failure[] = [
   {
     words: /Permission denied \(|Permission denied, please try again|Too many authentication failures/,
     code: 'SSH_AUTH_FAILED',
-    message: ({ machine, host, user }) => `${machine} (${host}) refuses the login of ${user}`,
-    hint: (target) => `try it by hand: ${byHand(target)}`,
+    message: ({ machine, host, user }) => `${machine} (${host}) rejected the SSH login of ${user}`,
+    hint: (target) => `test the connection: ${byHand(target)}`,
   },
 ];
 
@@ -47,8 +47,8 @@ export function loginError(target: SshTarget, stderr: string): QuorateError {
 
 export function unreachable(target: SshTarget, reason: string): QuorateError {
   const { machine, host } = target;
-  return new QuorateError('MACHINE_UNREACHABLE', `${machine} (${host}) does not answer over SSH: ${reason}`, {
-    hint: `try it by hand: ${byHand(target)}`,
+  return new QuorateError('MACHINE_UNREACHABLE', `${machine} (${host}) is unreachable over SSH: ${reason}`, {
+    hint: `test the connection: ${byHand(target)}`,
     data: { machine, host },
   });
 }

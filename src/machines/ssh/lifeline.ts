@@ -1,5 +1,5 @@
-// Standard input of a remote command: first its input, then an open line. When this process dies, the kernel closes
-// the line, and the other end notices (remote-command.ts).
+// Standard input of a remote command: first its input, then a pipe that stays open. If this process dies, the kernel
+// closes the pipe, and the remote end notices (remote-command.ts).
 import { randomBytes } from 'node:crypto';
 import { constants, createReadStream, openSync, rmSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -13,7 +13,7 @@ export function inputBytes(input: Input = ''): number {
   return input instanceof Uint8Array ? input.length : statSync(input.file).size;
 }
 
-/** The line of one command, which must always be closed. */
+/** The pipe of one command. It must always be closed. */
 export class Lifeline {
   /** A FIFO to open for reading before `feed`. */
   readonly path: string;
@@ -35,7 +35,7 @@ export class Lifeline {
     return new Lifeline(path);
   }
 
-  /** Writes the first `bytes` of the input, and keeps the line open. The reader has already opened the path. */
+  /** Writes the first `bytes` of the input, and keeps the pipe open. The reader has already opened the path. */
   feed(input: Input, bytes: number): void {
     rmSync(this.path, { force: true });
     if (bytes === 0) return;

@@ -8,7 +8,7 @@ import terminalScript from './terminal.sh';
 
 /** ssh's exit code for its own failures (ssh(1)). */
 export const SSH_FAILED = 255;
-/** The first output. Everything before it is from the login shell, such as a greeting. */
+/** Marks the start of the output. Anything before the mark comes from the login shell, such as a greeting. */
 export const START_MARK = '\u0001quorate: start\u0001';
 /** Reads no startup files, and takes no functions from the environment. */
 const PLAIN_BASH: readonly string[] = ['bash', '--norc', '-p', '-c'];
@@ -62,7 +62,7 @@ export function rootProbeArgv(user: string): readonly string[] {
   return [...asRoot(user), 'bash', '-c', ':'];
 }
 
-/** Tells failures of ssh from those of the command. */
+/** Distinguishes failures of ssh from failures of the command. */
 export function readEnd(result: ExecResult): { readonly result: ExecResult; readonly isLost: boolean } {
   if (result.exitCode !== SSH_FAILED) return { result, isLost: false };
   const isOwn = result.stderr.includes(OWN_255);

@@ -18,7 +18,7 @@ import {
   withoutMark,
 } from './remote-command.ts';
 
-/** The machine needs to know the default deadline (core/command.ts), too. */
+/** The remote side also needs the default timeout (core/command.ts). */
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** sudo refuses with 1 (sudo(8)); a shell reports a missing sudo with 127. */
 const SUDO_CODES: readonly number[] = [1, 127];
@@ -33,7 +33,7 @@ export function sshMachine(machine: MachineSpec, connection: Connection): Machin
       const { result, isLost } = await run(ctx, connection, argv, options);
       if (isLost) {
         connection.markLost();
-        throw unreachable(connection.target, `the connection was lost while ${argv[0]} ran`);
+        throw unreachable(connection.target, `the connection was lost while ${argv[0]} was running`);
       }
       connection.markAnswered();
       if (result.exitCode !== 0) await refuseWithoutRoot(ctx, connection, result, options);
@@ -104,7 +104,7 @@ async function runOnTerminal(
   return { result, isLost: result.exitCode === SSH_FAILED && !(await connection.isOpen(ctx)) };
 }
 
-/** Throws SUDO_REFUSED if sudo may be the reason of a failure, and refuses a harmless command too. */
+/** Throws SUDO_REFUSED if sudo may have caused the failure and also refuses a harmless command. */
 async function refuseWithoutRoot(
   ctx: Context,
   connection: Connection,

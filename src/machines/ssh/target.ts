@@ -50,7 +50,7 @@ export async function makeSocketDirectory(socket: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const { uid, mode } = await lstat(directory);
   if (uid === process.getuid?.() && (mode & 0o170077) === 0o040000) return;
-  throw new QuorateError('HOST_UNFIT', `${directory} is not a directory of this user alone`, {
+  throw new QuorateError('HOST_UNFIT', `${directory} is not a private directory of this user`, {
     hint: `remove it, or run: chmod 700 ${directory}`,
   });
 }

@@ -19,7 +19,7 @@ export function* checkEndpoint(view: SpecView): Iterable<Finding> {
       `write: controlPlaneEndpoint: ${host}:6443`,
     );
   } else if (PORTS_IN_USE.has(port)) {
-    const message = `port ${port} in spec.controlPlaneEndpoint is used by another part of a control plane`;
+    const message = `port ${port} in spec.controlPlaneEndpoint is used by another control plane component`;
     yield invalid(ENDPOINT, message, `write: controlPlaneEndpoint: ${host}:6443`);
   }
   yield* checkVirtualIP(view, host);
@@ -35,7 +35,7 @@ function* checkVirtualIP(view: SpecView, host: string): Iterable<Finding> {
   const written = view.spec.loadBalancer?.virtualIP;
   if (typeof written !== 'string' || written === host) return;
   if (isExternal(view)) {
-    const message = `loadBalancer.virtualIP ${written} has no use: with type external, your own load balancer has the address`;
+    const message = `loadBalancer.virtualIP ${written} has no effect: with type external, your own load balancer has the address`;
     yield invalid(VIRTUAL_IP, message, 'remove it, or write: type: haproxy', { at: 'key' });
   } else if (parseIPv4(host) !== undefined) {
     const message = `spec.controlPlaneEndpoint makes ${host} the virtual IP, and loadBalancer.virtualIP says ${written}`;
@@ -104,8 +104,7 @@ export function* checkAddresses(view: SpecView): Iterable<Finding> {
 }
 
 function clash(machine: CheckedMachine, owner: CheckedMachine, address: string): string {
-  const how =
-    owner.isAddressWritten || owner.driver === 'ssh' ? '' : ', which got it because it has no address in the file';
+  const how = owner.isAddressWritten || owner.driver === 'ssh' ? '' : ', which was assigned that address automatically';
   return `address ${address} of ${machine.title} is already the address of ${owner.title}${how}`;
 }
 
@@ -122,7 +121,7 @@ function* missingAddress(view: SpecView, machine: CheckedMachine): Iterable<Find
   }
 }
 
-/** To be put after the address. */
+/** Returns the text that follows the address in a message. */
 function addressProblem(view: SpecView, address: string, isHost: boolean): string | undefined {
   const value = parseIPv4(address);
   if (value === undefined) return undefined;
@@ -150,7 +149,7 @@ function specialAddress({ machineNetwork, gateway, vip }: SpecView, address: str
   return address === vip ? 'the virtual IP' : undefined;
 }
 
-/** Suggests each free address once, in the network of a wrong one. */
+/** Suggests each free address only once, from the network of the invalid address. */
 function addressSuggester(view: SpecView): (near: string) => string {
   const taken = new Set([view.vip, view.gateway, ...view.machines.map((machine) => machine.address)]);
   return (near) => {

@@ -8,7 +8,7 @@ const INSTANCE = /^aws:\/\/\/([^/]+)\/i-[0-9a-f]+$/;
 export function* checkCloud({ spec, machines }: SpecView): Iterable<Finding> {
   const { provider, volumes } = spec.cloud ?? {};
   if (provider === 'external' && typeof volumes === 'boolean') {
-    const message = 'cloud.volumes has no use with provider external';
+    const message = 'cloud.volumes has no effect with provider external';
     yield invalid([...CLOUD, 'volumes'], message, 'remove it, and install the CSI driver of your cloud', { at: 'key' });
   }
   if (provider !== 'aws') return;
@@ -28,7 +28,7 @@ function* checkInstance({ draft, path, title }: CheckedMachine): Iterable<Findin
   if (typeof draft.providerID !== 'string') return;
   const zone = INSTANCE.exec(draft.providerID)?.[1];
   if (zone === undefined) {
-    const message = `providerID "${draft.providerID}" of ${title} is not that of an AWS instance`;
+    const message = `providerID "${draft.providerID}" of ${title} is not the ID of an AWS instance`;
     yield invalid([...path, 'providerID'], message, 'write, for example: aws:///eu-central-1a/i-0123456789abcdef0');
   } else if (draft.zone !== zone) {
     const message = `the instance of ${title} is in ${zone}, and volumes are found by the zone of the node`;

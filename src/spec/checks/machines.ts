@@ -2,7 +2,7 @@ import { type Finding, invalid, warning } from '../problem.ts';
 import { isQualifiedName, parseMemory } from '../syntax.ts';
 import { type CheckedMachine, driversOf, groupBy, listNames, MACHINES, type SpecView } from './view.ts';
 
-/** Each machine has one driver, and all have the same. */
+/** Each machine has exactly one driver, and all machines use the same driver. */
 export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {
   for (const { draft, path, title } of machines) {
     const drivers = driversOf(draft);
@@ -21,7 +21,7 @@ export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {
   );
   if (used.size < 2) return;
   const groups = [...used].map(([driver, group]) => `${listNames(group.map(({ title }) => title))} (${driver})`);
-  const message = `machines of different kinds cannot form one cluster: ${groups.join('; ')}. Local ones are in a network of this host that others cannot reach`;
+  const message = `machines of different kinds cannot form one cluster: ${groups.join('; ')}. Local machines are on a private network of this host that other machines cannot reach`;
   yield invalid(MACHINES, message, 'use the same driver for all machines', { at: 'key' });
 }
 

@@ -33,7 +33,7 @@ function* checkMachineNames({ machines }: SpecView): Iterable<Finding> {
     if (name === 'localhost') {
       yield invalid(
         place,
-        'machine name "localhost" means every host itself',
+        'machine name "localhost" is reserved for the loopback address',
         'write another name, for example: name: cp1',
       );
     }

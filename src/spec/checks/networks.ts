@@ -37,7 +37,7 @@ export function* checkNetworks(view: SpecView): Iterable<Finding> {
   for (const network of networks) {
     if (isSubnet(network) && hasHostBits(network.cidr)) {
       const written = `${formatIPv4(network.cidr.address)}/${network.cidr.prefixLength}`;
-      const message = `${network.title} ${written} has bits set after its prefix`;
+      const message = `${network.title} ${written} has host bits set`;
       yield invalid(network.path, message, `write: ${network.path.at(-1)}: ${formatCidr(network.cidr)}`);
     }
     yield* checkReserved(network);
@@ -46,7 +46,7 @@ export function* checkNetworks(view: SpecView): Iterable<Finding> {
     for (const other of networks.slice(0, index)) {
       if (!cidrsOverlap(network.cidr, other.cidr)) continue;
       const message = `${network.title} ${formatCidr(network.cidr)} overlaps the ${other.title} ${formatCidr(other.cidr)}`;
-      // A default has no line, so the other network was written.
+      // A default has no line in the file, so report the network that the user wrote.
       yield invalid(network.path, message, overlapFix(networks, network), { fallback: other.path });
     }
   }
@@ -100,7 +100,7 @@ export function* checkServiceSubnet({ spec }: SpecView): Iterable<Finding> {
   const cidr = parseCidr(spec.networking?.serviceSubnet ?? '');
   if (cidr === undefined) return;
   if (cidr.prefixLength < 12) {
-    const message = `service subnet ${formatCidr(cidr)} is too large: the API server takes /12 at most`;
+    const message = `service subnet ${formatCidr(cidr)} is too large: the API server accepts /12 at most`;
     yield invalid(SERVICE_SUBNET, message, `write, for example: serviceSubnet: ${formatIPv4(cidr.first)}/16`);
   } else if (nthAddress(cidr, 10) === undefined) {
     const message = `service subnet ${formatCidr(cidr)} is too small: its tenth address is the cluster's DNS`;
@@ -108,7 +108,7 @@ export function* checkServiceSubnet({ spec }: SpecView): Iterable<Finding> {
   }
 }
 
-/** kubeadm's limit for the bits between the pod subnet and a node's part of it. */
+/** kubeadm's limit on the difference between the prefix lengths of the pod subnet and a node's CIDR. */
 const MAX_NODE_BITS = 16;
 
 /** Every node needs a /24. */
@@ -118,7 +118,7 @@ export function* checkPodSubnet({ spec, machines }: SpecView): Iterable<Finding>
   const text = formatCidr(cidr);
   const bits = NODE_CIDR_PREFIX_LENGTH - cidr.prefixLength;
   if (bits > MAX_NODE_BITS) {
-    const message = `pod subnet ${text} is too large: the controller manager divides /${NODE_CIDR_PREFIX_LENGTH - MAX_NODE_BITS} at most`;
+    const message = `pod subnet ${text} is too large: the controller manager accepts /${NODE_CIDR_PREFIX_LENGTH - MAX_NODE_BITS} at most`;
     yield invalid(POD_SUBNET, message, `write, for example: podSubnet: ${formatIPv4(cidr.first)}/16`);
     return;
   }
@@ -126,7 +126,7 @@ export function* checkPodSubnet({ spec, machines }: SpecView): Iterable<Finding>
   const room = bits < 0 ? 0 : 2 ** bits;
   if (room < Math.max(1, nodes)) {
     const message = `pod subnet ${text} has room for ${room} nodes (each takes a /${NODE_CIDR_PREFIX_LENGTH}), but there are ${nodes}`;
-    yield invalid(POD_SUBNET, message, 'write a larger one; /16 has room for 256 nodes');
+    yield invalid(POD_SUBNET, message, 'write a larger subnet; /16 has room for 256 nodes');
   }
 }
 

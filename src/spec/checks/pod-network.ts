@@ -3,7 +3,7 @@ import type { SpecView } from './view.ts';
 
 const CILIUM: SpecPath = ['spec', 'networking', 'cilium'];
 
-/** Settings of something that the cluster does not have. */
+/** Reports settings for a component that the cluster does not run. */
 export function* checkPodNetwork({ spec }: SpecView): Iterable<Finding> {
   const { cni = 'flannel', cilium } = spec.networking ?? {};
   const network = cni === 'none' ? 'your own' : cni;

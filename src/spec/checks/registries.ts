@@ -19,13 +19,13 @@ export function* checkRegistries({ spec }: SpecView): Iterable<Finding> {
   }
 }
 
-/** containerd looks for the first part of an image's name. */
+/** containerd selects a registry by the host part of an image name. */
 function* checkName(parent: SpecPath, name: string, value: unknown): Iterable<Finding> {
   const meant = registryOf(name);
   if (name === meant && REGISTRY.test(name)) return;
   const path = [...parent, name];
   const isName = REGISTRY.test(meant);
-  // null stands for a wrong value, which has a problem of its own.
+  // null marks an invalid value, which was already reported.
   const isWhole = value !== null && !(Array.isArray(value) && value.includes(null));
   const example = isWhole ? assignment([...parent, meant], value) : meant;
   const fix = isName ? `write: ${example}` : 'write, for example: docker.io';
@@ -39,7 +39,7 @@ function hubMessage(host: string): string {
 
 function wrongName(name: string, isName: boolean): string {
   if (name.includes('://')) return `"${name}" is a URL, not the name of a registry`;
-  if (isName && name.includes('/')) return `"${name}" has a path, but this is for whole registries`;
+  if (isName && name.includes('/')) return `"${name}" has a path, but this setting applies to whole registries`;
   return `"${name}" is not the name of a registry, as in docker.io/library/nginx`;
 }
 

@@ -51,7 +51,7 @@ export function* checkWorkers(view: SpecView): Iterable<Finding> {
   yield warning(MACHINES, message, fix, { at: 'key' });
 }
 
-/** One machine for everything: no other keeps a copy of anything. */
+/** A single-machine cluster: nothing is replicated. */
 function isAlone({ machines, spec }: SpecView): boolean {
   return machines.length === 1 && spec.allowSchedulingOnControlPlanes === true;
 }
@@ -78,7 +78,7 @@ function controlPlanesOf(view: SpecView): readonly CheckedMachine[] {
   return view.machines.filter(({ role }) => role === 'control-plane');
 }
 
-/** Only external etcd has machines of its own, and an odd number of them. */
+/** Machines of role etcd require external etcd, and their number must be odd. */
 export function* checkEtcdMachines({ spec, machines, areRolesKnown }: SpecView): Iterable<Finding> {
   if (!areRolesKnown) return;
   const members = machines.filter(({ role }) => role === 'etcd');
@@ -104,11 +104,11 @@ export function* checkEtcdMachines({ spec, machines, areRolesKnown }: SpecView):
   }
 }
 
-/** Machines of role loadbalancer must have a use, and there should be two. */
+/** Machines of role loadbalancer need a managed load balancer type, and there should be at least two. */
 export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
   if (view.spec.loadBalancer?.preferLocal === true && !isExternal(view)) {
     const message =
-      "loadBalancer.preferLocal has no use: quorate's own load balancers send every client to any API server";
+      "loadBalancer.preferLocal has no effect: quorate's own load balancers send every client to any API server";
     yield invalid(PREFER_LOCAL, message, 'remove it, or write: type: external', { at: 'key' });
   }
   const balancers = view.machines.filter(({ role }) => role === 'loadbalancer');

@@ -5,7 +5,7 @@ import { endedOn, testedRelease, whyUnsupported } from '../releases.ts';
 import { withV } from '../versions.ts';
 import type { SpecView } from './view.ts';
 
-/** Any patch release of a known minor version will do. Whether it exists is seen when it is downloaded. */
+/** Any patch release of a known minor version is accepted. The download shows whether the release exists. */
 export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<Finding> {
   if (typeof spec.kubernetesVersion !== 'string') return;
   const path: SpecPath = ['spec', 'kubernetesVersion'];
@@ -18,7 +18,7 @@ export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<Fin
   const ended = today === undefined ? undefined : endedOn(version, today);
   if (ended === undefined) return;
   const message = `Kubernetes ${version} has had no security fixes since ${ended}, the end of life of its minor version`;
-  yield warning(path, message, 'see where the cluster can go: quorate upgrade');
+  yield warning(path, message, 'list the available upgrades: quorate upgrade');
 }
 
 export function* checkSnapshots({ spec }: SpecView): Iterable<Finding> {
@@ -33,7 +33,7 @@ export function* checkSnapshots({ spec }: SpecView): Iterable<Finding> {
   }
 }
 
-/** The schema accepts the keys of every seal. */
+/** The schema accepts the keys of every cipher, so check the cluster's cipher here. */
 export function* checkRecipients({ spec }: SpecView): Iterable<Finding> {
   const { recipientPrefix, recipientTitle } = CIPHER_FORMATS[cipherNameOf(spec)];
   for (const [index, key] of (spec.etcd?.snapshots?.recipients ?? []).entries()) {

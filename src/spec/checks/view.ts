@@ -14,11 +14,11 @@ type MachineDraft = NonNullable<Draft<ClusterInput['spec']['machines'][number]>>
 /** An entry of spec.machines. */
 export interface CheckedMachine {
   readonly path: SpecPath;
-  /** Its name, or its number in the list. */
+  /** The machine's name, or its number in the list. */
   readonly title: string;
   readonly draft: MachineDraft;
   readonly role: Role | undefined;
-  /** Undefined if it has none or several. */
+  /** Undefined if the machine has no driver or several. */
   readonly driver: DriverKind | undefined;
   /** As written, or assigned. */
   readonly address: string | undefined;
@@ -32,7 +32,7 @@ export interface SpecView {
   readonly endpoint: { readonly host: string; readonly port: number } | undefined;
   /** The endpoint's host if it is an IPv4 address, else loadBalancer.virtualIP. */
   readonly vip: string | undefined;
-  /** Where it is written. */
+  /** The path of the field that sets the virtual IP. */
   readonly vipPath: SpecPath;
   /** The /24 of local and fake machines. */
   readonly machineNetwork: Cidr | undefined;
@@ -40,7 +40,7 @@ export interface SpecView {
   readonly machines: readonly CheckedMachine[];
   /** The role of every machine is known, so they can be counted. */
   readonly areRolesKnown: boolean;
-  /** 2026-12-20; undefined if it does not matter. */
+  /** The current date, such as 2026-12-20; undefined skips checks that need it. */
   readonly today: string | undefined;
 }
 

@@ -16,8 +16,8 @@ export const cloud = z.strictObject({
   provider: about(
     z.enum(['aws', 'external']),
     "aws: runs upstream's AWS cloud controller manager, which creates load balancers for Services. external: kubelets " +
-      'expect the cloud controller manager of another cloud, which you install. New nodes run only essential pods until it ' +
-      'has seen them.',
+      'expect the cloud controller manager of another cloud, which you install. New nodes run only essential pods until that controller ' +
+      'has initialized them.',
     'aws',
   ),
   volumes: about(

@@ -9,11 +9,11 @@ const settings = () => z.record(z.string(), z.unknown());
 const extraVolume = z.strictObject({
   name: about(label(), 'Name of the volume, unique in its pod.', 'webhook'),
   hostPath: about(absolutePath(), 'File or directory on each control plane. You create it.', '/etc/webhook'),
-  mountPath: about(absolutePath(), 'Where the component sees it.', '/etc/webhook'),
-  readOnly: about(z.boolean().optional(), 'Refuses writes. Default: false.', true),
+  mountPath: about(absolutePath(), 'Path of the volume in the container.', '/etc/webhook'),
+  readOnly: about(z.boolean().optional(), 'Mounts the volume read-only. Default: false.', true),
   pathType: about(
     z.enum(['Directory', 'DirectoryOrCreate', 'File', 'FileOrCreate', 'Socket']).optional(),
-    'What must be at hostPath before the component starts. Default: nothing is checked.',
+    'File type that must exist at hostPath before the component starts. Default: nothing is checked.',
     'Directory',
   ),
 });
@@ -85,7 +85,7 @@ const scheduler = z.strictObject({
 const KUBELET = 'Fields of KubeletConfiguration (kubelet.config.k8s.io/v1beta1)';
 
 /** spec.machines[].kubelet */
-export const machineKubelet = about(settings().optional(), `${KUBELET} for this machine, over those of spec.kubelet.`, {
+export const machineKubelet = about(settings().optional(), `${KUBELET} for this machine, overriding spec.kubelet.`, {
   maxPods: 200,
 });
 

@@ -12,7 +12,7 @@ const s3 = z.strictObject({
     'URL of the store.',
     'https://s3.example.com',
   ),
-  bucket: about(matching(syntax.BUCKET, 'is not a valid name of a bucket'), 'An existing bucket.', 'backups'),
+  bucket: about(matching(syntax.BUCKET, 'is not a valid bucket name'), 'An existing bucket.', 'backups'),
   prefix: about(
     matching(/^([A-Za-z0-9_.-]+(\/[A-Za-z0-9_.-]+)*)?$/, 'is not a prefix such as clusters/demo').default(''),
     'Prefix for the names of backups.',
@@ -51,7 +51,7 @@ const snapshots = z.strictObject({
   ),
   recipients: about(
     z.array(matching(syntax.RECIPIENT, `is not ${age.recipientTitle} or, for fips, ${cms.recipientTitle}`)).default([]),
-    'Public age keys; with fips, public P-384 keys in base64. A matching private key opens the backups. ' +
+    'Public age keys; with fips, public P-384 keys in base64. A matching private key decrypts the backups. ' +
       "Default: a key that quorate creates on the operator's host.",
     ['age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p'],
   ),

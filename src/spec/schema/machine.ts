@@ -67,7 +67,7 @@ export const machine = z.strictObject({
   ),
   address: about(
     matching(IPV4_PATTERN, 'is not an IPv4 address').optional(),
-    'IPv4 address for the other machines. The default for ssh is ssh.host. Local machines get the next free address of the ' +
+    'IPv4 address that the other machines connect to. The default for ssh is ssh.host. Local machines get the next free address of the ' +
       "endpoint's /24 in the order of this list: control planes from .11, workers from .21. So a machine added at the end never " +
       'changes the address of others, but a removed one can.',
     '10.87.0.11',

@@ -8,20 +8,20 @@ const mirror = matching(syntax.MIRROR_URL, 'is not the URL of a mirror (https://
 export const registries = z.strictObject({
   default: about(
     matching(syntax.REGISTRY_PREFIX, 'is not a registry (HOST[:PORT][/PATH], without https://)').optional(),
-    "Registry that has copies of quorate's own images. registry.example.com/k8s has registry.k8s.io/coredns/coredns as " +
-      'registry.example.com/k8s/coredns/coredns. Both this host and the machines pull them there. Manifests keep ' +
+    "Registry that has copies of quorate's own images. registry.example.com/k8s serves registry.k8s.io/coredns/coredns as " +
+      'registry.example.com/k8s/coredns/coredns. Both this host and the machines pull them from this registry. Manifests keep ' +
       "upstream's names.",
     'registry.example.com/k8s',
   ),
   mirrors: about(
     z.record(z.string(), about(z.array(mirror), 'Mirrors, tried in order.', ['https://mirror.example.com'])).optional(),
-    'Mirrors of registries. containerd asks them in order, then the registry itself. A path below /v2/ is the root of ' +
+    'Mirrors of registries. containerd tries them in order, then the registry itself. A path below /v2/ is the root of ' +
       "the mirror's API, as in Harbor: https://harbor.example.com/v2/hub.",
     { 'docker.io': ['https://mirror.example.com'] },
   ),
   credentialsFile: about(
     text().optional(),
-    "File on the operator's host with logins, as docker login writes it. quorate copies all of its logins to the nodes, " +
+    "File on the operator's host with registry credentials, as docker login writes it. quorate copies all of its credentials to the nodes, " +
       'readable only by root.',
     '~/.docker/config.json',
   ),

@@ -7,23 +7,23 @@ const level = () => z.enum(['privileged', 'baseline', 'restricted']);
 const podSecurity = z.strictObject({
   enforce: about(
     level(),
-    'New pods that need more are refused. privileged: nothing is refused. baseline: pods cannot take over their ' +
-      'machine, for example with privileged containers or its files. restricted: they also cannot run as root.',
+    'New pods that violate this level are rejected. privileged: nothing is rejected. baseline: pods cannot take over their ' +
+      'machine, for example with privileged containers or hostPath volumes. restricted: pods also cannot run as root.',
     'baseline',
   ),
   warn: about(
     level().optional(),
-    'People who create pods or workloads that need more get a warning. Default: the level of enforce.',
+    'Users who create pods or workloads that violate this level get a warning. Default: the level of enforce.',
     'restricted',
   ),
   audit: about(
     level().optional(),
-    'The audit log marks requests for pods that need more. Default: restricted.',
+    'The audit log marks requests for pods that violate this level. Default: restricted.',
     'restricted',
   ),
   exemptNamespaces: about(
     z.array(label()).optional(),
-    'Namespaces where pods may do everything, in addition to kube-system.',
+    'Namespaces that are exempt from Pod Security, in addition to kube-system.',
     ['storage'],
   ),
 });
@@ -37,7 +37,7 @@ const networkPolicy = z.strictObject({
   ),
   exemptNamespaces: about(
     z.array(label()).optional(),
-    "Namespaces that stay open, in addition to kube-system and quorate's own.",
+    "Namespaces that are exempt from default deny, in addition to kube-system and quorate's own.",
     ['ingress'],
   ),
 });

@@ -3,7 +3,7 @@
 interface PluginConfiguration {
   readonly apiVersion: string;
   readonly kind: string;
-  /** In the table of types. */
+  /** The name of the plugin's configuration type in the table. */
   readonly type: string;
 }
 
@@ -13,7 +13,7 @@ const WEBHOOKS: PluginConfiguration = {
   type: 'WebhookAdmission',
 };
 
-/** Those with a versioned type. PodNodeSelector and ImagePolicyWebhook have none. */
+/** Plugins with a versioned configuration type. PodNodeSelector and ImagePolicyWebhook have none. */
 export const PLUGIN_CONFIGURATIONS: Readonly<Record<string, PluginConfiguration | undefined>> = {
   EventRateLimit: {
     apiVersion: 'eventratelimit.admission.k8s.io/v1alpha1',

@@ -75,7 +75,7 @@ interface Node {
   allOf?: readonly Schema[];
 }
 
-/** Adds them to a schema that has a place for each. */
+/** Adds the definitions to a schema that has a placeholder for each. */
 export function withUpstream(schema: object): object {
   const copy = structuredClone(schema) as Node;
   for (const [path, name] of Object.entries(PLACES)) {

@@ -7,7 +7,7 @@ interface Kind {
   readonly pattern: RegExp;
   /** Whether a field takes the value as YAML reads it. */
   readonly accepts: (value: unknown) => boolean;
-  /** What was probably meant by another text. */
+  /** Guesses the intended value of an invalid text. */
   readonly repair?: (text: string) => unknown;
   readonly example: unknown;
 }
@@ -18,7 +18,7 @@ const DURATION = /^[-+]?(?:0|(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:ns|us|µs|μs|ms|
 /** apimachinery's resource.ParseQuantity, without negative amounts. */
 const QUANTITY = /^\+?([0-9]+\.?[0-9]*|\.[0-9]+)([numkMGTPE]|[KMGTPE]i|[eE][-+]?[0-9]+)?$/;
 
-/** Units as people write them, in Go's. */
+/** Maps units as users write them to Go's units. */
 const SPOKEN_UNITS: readonly (readonly [pattern: RegExp, unit: string, factor: number])[] = [
   [/^(?:ms|msecs?|millis|milliseconds?)$/, 'ms', 1],
   [/^(?:|s|secs?|seconds?)$/, 's', 1],
@@ -67,7 +67,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     example: 0.5,
   },
   duration,
-  // Kubernetes writes this one as a number of nanoseconds.
+  // Kubernetes writes this kind of duration as a number of nanoseconds.
   interval: { ...duration, accepts: (value) => Number.isInteger(value) || duration.accepts(value) },
   quantity: {
     what: 'an amount such as 512Mi or 2',

@@ -55,10 +55,10 @@ export interface FlagField {
   readonly value: unknown;
 }
 
-/** Why no field says the same. */
+/** Why no field is equivalent to the flag. */
 export interface NoField {
   readonly reason: string;
-  /** Another part of cluster.yaml has it. */
+  /** Another part of cluster.yaml has the setting. */
   readonly isElsewhere?: true;
 }
 
@@ -80,7 +80,7 @@ export function fieldOfFlag(
 /** `value`: a list for a repeated flag. */
 export function flagAsField(flag: string, value: unknown, type: string, minor: number): FlagField | NoField {
   const home = type === 'KubeletConfiguration' ? valueIn(OF_MACHINE, [flag.replace(/^-+/, '')]) : undefined;
-  if (home !== undefined) return { reason: `cluster.yaml has it as ${home}`, isElsewhere: true };
+  if (home !== undefined) return { reason: `cluster.yaml sets it as ${home}`, isElsewhere: true };
   const field = fieldOfFlag(flag, type, minor);
   if (field === undefined) return { reason: `${type} v1.${minor} has no field for it` };
   const texts = [value].flat();
@@ -89,7 +89,7 @@ export function flagAsField(flag: string, value: unknown, type: string, minor: n
   return { reason: `its value does not fit the field ${field.path.join('.')}` };
 }
 
-/** Flags give everything as text. Of a repeated flag the last counts, but lists and maps add up. Undefined: no fit. */
+/** Converts flag text to the field's type, or undefined. The last repeated flag wins; lists and maps accumulate. */
 export function readFlagValue(kind: string, texts: readonly string[]): unknown {
   const [, collection, item = ''] = /^(list|map) (.+)$/.exec(kind) ?? [];
   if (item === 'MemoryReservation') return all(partsOf(texts, ';').map(readReservation));

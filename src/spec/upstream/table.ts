@@ -23,13 +23,13 @@ export const UPSTREAM: UpstreamTable = table;
 const OLDEST = Math.min(...UPSTREAM.minors);
 export const NEWEST_MINOR: number = Math.max(...UPSTREAM.minors);
 
-/** The minor whose entries apply: for a later one than the table has, the newest. */
+/** The minor version whose entries apply. Versions newer than the table use its newest entries. */
 export function minorOf(kubernetesVersion: string | null | undefined): number {
   const minor = parseVersion(kubernetesVersion ?? '')?.minor ?? NEWEST_MINOR;
   return Math.min(Math.max(minor, OLDEST), NEWEST_MINOR);
 }
 
-/** What a minor knows about a name, or why it does not know it. */
+/** The entry for a name in a minor version, or the reason why there is no entry. */
 export interface Found {
   readonly kind?: string;
   /** `exists since v1.37`, `was removed in v1.36` */

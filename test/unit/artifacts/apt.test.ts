@@ -27,7 +27,7 @@ describe('packages from this host', () => {
     expect(names).toEqual(['jq_1_amd64.deb', 'libjq1_1_amd64.deb']);
   });
 
-  it('that cannot be had are an error which names the mirror that does not answer first', async () => {
+  it('fail with the unreachable mirror named first if they cannot be downloaded', async () => {
     const failing = download(`
       case "$*" in
       *update*) printf '%s\\n' 'W: Failed to fetch http://mirror.example  no route' 'W: Some files were ignored' >&2 ;;

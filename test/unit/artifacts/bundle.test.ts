@@ -51,7 +51,7 @@ describe('a bundle', () => {
     expect(await readFile(damaged, 'utf8')).toBe('#!/bin/sh\n');
   });
 
-  it('is none until it is complete, and says how to continue', async () => {
+  it('is refused until it is complete, with a hint on how to resume', async () => {
     const { ctx } = recordingContext();
     const broken = { ...textFile('etcd/v3.7.4/etcd', 'etcd\n'), from: join(sandbox.dir, 'gone') };
     await expect(writeBundle(ctx, dir, [...FILES, broken])).rejects.toThrow('ENOENT');
@@ -62,7 +62,7 @@ describe('a bundle', () => {
     });
   });
 
-  it('is not begun on a disk that is too small', async () => {
+  it('is not started on a disk that is too small', async () => {
     await expect(write({ freeBytes: async () => 10 })).rejects.toMatchObject({
       code: 'DISK_FULL',
       message: `${dir} needs 18 B more space, and has 10 B`,
@@ -139,7 +139,7 @@ describe('the signature of a bundle', () => {
     expect((await stat(own.path)).mode & 0o777).toBe(0o600);
   });
 
-  it('makes changed lists, other keys, and no key a refusal', async () => {
+  it('is refused with a changed checksum list, another key, or no key', async () => {
     const { ctx, dir, own, other } = await fixture();
     const refused = { code: 'BUNDLE_UNTRUSTED' };
     await expect(openBundle(ctx, dir, other.publicPath)).rejects.toMatchObject(refused);

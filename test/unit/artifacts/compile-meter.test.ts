@@ -40,7 +40,7 @@ describe('the meter of compilation', () => {
     expect(meter.fraction).toBeCloseTo(1);
   });
 
-  it('knows no share before it knows every build', () => {
+  it('reports no fraction until every build is known', () => {
     const meter = new CompileMeter(2);
     meter.add(PACKAGES, []).started('lib');
     meter.announced();

@@ -129,7 +129,9 @@ describe('download', () => {
     serve(CONTENT, 'a'.repeat(64));
     const runc = recipe('runc', 'runc');
     const { reasons, events } = await obtain(runc);
-    expect(reasons).toEqual([expect.stringContaining(`has sha256 ${SUM}, published is ${'a'.repeat(64)}`)]);
+    expect(reasons).toEqual([
+      expect.stringContaining(`has sha256 ${SUM}, but the published checksum is ${'a'.repeat(64)}`),
+    ]);
     expect(events.some(({ code }) => code === 'warning')).toBe(true);
     expect(await lookUp(binaryKey(runc))).toEqual({ state: 'missing' });
     expect(readdirSync(partialDir())).toEqual([]);
@@ -141,7 +143,7 @@ describe('download', () => {
       response.end(CONTENT);
     };
     const { reasons } = await obtain(recipe('runc', 'runc'));
-    expect(reasons).toEqual([expect.stringContaining('/runc.sha256 answered 404')]);
+    expect(reasons).toEqual([expect.stringContaining('/runc.sha256 returned HTTP 404')]);
     expect(requests.map(({ url }) => url)).toEqual(['/runc.sha256']);
   });
 

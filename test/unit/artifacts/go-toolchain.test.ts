@@ -78,7 +78,9 @@ describe('Go, on a host without it', () => {
       if (request.url?.startsWith('/proxy')) response.end(packZip({ ...TREE, [`${MODULE}/bin/go`]: 'something else' }));
       else response.writeHead(404).end();
     };
-    await expect(obtain(listener)).rejects.toThrow(/sha256 answered 404; .*has the hash h1:.*, which is not Go's$/);
+    await expect(obtain(listener)).rejects.toThrow(
+      /sha256 returned HTTP 404; .*has the hash h1:.*, which is not Go's$/,
+    );
     expect(existsSync(join(cacheDir(), 'go/1.26.99'))).toBe(false);
   });
 });

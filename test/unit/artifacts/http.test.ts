@@ -34,20 +34,22 @@ async function serving(...answers: (number | 'cut' | Record<string, string>)[]) 
 /** Everything on loopback, and no long pauses. */
 const network = (options: NetworkOptions = {}) => releaseNetwork({ env: {}, pausesMs: [5, 5, 5], ...options });
 
-describe('a download server in trouble', () => {
+describe('a failing download server', () => {
   it.each([429, 500, 502, 503, 504, 'cut'] as const)('is asked again after %s', async (answer) => {
     const { url, asked } = await serving(answer);
     const waits: string[] = [];
     const onWait = (reason: string) => waits.push(reason);
     expect(await readText(recordingContext().ctx, network(), `${url}/file`, { onWait })).toBe('fine');
     expect(asked).toHaveLength(2);
-    expect(waits).toEqual([expect.stringMatching(/^127\.0\.0\.1:?.* (answered \d+|ECONNRESET); trying again in /)]);
+    expect(waits).toEqual([
+      expect.stringMatching(/^127\.0\.0\.1:?.* (returned HTTP \d+|ECONNRESET); trying again in /),
+    ]);
   });
 
   it('is not asked again for what it does not have', async () => {
     const { url, asked } = await serving(404);
     await expect(readText(recordingContext().ctx, network(), `${url}/file`)).rejects.toThrow(
-      `${url}/file answered 404`,
+      `${url}/file returned HTTP 404`,
     );
     expect(asked).toHaveLength(1);
   });
@@ -59,11 +61,11 @@ describe('a download server in trouble', () => {
     expect(await readText(ctx, network(), soon.url)).toBe('fine');
     expect(Date.now() - start).toBeGreaterThanOrEqual(990);
     const date = await serving({ 'retry-after': new Date(Date.now() + 3_600_000).toUTCString() });
-    await expect(readText(ctx, network(), date.url)).rejects.toThrow('answered 429');
+    await expect(readText(ctx, network(), date.url)).rejects.toThrow('returned HTTP 429');
     expect(date.asked).toHaveLength(1);
   });
 
-  it('that stays in trouble costs the pauses once, not for each file', async () => {
+  it('causes the retry pauses only once if it keeps failing, not for each file', async () => {
     const { ctx } = recordingContext();
     const { url, asked } = await serving(...Array(10).fill(503));
     const shared = network();
@@ -71,7 +73,7 @@ describe('a download server in trouble', () => {
     expect(asked).toEqual(['/a', '/a', '/a', '/a', '/b']);
   });
 
-  it('does not keep a stopped run', async () => {
+  it('does not delay an aborted run', async () => {
     const { ctx, abort } = recordingContext();
     const { url } = await serving(503);
     const onWait = () => abort();
@@ -84,7 +86,7 @@ describe('a download server in trouble', () => {
 describe('a proxy', () => {
   const sandbox = useSandbox();
 
-  it('is the way to an https server that no name server knows, with its authority and the credentials', async () => {
+  it('reaches an https server that DNS cannot resolve, using its CA and the credentials', async () => {
     const server = kept(await startTlsServer(['dl.test'], sandbox.dir, (_request, response) => response.end('fine')));
     const proxy = kept(await startProxy(server));
     const env = {
@@ -113,7 +115,7 @@ describe('a proxy', () => {
     expect(proxy.asked).toEqual(['GET http://mirror.test/file']);
   });
 
-  it('that refuses is named without its password; one that is busy is asked again', async () => {
+  it('is named without its password if it refuses, and is retried if it is busy', async () => {
     const server = kept(await startTlsServer(['dl.test'], sandbox.dir, (_request, response) => response.end('fine')));
     const answers = [407, 503];
     const proxy = kept(await startProxy(server, { answer: () => answers.shift() }));
@@ -126,7 +128,7 @@ describe('a proxy', () => {
     expect(proxy.asked).toHaveLength(3);
   });
 
-  it('does not make a certificate good that nobody here trusts', async () => {
+  it('does not make an untrusted certificate trusted', async () => {
     const server = kept(await startTlsServer(['dl.test'], sandbox.dir, (_request, response) => response.end('fine')));
     const proxy = kept(await startProxy(server));
     const env = { HTTPS_PROXY: `http://127.0.0.1:${proxy.port}` };
@@ -146,20 +148,20 @@ describe('names', () => {
     lookup: () => Promise.reject(Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' })),
   });
 
-  it('are found while the first name server is dead', async () => {
+  it('are resolved while the first DNS server is down', async () => {
     const resolve = hostResolver(names(kept(await startNameServer(true)), kept(await startNameServer())));
     const { url } = await serving();
     const named = url.replace('127.0.0.1', 'dl.test');
     expect(await readText(recordingContext().ctx, network({ resolve }), named)).toBe('fine');
   });
 
-  it('that no server knows are left to the system, which may know more', async () => {
+  it('fall back to the system resolver if no DNS server knows them', async () => {
     await expect(hostResolver(names())('dl.test')).rejects.toThrow('dl.test cannot be resolved (ENOTFOUND)');
     const resolve = hostResolver({ ...names(), lookup: async () => [{ address: '127.0.0.7', family: 4 }] });
     expect(await resolve('proxy')).toEqual([{ address: '127.0.0.7', family: 4 }]);
   });
 
-  it('are not looked up any more once every name server was silent', async () => {
+  it('are not looked up any more once every DNS server has timed out', async () => {
     const dead = kept(await startNameServer(true));
     const asked: string[] = [];
     const lookup = async (host: string) => {
@@ -167,10 +169,10 @@ describe('names', () => {
       return [];
     };
     const resolve = hostResolver({ ...names(dead), patienceMs: 100, lookup });
-    await expect(resolve('dl.test')).rejects.toThrow('dl.test cannot be resolved (no answer from a name server)');
+    await expect(resolve('dl.test')).rejects.toThrow('dl.test cannot be resolved (no answer from a DNS server)');
     await dead.close();
     places.splice(places.indexOf(dead), 1);
-    await expect(resolve('ghcr.test')).rejects.toThrow('ghcr.test cannot be resolved (no answer from a name server)');
+    await expect(resolve('ghcr.test')).rejects.toThrow('ghcr.test cannot be resolved (no answer from a DNS server)');
     expect(asked).toEqual([]);
   });
 

@@ -14,8 +14,8 @@ describe.each(['rsa', 'ed25519'] as const)('an OpenPGP signature with %s', (type
   });
 
   it('is refused for other content, other keys and SHA-1', () => {
-    expect(() => verifyOpenPgp(Buffer.from('crun'), armored, [key])).toThrow('other content');
-    expect(() => verifyOpenPgp(CONTENT, armored, RUNC_KEYS)).toThrow('by none of');
+    expect(() => verifyOpenPgp(Buffer.from('crun'), armored, [key])).toThrow('does not match');
+    expect(() => verifyOpenPgp(CONTENT, armored, RUNC_KEYS)).toThrow('not made by any of');
     expect(() => verifyOpenPgp(CONTENT, key.signatureOf(CONTENT, 'sha1').armored, [key])).toThrow('not accepted');
   });
 

@@ -39,7 +39,7 @@ describe('progress', () => {
     expect(expected.at(-1)).toBe(40_500 + 4 * 10_500);
   });
 
-  it('is silent after the work ended, also when it failed', async () => {
+  it('emits nothing after the work ended, also when it failed', async () => {
     const { ctx, events } = recordingContext();
     const failing = withProgress(ctx, 'kubelet', 'build', {}, () => Promise.reject(new Error('no')));
     await expect(failing).rejects.toThrow('no');

@@ -77,7 +77,7 @@ describe('pull', () => {
     const { code, message, hint } = error as QuorateError;
     expect(code).toBe('ARTIFACT_UNAVAILABLE');
     expect(message).toMatchInlineSnapshot(`
-      "no source has:
+      "no source provides:
         kubelet v1.36.3
           download: dl.k8s.io cannot be resolved (EAI_AGAIN)
           build: go is not installed (https://go.dev/dl)
@@ -185,7 +185,7 @@ describe('pull', () => {
     await pullArtifacts(ctx, BINARIES, { bundle: bundleAt(bundleDir), sources: [download] });
     expect(download.asked).toEqual(['kubelet']);
     const notes = events.flatMap((event) => (event.code === 'note' ? [event.data.text] : []));
-    expect(notes.join('\n')).toMatch(/lacks kubelet v1\.36\.3; looking elsewhere$/);
+    expect(notes.join('\n')).toMatch(/lacks kubelet v1\.36\.3; trying other sources$/);
   });
 
   it('says that a directory is not a bundle before anything else', async () => {

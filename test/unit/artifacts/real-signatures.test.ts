@@ -24,8 +24,8 @@ describe.skipIf(!existsSync(SAMPLES))("with Sigstore's public root", () => {
     expect(await verifyContent(() => [claim], { signature, certificate }, kubernetes)).toMatch(/^krel-trust@/);
     const inRegistry = { signature, certificate: atob(certificate) };
     expect(await verifyImageClaim(digest, claim, inRegistry, kubernetes)).toMatch(/^krel-trust@/);
-    await expect(verifyContent(() => [claim.subarray(1)], inRegistry, kubernetes)).rejects.toThrow('other content');
-    await expect(verifyImageClaim(`${digest}0`, claim, inRegistry, kubernetes)).rejects.toThrow('other content');
+    await expect(verifyContent(() => [claim.subarray(1)], inRegistry, kubernetes)).rejects.toThrow('does not match');
+    await expect(verifyImageClaim(`${digest}0`, claim, inRegistry, kubernetes)).rejects.toThrow('does not match');
   });
 
   it('an attestation from GitHub Actions is right for its subject and workflow only', async () => {
@@ -35,7 +35,7 @@ describe.skipIf(!existsSync(SAMPLES))("with Sigstore's public root", () => {
     const workflow = { name: 'sample', issuer: 'https://token.actions.githubusercontent.com', identities: [identity] };
     const digest = `sha256:${JSON.parse(atob(JSON.parse(String(bundle)).dsseEnvelope.payload)).subject[0].digest.sha256}`;
     expect(await verifyAttestation(digest, bundle, workflow)).toBe(identity);
-    await expect(verifyAttestation(`${digest}0`, bundle, workflow)).rejects.toThrow('other content');
+    await expect(verifyAttestation(`${digest}0`, bundle, workflow)).rejects.toThrow('does not match');
     await expect(verifyAttestation(digest, bundle, kubernetes)).rejects.toThrow('expected krel-trust');
   });
 });
@@ -61,6 +61,6 @@ describe.skipIf(spawnSync('gpg', ['--version']).status !== 0)('a signature by gp
     const content = Buffer.from('runc\0\r\n');
     const armored = gpg(['--armor', '--detach-sign'], content);
     expect(verifyOpenPgp(content, armored, keys)).toBe('release@example.com (F)');
-    expect(() => verifyOpenPgp(content.subarray(1), armored, keys)).toThrow('other content');
+    expect(() => verifyOpenPgp(content.subarray(1), armored, keys)).toThrow('does not match');
   });
 });

@@ -20,7 +20,7 @@ function read(config: unknown, settings: RegistriesSpec = {}) {
   return readRegistryAccess({ ...settings, credentialsFile: file });
 }
 
-describe('logins', () => {
+describe('registry credentials', () => {
   it('are found by registry, however Docker, Podman or a person wrote it', async () => {
     const { logins } = await read({
       auths: {
@@ -49,7 +49,7 @@ describe('logins', () => {
   const stored = { auths: { 'r.example.com': {} }, credsStore: 'desktop' };
   const own = { default: 'r.example.com/k8s' };
   it.each([
-    ['in a helper', stored, own, /no password for r.example.com: docker-credential-desktop keeps it$/],
+    ['in a helper', stored, own, /no password for r.example.com: docker-credential-desktop stores the password$/],
     ['in the helper of one registry', { credHelpers: { 'gcr.io': 'gcloud' } }, {}, /gcr.io: docker-credential-gcloud/],
     [
       'of a mirror without any',
@@ -58,7 +58,7 @@ describe('logins', () => {
       /its entry is empty/,
     ],
     ['with a token', { auths: { x: { auth: encoded('0:'), identitytoken: 't' } } }, {}, /identity token/],
-    ['in an empty file', {}, {}, /has no login$/],
+    ['in an empty file', {}, {}, /has no credentials$/],
     ['in another format', 'apiVersion: v1\nkind: Secret', {}, /not a file that docker login writes/],
   ])('%s are an error that shows the right file', async (_, config, settings, message) => {
     await expect(read(config, settings)).rejects.toMatchObject({
@@ -68,7 +68,7 @@ describe('logins', () => {
     });
   });
 
-  it('of a file that is not there name the command that writes it', async () => {
+  it('fail for a missing file, naming the command that writes the file', async () => {
     await expect(readRegistryAccess({ ...own, credentialsFile: '/nowhere/config.json' })).rejects.toMatchObject({
       message: 'cannot read /nowhere/config.json: there is no such file',
       hint: 'write it with docker login r.example.com, or change registries.credentialsFile',

@@ -98,7 +98,9 @@ describe('images from a registry', () => {
       if (request.url?.includes('/blobs/')) response.end('something else');
     };
     const { reasons } = await pull(image('etcd'));
-    expect(reasons).toEqual([expect.stringMatching(/\/blobs\/sha256:\w+ has sha256 \w+, published is \w+$/)]);
+    expect(reasons).toEqual([
+      expect.stringMatching(/\/blobs\/sha256:\w+ has sha256 \w+, but the published checksum is \w+$/),
+    ]);
     expect((await listArtifacts([image('etcd')]))[0]?.state).toBe('missing');
   });
 
@@ -110,10 +112,10 @@ describe('images from a registry', () => {
     const build = fakeSource('build', 'everything');
     const pulled = await pullArtifacts(ctx, images, {
       sources: [build],
-      images: async (_ctx, wanted) => new Map(wanted.map((one) => [one, 'answered 404'])),
+      images: async (_ctx, wanted) => new Map(wanted.map((one) => [one, 'returned HTTP 404'])),
     });
     expect(pulled).toHaveLength(2);
-    const note = 'packing 2 of 2 images here, because they could not be pulled: answered 404';
+    const note = 'packing 2 of 2 images here, because they could not be pulled: returned HTTP 404';
     expect(events).toContainEqual(expect.objectContaining({ code: 'note', data: { text: note } }));
     expect((await listArtifacts(images)).map(({ source }) => source)).toEqual(['pack', 'pack']);
   });

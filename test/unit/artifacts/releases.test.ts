@@ -55,7 +55,7 @@ function bundleWith(version: string, images: string): string {
 }
 
 describe('a release that is not listed', () => {
-  it('has the parts of the listed one before it, and newer ones that its kubeadm names', async () => {
+  it('has the components of the previous listed release, or newer versions that its kubeadm names', async () => {
     expect(componentVersions('v1.36.2')).toEqual({ ...componentVersions('v1.36.1'), kubernetes: 'v1.36.2' });
     expect(isKnownRelease('v1.36.9')).toBe(false);
     await learnRelease(ctx, 'v1.36.9', { bundle: bundleAt(bundleWith('v1.36.9', IMAGES)), network: offline });
@@ -99,7 +99,7 @@ describe('what kubeadm says', () => {
     expect(partsOfSource(source)).toEqual(parts);
   });
 
-  it('must name all parts', () => {
+  it('must name all components', () => {
     expect(() => partsOfImages('registry.k8s.io/etcd:3.6.8-0\n')).toThrow('does not name coredns');
   });
 });
@@ -120,7 +120,7 @@ describe('releases of upstream', () => {
     const network: ReleaseNetwork = {
       open: async (_ctx, url) => {
         const text = answers[url];
-        if (text === undefined) throw new Error(`${url} answered 404`);
+        if (text === undefined) throw new Error(`${url} returned HTTP 404`);
         const { Readable } = await import('node:stream');
         return Object.assign(Readable.from([Buffer.from(text)]), { statusCode: 200, headers: {} }) as never;
       },

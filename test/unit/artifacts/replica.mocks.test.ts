@@ -207,7 +207,7 @@ describe('a mirror that lacks a layer', () => {
   });
 
   it('starts no build', async () => {
-    await expect(pull(IMAGES, mirrors(FIRST))).rejects.toThrow(`${LAYER} answered 404`);
+    await expect(pull(IMAGES, mirrors(FIRST))).rejects.toThrow(`${LAYER} returned HTTP 404`);
     expect(compiler.asked).toEqual([]);
   });
 });

@@ -119,7 +119,7 @@ describe('a program of Kubernetes', () => {
   });
 
   it('is discarded if it was replaced together with its checksum', async () => {
-    await expectRefusal(kubelet(builder, 'changed'), 'SIGNATURE_INVALID', 'other content');
+    await expectRefusal(kubelet(builder, 'changed'), 'SIGNATURE_INVALID', 'does not match');
     expect(readdirSync(partialDir())).toEqual([]);
   });
 
@@ -130,7 +130,7 @@ describe('a program of Kubernetes', () => {
     await expectRefusal(kubelet(await authority.signer(identity, issuer)), 'SIGNATURE_INVALID', reason);
   });
 
-  it("is refused if the authority is not Sigstore's", async () => {
+  it("is refused if the CA is not Sigstore's", async () => {
     vi.mocked(trustedRoot).mockReset();
     expect(trustedRoot().certificateAuthorities.at(-1)?.uri).toBe('https://fulcio.sigstore.dev');
     await expectRefusal(kubelet(builder), 'SIGNATURE_INVALID', 'not from Sigstore');
@@ -139,7 +139,11 @@ describe('a program of Kubernetes', () => {
   it('is refused if no log has recorded the certificate', async () => {
     const { root, signer } = await newAuthority({ hasLog: false });
     vi.mocked(trustedRoot).mockReturnValue(root);
-    await expectRefusal(kubelet(await signer(BUILDER, GOOGLE)), 'SIGNATURE_INVALID', 'no certificate log');
+    await expectRefusal(
+      kubelet(await signer(BUILDER, GOOGLE)),
+      'SIGNATURE_INVALID',
+      'not in a certificate transparency log',
+    );
   });
 
   it('is refused if a web page comes in place of the certificate', async () => {
@@ -151,7 +155,7 @@ describe('a program of Kubernetes', () => {
   it('needs a signature, until the user follows the hint', async () => {
     const artifact = publishFile('kubelet', 'kubelet');
     vi.stubEnv('QUORATE_SKIP_SIGNATURES', 'runc').stubEnv('QUORATE_REQUIRE_SIGNATURES', '1');
-    await expectRefusal(artifact, 'SIGNATURE_MISSING', 'kubelet.sig answered 404');
+    await expectRefusal(artifact, 'SIGNATURE_MISSING', 'kubelet.sig returned HTTP 404');
     await expect(pull(artifact)).rejects.toMatchObject({ hint: expect.stringMatching(/SIGNATURES=runc,kubernetes$/) });
     vi.stubEnv('QUORATE_SKIP_SIGNATURES', 'runc,kubernetes');
     expect(await pull(artifact)).toEqual({ warnings: 1 });
@@ -173,9 +177,9 @@ it('takes containerd if the workflow of that release attests its archive', async
   served.set(path, attestationOf(digestOf(archive), await authority.signer(`${workflow}v2.0.0`, GITHUB)));
   await expectRefusal(ctr, 'SIGNATURE_INVALID', 'v2.0.0, expected');
   served.set(path, attestationOf(DIGEST, signer));
-  await expectRefusal(ctr, 'SIGNATURE_INVALID', 'other content');
+  await expectRefusal(ctr, 'SIGNATURE_INVALID', 'does not match');
   served.set(path, attestationOf(digestOf(archive), { ...signer, sign: stranger.sign }));
-  await expectRefusal(ctr, 'SIGNATURE_INVALID', 'other content');
+  await expectRefusal(ctr, 'SIGNATURE_INVALID', 'does not match');
   served.set(path, `${attestationOf(digestOf(archive), signer)}\n`);
   expect(await pull(ctr)).toEqual({ signedBy: workflow + ctr.version, warnings: 0 });
 });
@@ -183,9 +187,9 @@ it('takes containerd if the workflow of that release attests its archive', async
 it('takes runc if a pinned key has signed it', async () => {
   const runc = publishFile('runc', 'runc');
   const key = newOpenPgpKey('ed25519');
-  await expectRefusal(runc, 'SIGNATURE_MISSING', '.asc answered 404');
+  await expectRefusal(runc, 'SIGNATURE_MISSING', '.asc returned HTTP 404');
   served.set('.asc', key.signatureOf(Buffer.from('runc')).armored);
-  await expectRefusal(runc, 'SIGNATURE_INVALID', 'by none of');
+  await expectRefusal(runc, 'SIGNATURE_INVALID', 'not made by any of');
   runcKeys.push(key);
   expect(await pull(runc)).toEqual({ signedBy: 'ed25519@example.com (ABCD)', warnings: 0 });
 });
@@ -205,17 +209,17 @@ describe('an image', () => {
   }
 
   it.each([undefined, MIRROR])("needs upstream's signature among others, for its own digest (%o)", async (from) => {
-    await expectRefusal(etcd([promoter], digestOf('other')), 'SIGNATURE_INVALID', 'other content', from);
-    await expectRefusal(etcd([{ ...promoter, sign: stranger.sign }]), 'SIGNATURE_INVALID', 'other content', from);
+    await expectRefusal(etcd([promoter], digestOf('other')), 'SIGNATURE_INVALID', 'does not match', from);
+    await expectRefusal(etcd([{ ...promoter, sign: stranger.sign }]), 'SIGNATURE_INVALID', 'does not match', from);
     expect(await pull(etcd([stranger, promoter]), from)).toEqual({ signedBy: PROMOTER, warnings: 0 });
   });
 
-  it('that only others have signed is refused from upstream, and counts as unsigned in a mirror', async () => {
+  it('is refused from upstream, and counts as unsigned in a mirror, if only others have signed it', async () => {
     await expectRefusal(etcd([stranger]), 'SIGNATURE_INVALID', 'by someone@example.com');
     expect(await pull(etcd([stranger]), MIRROR)).toEqual({ warnings: 1 });
   });
 
-  it('with a wrong signature in registries.default is not packed instead', async () => {
+  it('is not packed locally if its signature in registries.default is invalid', async () => {
     await expect(pull(etcd([promoter], digestOf('other')), MIRROR)).rejects.toMatchObject({
       code: 'SIGNATURE_INVALID',
     });
@@ -243,7 +247,7 @@ describe('an image', () => {
   it.each([
     ['cilium', 'cilium/cilium/.github/workflows/build-images-releases.yaml', `referrers/${DIGEST}`],
     ['flannel', 'flannel-io/flannel/.github/workflows/release.yml', `manifests/${TAG}`],
-  ])('of %s has its signature among its referrers', async (name, workflow, path) => {
+  ])('has its signature among its referrers: %s', async (name, workflow, path) => {
     const image = publishImage(name);
     const identity = `https://github.com/${workflow}@refs/tags/v${image.reference.split(':v')[1]}`;
     const attestation = attestationOf(DIGEST, await authority.signer(identity, GITHUB));

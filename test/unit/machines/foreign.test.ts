@@ -42,11 +42,11 @@ describe("another cluster's data on a host", () => {
     expect(await find(path)).toEqual([line]);
   });
 
-  it('is none where only programs are installed, or a kubeconfig lies', async () => {
+  it('is not reported where there are only binaries or a kubeconfig', async () => {
     expect(await find('/usr/bin/kubelet', '/etc/kubernetes/admin.conf', '/var/lib/etcd/.keep')).toEqual([]);
   });
 
-  it.each([CLUSTER_PATH, BINARIES_STAMP])('is none beside the mark %s', async (mark) => {
+  it.each([CLUSTER_PATH, BINARIES_STAMP])('is not reported next to the marker %s', async (mark) => {
     expect(await find('/etc/kubernetes/kubelet.conf', '/var/lib/etcd/member/wal/0.wal', mark)).toEqual([]);
   });
 

@@ -77,7 +77,7 @@ describe('the groups of a machine', () => {
 });
 
 describe('the limits of a machine', () => {
-  it('are written in the words of the version', () => {
+  it('are written in the format of the cgroup version', () => {
     const limits = { memoryBytes: 1024, cpus: 1.5 };
     expect(limitFiles('v2', limits)).toEqual([
       { file: 'memory.max', value: '1024' },

@@ -54,7 +54,7 @@ describe('the image of a machine', () => {
     expect(existsSync(kept)).toBe(false);
   });
 
-  it('is told to be gone when neither has it', async () => {
+  it('is reported as missing when neither the cache nor the state directory has it', async () => {
     await makeMachine(tmpdir());
     rmSync(rootfsDir('a1'), { recursive: true });
     expect(await keepImage(ctx, { ...RECORD, image: 'b2' })).toEqual(['layers', 'rootfs']);

@@ -77,7 +77,7 @@ describe('files of a machine', () => {
     );
   });
 
-  it('leave out name servers on the loopback of the host', () => {
+  it('leave out DNS servers on the loopback of the host', () => {
     const text =
       '# by hand\nnameserver 127.0.0.53\nnameserver ::1\nnameserver 192.0.2.1\noptions edns0\nsearch a.example\n';
     expect(reachableResolvers(text)).toBe('nameserver 192.0.2.1\noptions edns0\nsearch a.example\n');

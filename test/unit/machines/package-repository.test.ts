@@ -116,7 +116,7 @@ describe('package sources for other systems', () => {
     expect(readFileSync(copy, 'utf8')).toBe(sources('noble noble-updates'));
   });
 
-  it('are missed by name, with the way to add them', async () => {
+  it('are named if they are missing, with a hint on how to add them', async () => {
     const file = { path: '/etc/apt/sources.list.d/ubuntu.sources', text: sources('xenial') };
     await expect(writeSourcesOf('ubuntu-26.04', dir, [file])).rejects.toMatchObject({
       code: 'HOST_UNFIT',

@@ -69,7 +69,7 @@ describe('files by way of commands', () => {
     expect(await readdir(root)).toEqual(['a']);
   });
 
-  it('clear away what a killed run left, but not what a running one is at', async () => {
+  it('remove the temporary files of a killed run, but not those of a run in progress', async () => {
     const old = new Date(Date.now() - 3_600_000);
     for (const name of ['.quorate-dead.0', '.quorate-live.0']) await writeFile(`${root}/${name}`, '');
     await utimes(`${root}/.quorate-dead.0`, old, old);

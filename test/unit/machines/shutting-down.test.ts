@@ -9,7 +9,7 @@ function say(logind: string, init: string): string {
   return execFileSync('sh', ['-euc', `${stubs}${SAY_SHUTTING_DOWN}`], { encoding: 'utf8' });
 }
 
-it('is told from one that stays, also while its init says that it runs', () => {
+it('a machine that is shutting down is detected, even while its init reports running', () => {
   expect([say('b false', 'running'), say('b false', 'degraded'), say('', 'starting')]).toEqual(['', '', '']);
   const words = 'it is shutting down\n';
   expect([say('b true', 'running'), say('b true', 'stopping'), say('', 'stopping')]).toEqual([words, words, words]);

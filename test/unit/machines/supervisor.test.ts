@@ -19,7 +19,7 @@ describe('a recorded supervisor', () => {
   });
   afterEach(() => rm(directory, { recursive: true, force: true }));
 
-  it('lives while its process does', async () => {
+  it('is alive while its process is', async () => {
     const { pid, startTicks, bootId } = await own();
     await writeFile(file(), `${pid} ${startTicks} ${bootId}\n`);
     expect(await liveSupervisor(file())).toEqual({ pid, startTicks, bootId });
@@ -37,7 +37,7 @@ describe('a recorded supervisor', () => {
     expect(await liveSupervisor(file())).toBeUndefined();
   });
 
-  it('is gone when there is no file, or half a one', async () => {
+  it('is gone when the file is missing or truncated', async () => {
     expect(await liveSupervisor(file())).toBeUndefined();
     await writeFile(file(), `${process.pid} `);
     expect(await liveSupervisor(file())).toBeUndefined();

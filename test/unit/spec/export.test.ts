@@ -23,7 +23,7 @@ function reload(spec: ClusterSpec): ClusterSpec {
 }
 
 describe('a specification as cluster.yaml', () => {
-  it.each(files)('%s loads to the same again', async (path) => {
+  it.each(files)('%s round-trips', async (path) => {
     const { file: _file, ...spec } = (await loadSpec(path, { unsupported: 'allow' })).spec;
     expect(reload(spec)).toEqual(spec);
     expect(clusterFileText(reload(spec))).toBe(clusterFileText(spec));
@@ -57,7 +57,7 @@ describe('a specification as cluster.yaml', () => {
   );
   const dressed = fc.record({ labels: fc.dictionary(word, value, { maxKeys: 4, noNullPrototype: true }), local });
 
-  it('whatever its values are', () => {
+  it('round-trips for arbitrary values', () => {
     fc.assert(
       fc.property(snapshots, fc.array(dressed, { minLength: 4, maxLength: 4 }), (wanted, dresses) => {
         const base = makeSpec({ workers: 1, driver: 'local', overrides: {} });

@@ -125,7 +125,7 @@ describe('quorate init', () => {
 describe('control planes that prefer their own API server', () => {
   it('need an external load balancer', () => {
     expect(check({ loadBalancer: { type: 'external', preferLocal: true } })).toBe('');
-    expect(check({ loadBalancer: { preferLocal: true } })).toMatch(/^invalid: loadBalancer\.preferLocal has no use/);
+    expect(check({ loadBalancer: { preferLocal: true } })).toMatch(/^invalid: loadBalancer\.preferLocal has no effect/);
     expect(check({ loadBalancer: { preferLocal: false } })).toBe('');
   });
 

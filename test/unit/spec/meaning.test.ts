@@ -116,7 +116,7 @@ describe('networks', () => {
     [{ serviceSubnet: '10.43.0.0/29' }, 'too small'],
     [{ podSubnet: '10.42.0.0/23' }, 'room for 2 nodes'],
     [{ podSubnet: '127.0.0.0/16' }, 'loopback'],
-    [{ podSubnet: '10.42.0.1/16' }, 'has bits set after its prefix'],
+    [{ podSubnet: '10.42.0.1/16' }, 'has host bits set'],
     [{ podSubnet: '10.42.0.0' }, 'is not an IPv4 network'],
     [{ podSubnet: '10.42.0.0/33' }, 'is not an IPv4 network'],
   ])('refuses %j', (networking, text) => {

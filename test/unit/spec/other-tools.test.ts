@@ -18,26 +18,26 @@ function errorOf(text: string): QuorateError {
 }
 
 it.each([
-  ['a configuration of kubeadm', `${KUBELET}---\n${object('kubeadm.k8s.io/v1beta4', 'InitConfiguration')}`],
-  ['a configuration of k0sctl', `${object('k0sctl.k0sproject.io/v1beta1', 'Cluster')}spec: { hosts: [] }`],
-  ['a configuration of k0s', object('k0s.k0sproject.io/v1beta1', 'ClusterConfig').replaceAll('\n', '\r\n')],
-  ['a config.yaml of RKE2 or k3s', 'token: s3cret\ntls-san: [a]\n'],
-  ['a cluster.yml of RKE', 'nodes:\n  - address: 192.0.2.1\n'],
-  ['a machine configuration of Talos', 'version: v1alpha1\nmachine: { token: s3cret }\ncluster: {}\n'],
-  ['a configuration of kind', `# three nodes\n---\n${object('kind.x-k8s.io/v1alpha4', 'Cluster')}`],
-  ['a configuration of KubeOne', object('kubeone.k8c.io/v1beta2', 'KubeOneCluster')],
-  ['a configuration of kOps', object('kops.k8s.io/v1alpha2', 'Cluster')],
-  ['a configuration of eksctl', object('eksctl.io/v1alpha5', 'ClusterConfig')],
+  ['a kubeadm configuration', `${KUBELET}---\n${object('kubeadm.k8s.io/v1beta4', 'InitConfiguration')}`],
+  ['a k0sctl configuration', `${object('k0sctl.k0sproject.io/v1beta1', 'Cluster')}spec: { hosts: [] }`],
+  ['a k0s configuration', object('k0s.k0sproject.io/v1beta1', 'ClusterConfig').replaceAll('\n', '\r\n')],
+  ['an RKE2 or k3s config.yaml', 'token: s3cret\ntls-san: [a]\n'],
+  ['an RKE cluster.yml', 'nodes:\n  - address: 192.0.2.1\n'],
+  ['a Talos machine configuration', 'version: v1alpha1\nmachine: { token: s3cret }\ncluster: {}\n'],
+  ['a kind configuration', `# three nodes\n---\n${object('kind.x-k8s.io/v1alpha4', 'Cluster')}`],
+  ['a KubeOne configuration', object('kubeone.k8c.io/v1beta2', 'KubeOneCluster')],
+  ['a kOps configuration', object('kops.k8s.io/v1alpha2', 'Cluster')],
+  ['an eksctl configuration', object('eksctl.io/v1alpha5', 'ClusterConfig')],
   [
-    'a cluster of Cluster API',
+    'a Cluster API manifest',
     `${object('v1', 'Namespace')}---\n${object('cluster.x-k8s.io/v1beta1', 'Cluster')}spec: { controlPlaneEndpoint: { host: a } }`,
   ],
-  ['an inventory of kubespray', 'all:\n  children:\n    kube_control_plane: { hosts: { node1: } }\n'],
+  ['a kubespray inventory', 'all:\n  children:\n    kube_control_plane: { hosts: { node1: } }\n'],
   [
-    'an inventory of kubespray',
+    'a kubespray inventory',
     '[kube_control_plane]\nnode1 ansible_host=192.0.2.1\n\n[etcd:children]\nkube_control_plane\n',
   ],
-  ['a file of variables for kubespray', 'kube_network_plugin: calico\n'],
+  ['a kubespray variables file', 'kube_network_plugin: calico\n'],
   ['a kubeconfig', '{"apiVersion":"v1","kind":"Config","clusters":[],"users":[{"user":{"token":"s3cret"}}]}'],
   ["Kubernetes' KubeletConfiguration", KUBELET],
   ['an audit policy', object('audit.k8s.io/v1', 'Policy')],
@@ -45,7 +45,7 @@ it.each([
   ['a Kubernetes manifest', object('postgresql.cnpg.io/v1', 'Cluster')],
 ])('%s is recognised', (what, text) => {
   const { code, message, hint, data } = errorOf(text);
-  expect([code, message]).toEqual(['SPEC_INVALID', `their.yaml is ${what}, not a cluster.yaml of quorate`]);
+  expect([code, message]).toEqual(['SPEC_INVALID', `their.yaml is ${what}, not a quorate cluster.yaml`]);
   expect(data.problems).toMatchObject([{ kind: 'invalid', message, fix: hint }]);
   expect(hint).toMatch(/docs\/|quorate /);
   for (const page of hint.match(/docs\/\S+\.md/g) ?? []) expect(existsSync(page), page).toBe(true);
@@ -58,6 +58,9 @@ it.each(['v1', 'kubeadm.k8s.io/v1beta4', undefined])(
   },
 );
 
-it.each(['cluster: { name: demo }', 'cni: cilium\nmachines: []', 'hello'])('%j is of no tool', (text) => {
-  expect(errorOf(text).message).toMatch(/^their.yaml has \d+ problem/);
-});
+it.each(['cluster: { name: demo }', 'cni: cilium\nmachines: []', 'hello'])(
+  '%j is not taken for a file of another tool',
+  (text) => {
+    expect(errorOf(text).message).toMatch(/^their.yaml has \d+ problem/);
+  },
+);

@@ -62,7 +62,7 @@ describe('a cluster.yaml that was saved again', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('in an old code page is refused by the line of a name that cannot be read', async () => {
+  it('is refused in a legacy code page, with the line of the undecodable name', async () => {
     const file = join(directory, 'cluster.yaml');
     writeFileSync(file, Buffer.from(text.replace('name: demo', 'name: zoë'), 'latin1'));
     await expect(loadSpec(file)).rejects.toThrow(/:6:11: a character that is not UTF-8 \(U\+FFFD\) in column 11\n/);
@@ -120,7 +120,7 @@ describe('advice', () => {
     ['gpu: true', 'gpu: "true"'],
     ['role: ', 'role: ""'],
     ['role: ~', 'role: ""'],
-  ])('for the label %s keeps what was written', (written, fix) => {
+  ])('keeps what was written for the label %s', (written, fix) => {
     const [problem] = problemsOf(fileWith({ worker: workerWith(`labels: { ${written} }`) }));
     expect(problem?.fix).toContain(fix);
     expect(problemsOf(fileWith({ worker: workerWith(`labels: { ${fix} }`) }))).toEqual([]);
@@ -155,7 +155,7 @@ describe('IPv6', () => {
     {
       spec: '  etcd: { snapshots: { s3: { endpoint: "https://[::1]:9000", bucket: backups, credentialsFile: a } } }\n',
     },
-  ])('is not supported, says the answer to %j', (parts) => {
+  ])('is reported as unsupported in %j', (parts) => {
     const problems = problemsOf(fileWith(parts));
     expect(problems).toMatchObject([{ kind: 'unsupported', code: 'SPEC_UNSUPPORTED' }]);
     expect(problems[0]?.message).toContain('is IPv6, which this release does not support');
@@ -204,8 +204,8 @@ describe('merge keys', () => {
 
   it.each([
     ['<<: *nobody', '*nobody refers to nothing above it'],
-    ['<<: 5', '<< merges maps, and this is not one'],
-  ])('that lead nowhere are reported where they are: %s', (merge, message) => {
+    ['<<: 5', '<< merges only maps, and this value is not a map'],
+  ])('are reported in place if they cannot be resolved: %s', (merge, message) => {
     expect(problemsOf(fileWith({ worker: workerWith(merge) }))).toMatchObject([{ line: 11, message }]);
   });
 });

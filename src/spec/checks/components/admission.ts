@@ -17,8 +17,7 @@ export function* checkAdmission({ spec }: SpecView, minor: number): Iterable<Fin
     const names = [extraArgs?.[flag] ?? []].flat().flatMap((text) => String(text).split(','));
     for (const name of names) yield* checkPlugin(name.trim(), path, minor);
     if (flag.startsWith('enable') && names.includes('AlwaysPullImages')) {
-      const message =
-        'with AlwaysPullImages, no new pod starts while its registry does not answer, not even kube-proxy';
+      const message = 'with AlwaysPullImages, no new pod starts while its registry is unreachable, not even kube-proxy';
       yield warning(path, message, 'leave it out if the machines may lose their registry, or have none');
     }
     if (flag.startsWith('disable') && names.includes('NodeRestriction')) {
@@ -70,7 +69,7 @@ function* checkPluginConfiguration(
       yield invalid([...place, key], message, `write: ${assignment([key], known[key])}, or leave it out`);
     }
   } else if (name === 'PodNodeSelector' && isMap(configuration) && !isMap(configuration.podNodeSelectorPluginConfig)) {
-    const message = 'the configuration of PodNodeSelector has its selectors below podNodeSelectorPluginConfig';
+    const message = 'the selectors of PodNodeSelector belong under podNodeSelectorPluginConfig';
     const fix = `write: ${assignment(['configuration'], { podNodeSelectorPluginConfig: configuration })}`;
     yield invalid(place, message, fix);
   }

@@ -77,14 +77,14 @@ export function* checkAuthorization({ spec }: SpecView): Iterable<Finding> {
   yield invalid([...API_SERVER, 'extraArgs', 'authorization-mode'], message, `write: authorization-mode: ${all}`);
 }
 
-/** Pods get a new token every hour. Until then, they show one of the former issuer. */
+/** Pods get a new token every hour. Until then, they present a token from the previous issuer. */
 export function* checkTokenIssuer({ spec }: SpecView): Iterable<Finding> {
   const written = spec.apiServer?.extraArgs?.['service-account-issuer'];
   if (written === undefined || written === null || isMap(written)) return;
   const issuers = [written].flat().map(String);
   const own = `https://kubernetes.default.svc.${spec.networking?.dnsDomain ?? DEFAULTS.dnsDomain}`;
   if (issuers.includes(own)) return;
-  const message = `API servers would refuse the tokens that pods have now, which are from ${own}`;
+  const message = `API servers would reject the current tokens of pods, which were issued by ${own}`;
   const fix = `write: ${assignment(['service-account-issuer'], [...issuers, own])}`;
   yield invalid([...API_SERVER, 'extraArgs', 'service-account-issuer'], message, fix);
 }

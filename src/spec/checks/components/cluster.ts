@@ -1,4 +1,4 @@
-// Settings that their component accepts, and that contradict the rest of the cluster. Warnings: people may know more.
+// Settings that a component accepts but that conflict with the cluster. Only warnings: they may be intended.
 import { cidrContains, nthAddress, parseCidr, parseIPv4 } from '../../cidr.ts';
 import { DEFAULTS } from '../../defaults.ts';
 import { assignment } from '../../fixes.ts';
@@ -85,7 +85,7 @@ function* checkHeartbeat({ spec }: SpecView, { config, placeOf }: NodeSettings):
   const renewal = (typeof written.lease === 'number' ? written.lease : own.leaseSeconds) / 4;
   const grace = written.grace === undefined ? own.graceSeconds : written.grace / 1000;
   if (renewal < grace) return;
-  const message = `kubelets would report every ${renewal}s, and a node counts as lost after ${grace}s: healthy nodes would become NotReady`;
+  const message = `kubelets would report every ${renewal}s, and a node is marked unhealthy after ${grace}s: healthy nodes would become NotReady`;
   yield warning(written.grace === undefined ? placeOf('nodeLeaseDurationSeconds') : flag, message, 'remove it');
 }
 
@@ -180,6 +180,6 @@ function* checkKubeProxy({ spec, machines }: SpecView): Iterable<Finding> {
     return isNode && own !== undefined && !networks.some((network) => cidrContains(network, own));
   });
   if (networks.length === 0 || outside.length === 0) return;
-  const message = `NodePort Services would not answer at the address of ${listNames(outside.map(({ title }) => title))}`;
+  const message = `NodePort Services would be unreachable at the address of ${listNames(outside.map(({ title }) => title))}`;
   yield warning(['spec', 'kubeProxy', 'nodePortAddresses'], message, "add the machines' network to the list");
 }

@@ -1,4 +1,4 @@
-// Fields of Kubernetes' configuration types: unknown ones, those that quorate sets, and values of a wrong type.
+// Checks fields of Kubernetes' configuration types: unknown fields, fields that quorate sets, and wrong types.
 import { isDeepStrictEqual } from 'node:util';
 import { assignment, pairsOf, removal, valuesByName, withLosses } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
@@ -13,7 +13,7 @@ import type { Owned, OwnedNames } from './owned.ts';
 interface Place {
   readonly path: SpecPath;
   readonly minor: number;
-  /** By dotted path below the type at the top. */
+  /** Keyed by dotted path below the top-level type. */
   readonly owned?: OwnedNames;
   readonly inner?: string;
   /** Kubernetes writes fields of this type that are not set as null. */
@@ -25,7 +25,7 @@ export function* checkValue(value: unknown, kind: string, place: Place): Iterabl
   const [, collection, item = ''] = /^(list|map) (.+)$/.exec(kind) ?? [];
   const { path, minor } = place;
   if (kind === 'any' || (value === null && place.hasNulls && place.inner !== undefined)) return;
-  // As the flag of the field would have it.
+  // Interprets the value in the syntax of the field's flag.
   const asFlag = () => (isScalar(value) ? readFlagValue(kind, [String(value)]) : undefined);
   if (collection === 'list') {
     if (!Array.isArray(value))
@@ -51,7 +51,7 @@ export function* checkValue(value: unknown, kind: string, place: Place): Iterabl
   } else yield* checkScalar(value, kind, path);
 }
 
-/** `[cpu=1, memory=1Gi]`, unless a key is there twice. */
+/** Converts `[cpu=1, memory=1Gi]` to a map, unless a key occurs twice. */
 function listAsMap(value: unknown, kind: string): unknown {
   const isTexts = Array.isArray(value) && value.every(isScalar);
   const map = isTexts ? readFlagValue(kind, value.map(String)) : undefined;
@@ -69,7 +69,7 @@ export function wrongType(value: unknown, what: string, path: SpecPath, meant?: 
   const found =
     typeof value === 'number' || typeof value === 'boolean' ? `the ${typeof value} ${value}` : describe(value);
   const instead =
-    example === undefined ? 'see the reference of Kubernetes' : `write, for example: ${assignment(path, example)}`;
+    example === undefined ? 'see the Kubernetes reference' : `write, for example: ${assignment(path, example)}`;
   return invalid(
     path,
     `${formatPath(path)} must be ${what}, not ${found}`,
@@ -104,7 +104,7 @@ export function insteadOf({ instead = 'remove it' }: Owned, value: unknown): str
   if (value === '' || value === null) return 'remove it';
   if (instead.includes('VALUE')) return instead.replace('VALUE', () => assignment([], value));
   const fields = isMap(value) ? Object.keys(value) : [];
-  return fields.length === 0 ? instead : `${instead}; this concerns ${fields.join(', ')}`;
+  return fields.length === 0 ? instead : `${instead}; this applies to ${fields.join(', ')}`;
 }
 
 const SHOWN = 12;
@@ -116,7 +116,7 @@ function fixOf(fields: Fields, name: string, type: string, minor: number): strin
   const flag = flagAsField(name, value, type, minor);
   if ('path' in flag) {
     const [top = '', ...inner] = flag.path;
-    if (!free.includes(top)) return `it is ${flag.path.join('.')}: join it with ${top}, which is there already`;
+    if (!free.includes(top)) return `it is ${flag.path.join('.')}: merge it into ${top}, which is already set`;
     if (inner.length === 0 && flag.value === value) return `did you mean ${top}?`;
     return `write instead: ${assignment([top], inner.length === 0 ? flag.value : nested(inner, flag.value))}`;
   }
@@ -127,7 +127,7 @@ function fixOf(fields: Fields, name: string, type: string, minor: number): strin
   if (isMap(value) && Object.keys(value).some((key) => known.includes(key))) {
     return `move its fields (${Object.keys(value).join(', ')}) up by one level`;
   }
-  return `${removal(value)}; ${type} knows: ${free.slice(0, SHOWN).join(', ')}${free.length > SHOWN ? ' …' : ''}`;
+  return `${removal(value)}; ${type}  accepts:${free.slice(0, SHOWN).join(', ')}${free.length > SHOWN ? ' …' : ''}`;
 }
 
 /** Other tools take flags of the kubelet and kube-proxy: extraArgs, kubeletExtraArgs, extra_args, kubelet-arg. */

@@ -1,4 +1,4 @@
-// extraArgs: unknown flags, those that quorate sets, and values that the program would refuse.
+// Checks extraArgs: unknown flags, flags that quorate sets, and values that the component would reject.
 import { assignment, withLosses } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
 import { describe } from '../../shape.ts';
@@ -62,7 +62,7 @@ function fixOf({ component, minor, args }: FlagSet, name: string, value: unknown
   if (former !== undefined) return former;
   const known = namesIn(UPSTREAM.flags[component], minor);
   const plain = name.replace(/^-+/, '');
-  if (known.includes(plain) && Object.hasOwn(args, plain)) return `join it with ${plain}, which is there already`;
+  if (known.includes(plain) && Object.hasOwn(args, plain)) return `merge it into ${plain}, which is already set`;
   if (known.includes(plain)) return `write it without dashes: ${assignment([plain], value)}`;
   const home = Object.keys(EXTRA_ARGS).find((other) => find(UPSTREAM.flags[other], plain, minor).kind !== undefined);
   if (home !== undefined) {

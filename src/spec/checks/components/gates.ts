@@ -1,4 +1,4 @@
-// Feature gates: unknown ones, and those that can no longer be switched.
+// Checks feature gates: unknown gates and locked gates.
 import { type Finding, invalid, type SpecPath } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { type Entries, find, namesIn, UPSTREAM } from '../../upstream/table.ts';
@@ -55,6 +55,6 @@ function* checkGate(
       meant === undefined ? `${removal}; kubernetes.io lists them: "Feature Gates"` : `did you mean ${meant}?`;
     yield invalid(path, `Kubernetes v1.${minor} has no feature gate ${name}`, fix, place);
   } else if (kind !== 'free' && (kind === 'on') !== (value === 'true')) {
-    yield invalid(path, `the feature of gate ${name} is always ${kind} in v1.${minor}`, removal, place);
+    yield invalid(path, `feature gate ${name} is always ${kind} in v1.${minor}`, removal, place);
   }
 }

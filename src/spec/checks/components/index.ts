@@ -110,7 +110,7 @@ function* checkConfiguration({ path, type, apiVersion, value }: Configuration, m
     hasNulls: type === 'KubeProxyConfiguration',
   });
   if (!isMap(value)) return;
-  // People paste whole documents. Their version must be the one that the fields are checked against.
+  // Users paste whole documents. Their apiVersion must match the version that the fields are checked against.
   for (const [key, expected] of Object.entries({ apiVersion, kind: type })) {
     const written = value[key];
     if (written === undefined || written === expected) continue;
@@ -130,7 +130,7 @@ function* checkMode(mode: unknown, path: SpecPath): Iterable<Finding> {
   yield invalid(path, message, 'leave mode out');
 }
 
-/** Of a /24, the network, its bridge and the broadcast address are not for pods. */
+/** A /24 minus the network, bridge and broadcast addresses. */
 const POD_ADDRESSES = 253;
 
 function* checkMaxPods(maxPods: unknown, path: SpecPath): Iterable<Finding> {
@@ -139,10 +139,10 @@ function* checkMaxPods(maxPods: unknown, path: SpecPath): Iterable<Finding> {
   yield invalid(path, message, `write: maxPods: ${POD_ADDRESSES}, or use more nodes`);
 }
 
-/** A release that came out after this one may have other flags and fields. */
+/** A Kubernetes release that is newer than this quorate may have other flags and fields. */
 function* checkKnownVersion({ spec }: SpecView): Iterable<Finding> {
   const minor = parseVersion(spec.kubernetesVersion ?? '')?.minor ?? 0;
   if (minor <= NEWEST_MINOR) return;
-  const message = `quorate knows the flags and fields of Kubernetes up to v1.${NEWEST_MINOR}, and compares settings with those`;
+  const message = `quorate knows the flags and fields of Kubernetes up to v1.${NEWEST_MINOR}, and checks settings against that version`;
   yield warning(['spec', 'kubernetesVersion'], message, 'update quorate to have them checked for this version');
 }

@@ -1,4 +1,4 @@
-// Settings of the right type with which no kubelet starts (k8s.io/kubernetes, pkg/kubelet/apis/config/validation,
+// Well-typed settings that stop the kubelet from starting (k8s.io/kubernetes, pkg/kubelet/apis/config/validation,
 // pkg/kubelet/cm and pkg/kubelet/eviction).
 import { assignment } from '../../fixes.ts';
 import { type Finding, formatPath, invalid } from '../../problem.ts';
@@ -22,7 +22,7 @@ const REFUSED = 'or the kubelet does not start';
 const entriesOf = (value: unknown) => Object.entries(isMap(value) ? value : {});
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
 
-/** Upstream declares these as plain text. */
+/** Enumerations that upstream declares as plain strings. */
 const CHOICES: Readonly<Record<string, readonly string[]>> = {
   cpuManagerPolicy: ['none', 'static'],
   memoryManagerPolicy: ['None', 'Static'],
@@ -46,7 +46,7 @@ function* checkChoices({ config, placeOf }: NodeSettings): Iterable<Finding> {
 
 const THRESHOLDS = ['evictionHard', 'evictionSoft', 'evictionMinimumReclaim'];
 
-/** These are plain text too. */
+/** Quantities that upstream declares as plain strings. */
 function* checkAmounts({ config, placeOf }: NodeSettings): Iterable<Finding> {
   const amounts = [
     { path: placeOf('containerLogMaxSize'), value: config.containerLogMaxSize || undefined, isThreshold: false },
@@ -76,13 +76,13 @@ function* checkEviction({ config, placeOf }: NodeSettings): Iterable<Finding> {
     for (const [signal] of entriesOf(config[field]).filter(([name]) => !SIGNALS.includes(name))) {
       const meant = didYouMean(signal, SIGNALS);
       const fix =
-        meant === undefined ? `remove it; the kubelet knows: ${SIGNALS.join(', ')}` : `did you mean ${meant}?`;
+        meant === undefined ? `remove it; the kubelet accepts: ${SIGNALS.join(', ')}` : `did you mean ${meant}?`;
       yield invalid([...placeOf(field), signal], `the kubelet has no eviction signal ${signal}`, fix, { at: 'key' });
     }
   }
 }
 
-/** Where cluster.yaml and quorate set none. */
+/** The default if neither cluster.yaml nor quorate sets a value. */
 const DEFAULT_MEMORY_THRESHOLD = '100Mi';
 const MIB = 2 ** 20;
 
@@ -105,11 +105,11 @@ function* checkMemoryManager({ config, placeOf }: NodeSettings): Iterable<Findin
   const message = `memoryManagerPolicy Static needs reservedMemory that equals ${sum}, ${REFUSED}`;
   const path = placeOf('reservedMemory', 'memoryManagerPolicy');
   if (!(needed > 0)) yield invalid(path, message, 'add: evictionHard: { memory.available: 100Mi }');
-  else if (nodes.length > 0) yield invalid(path, message, `change limits.memory of its entries to ${memory} in all`);
+  else if (nodes.length > 0) yield invalid(path, message, `change limits.memory of its entries to ${memory} in total`);
   else yield invalid(path, message, `add: ${assignment(['reservedMemory'], [{ numaNode: 0, limits: { memory } }])}`);
 }
 
-/** `fields`: the first that is written gets the blame. */
+/** `fields`: the problem is reported at the first of these fields that the file sets. */
 interface Broken {
   readonly fields: readonly string[];
   readonly message: string;
@@ -213,7 +213,8 @@ const RULES: readonly Rule[] = [
     listOf(config.shutdownGracePeriodByPodPriority).length > 0 &&
     hasShutdown(config) && {
       fields: ['shutdownGracePeriodByPodPriority'],
-      message: 'with shutdownGracePeriodByPodPriority, the two other periods, which quorate sets, must be 0s',
+      message:
+        'with shutdownGracePeriodByPodPriority, shutdownGracePeriod and shutdownGracePeriodCriticalPods, which quorate sets, must be 0s',
       fix: add(NO_SHUTDOWN),
     },
   ({ serializeImagePulls, maxParallelImagePulls }) =>

@@ -8,11 +8,11 @@ import type { CheckedMachine, SpecView } from '../view.ts';
 export interface NodeSettings {
   readonly machine: CheckedMachine;
   readonly config: Fields;
-  /** Where the first of these fields that cluster.yaml has is written. */
+  /** The path of the first of these fields that cluster.yaml sets. */
   readonly placeOf: (...fields: readonly string[]) => SpecPath;
 }
 
-/** Those that rules compare with (k8s.io/kubernetes, pkg/kubelet/apis/config/v1beta1/defaults.go). */
+/** Upstream defaults that the rules need (k8s.io/kubernetes, pkg/kubelet/apis/config/v1beta1/defaults.go). */
 const UPSTREAM_DEFAULTS: Fields = {
   enforceNodeAllocatable: ['pods'],
   imageGCHighThresholdPercent: 85,

@@ -19,7 +19,7 @@ export const isOidcFlag = (name: string): boolean => /^-*oidc-/.test(name);
 /** Values by the name after `oidc-`. */
 type OidcFlags = ReadonlyMap<string, readonly unknown[]>;
 
-/** `hasProviders`: apiServer.authentication has some, which have to stay. */
+/** `hasProviders`: apiServer.authentication already has providers, which must be kept. */
 export function oidcFinding({ args, path }: FlagSet, names: readonly string[], hasProviders: boolean): Finding {
   const flags = new Map<string, readonly unknown[]>();
   for (const name of names) {

@@ -2,9 +2,9 @@
 import { durationMs } from '../../upstream/kinds.ts';
 
 export interface Owned {
-  /** Continues `quorate sets it: `. */
+  /** The reason, printed after `quorate sets it: `. */
   readonly why: string;
-  /** Default: remove it. VALUE stands for what was written. */
+  /** The suggested fix; default: `remove it`. VALUE is replaced with the user's value. */
   readonly instead?: string;
 }
 
@@ -19,14 +19,14 @@ const CERTIFICATES = 'it issues, renews and replaces the certificates';
 const CREDENTIAL = 'it issues and renews the credential';
 const SERVICE_SUBNET = own(
   'service-cluster-ip-range',
-  'networking.serviceSubnet has the value',
+  'networking.serviceSubnet sets this value',
   'write networking: { serviceSubnet: VALUE }',
 );
 const LEADER_ELECTION = {
-  ...own('leader-elect', 'two instances that both act would undo each other'),
+  ...own('leader-elect', 'two active instances would conflict'),
   ...own(
     'leader-elect-resource-lock leader-elect-resource-name leader-elect-resource-namespace',
-    'machines change one after the other, and with two locks there would be two leaders',
+    'machines are updated one at a time, and two different locks would allow two leaders',
   ),
 };
 
@@ -51,7 +51,7 @@ const API_SERVER: OwnedNames = {
   ),
   ...own(
     'service-account-key-file service-account-signing-key-file service-account-signing-endpoint',
-    'it creates the key of tokens and copies it to all control planes',
+    'it creates the token signing key and copies it to all control planes',
     'to replace the key, run: quorate certs rotate-sa-key',
   ),
   ...own(
@@ -67,21 +67,21 @@ const API_SERVER: OwnedNames = {
     'kubelets need the modes Node and RBAC',
     'write, for example: authorization-mode: Node,RBAC,Webhook',
   ),
-  ...own('enable-bootstrap-token-auth', 'machines join with such tokens'),
+  ...own('enable-bootstrap-token-auth', 'machines join with bootstrap tokens'),
   ...own(
     'authentication-config',
-    'apiServer.authentication has the content',
+    'apiServer.authentication holds this configuration',
     'write apiServer: { authentication: { jwt: … } }',
   ),
   ...own('anonymous-auth', 'only health checks and cluster-info answer anonymous requests'),
   ...own(
     'audit-policy-file',
-    'apiServer.auditPolicy has the content',
+    'apiServer.auditPolicy holds this configuration',
     'write apiServer: { auditPolicy: { rules: … } }',
   ),
   ...own(
     'admission-control-config-file',
-    'apiServer.admission has the content',
+    'apiServer.admission holds this configuration',
     'write apiServer: { admission: { plugins: … } }',
   ),
   ...own('allow-privileged', 'kube-proxy and the pod network run in privileged pods'),
@@ -89,9 +89,9 @@ const API_SERVER: OwnedNames = {
 
 const CONTROLLER_MANAGER: OwnedNames = {
   ...own('kubeconfig authentication-kubeconfig authorization-kubeconfig master', CREDENTIAL),
-  ...own('cluster-cidr', 'networking.podSubnet has the value', 'write networking: { podSubnet: VALUE }'),
+  ...own('cluster-cidr', 'networking.podSubnet sets this value', 'write networking: { podSubnet: VALUE }'),
   ...SERVICE_SUBNET,
-  ...own('cluster-name', 'metadata.name has the value'),
+  ...own('cluster-name', 'metadata.name sets this value'),
   ...own(
     'allocate-node-cidrs cidr-allocator-type node-cidr-mask-size node-cidr-mask-size-ipv4 node-cidr-mask-size-ipv6',
     'the pod network expects a /24 for each node',
@@ -102,17 +102,21 @@ const CONTROLLER_MANAGER: OwnedNames = {
   ),
   ...own(
     'service-account-private-key-file',
-    'it creates the key of tokens and copies it to all control planes',
+    'it creates the token signing key and copies it to all control planes',
     'to replace the key, run: quorate certs rotate-sa-key',
   ),
-  ...own('use-service-account-credentials', 'each controller has only the rights that it needs'),
+  ...own('use-service-account-credentials', 'each controller has only the permissions that it needs'),
   ...own('secure-port', 'health checks use port 10257'),
   ...LEADER_ELECTION,
 };
 
 const SCHEDULER: OwnedNames = {
   ...own('kubeconfig authentication-kubeconfig authorization-kubeconfig master', CREDENTIAL),
-  ...own('config', 'scheduler.configuration has the content', 'write scheduler: { configuration: { profiles: … } }'),
+  ...own(
+    'config',
+    'scheduler.configuration holds this configuration',
+    'write scheduler: { configuration: { profiles: … } }',
+  ),
   ...own('secure-port', 'health checks use port 10259'),
   ...LEADER_ELECTION,
 };
@@ -149,9 +153,9 @@ export const OWNED_FLAGS: Readonly<Record<string, OwnedNames>> = {
 export const OWNED_FIELDS: Readonly<Record<string, OwnedNames>> = {
   KubeletConfiguration: {
     ...own('staticPodPath staticPodURL', 'the control plane runs from /etc/kubernetes/manifests'),
-    ...own('cgroupDriver', 'kubelet and containerd must use the same'),
+    ...own('cgroupDriver', 'the kubelet and containerd must use the same driver'),
     ...own('containerRuntimeEndpoint imageServiceEndpoint', 'containerd listens there'),
-    ...own('clusterDomain', 'networking.dnsDomain has the value', 'write networking: { dnsDomain: VALUE }'),
+    ...own('clusterDomain', 'networking.dnsDomain sets this value', 'write networking: { dnsDomain: VALUE }'),
     ...own(
       'authentication.x509.clientCAFile tlsCertFile tlsPrivateKeyFile rotateCertificates serverTLSBootstrap',
       'it issues the certificates of kubelets, which renew them',
@@ -161,19 +165,19 @@ export const OWNED_FIELDS: Readonly<Record<string, OwnedNames>> = {
       'otherwise anyone could run commands in pods',
     ),
     ...own('port enableServer', 'API servers and metrics use port 10250'),
-    ...own('registerNode podCIDR', 'nodes register themselves, and the controller manager gives them their networks'),
-    ...own('registerWithTaints', 'machines[].taints has them', 'write taints: VALUE for the machine'),
+    ...own('registerNode podCIDR', 'nodes register themselves, and the controller manager assigns their pod CIDRs'),
+    ...own('registerWithTaints', 'machines[].taints sets the taints', 'write taints: VALUE for the machine'),
   },
   KubeProxyConfiguration: {
     ...own('clientConnection.kubeconfig', CREDENTIAL),
-    ...own('clusterCIDR', 'networking.podSubnet has the value', 'write networking: { podSubnet: VALUE }'),
+    ...own('clusterCIDR', 'networking.podSubnet sets this value', 'write networking: { podSubnet: VALUE }'),
     ...own('hostnameOverride', "it is the machine's name"),
   },
   KubeSchedulerConfiguration: {
     ...own('clientConnection.kubeconfig', CREDENTIAL),
     ...own(
       'leaderElection',
-      'flags have the values',
+      'flags set these values',
       'write scheduler: { extraArgs: { leader-elect-lease-duration: … } }',
     ),
   },
@@ -184,14 +188,14 @@ export const OWNED_FIELDS: Readonly<Record<string, OwnedNames>> = {
 const FORMER_FLAGS: Readonly<Record<string, string>> = {
   'admission-control': 'write enable-admission-plugins instead',
   'service-account-api-audiences': 'write api-audiences instead',
-  'insecure-port': 'remove it: the API answers with TLS only',
-  'insecure-bind-address': 'remove it: the API answers with TLS only',
+  'insecure-port': 'remove it: the API server serves TLS only',
+  'insecure-bind-address': 'remove it: the API server serves TLS only',
   'basic-auth-file': 'use OIDC: write apiServer: { authentication: { jwt: … } }',
   'policy-config-file': 'write scheduler: { configuration: { profiles: … } }',
   address: 'write bind-address instead',
-  port: 'remove it: the component answers with TLS only',
-  logtostderr: 'remove it: the log is always that of the container',
-  'log-dir': 'remove it: the log is always that of the container',
+  port: 'remove it: the component serves TLS only',
+  logtostderr: 'remove it: the component always writes to the container log',
+  'log-dir': 'remove it: the component always writes to the container log',
   'cloud-provider': 'remove it: run the cloud controller manager of your cloud as a workload',
 };
 

@@ -1,9 +1,9 @@
-// Timings that must fit together, or the component does not start, and those that make failures last longer.
+// Checks timings that must be consistent for the component to start, and timings that slow down failover.
 import { type Finding, invalid, warning } from '../../problem.ts';
 import { durationMs } from '../../upstream/kinds.ts';
 import type { FlagSet } from './flags.ts';
 
-/** Flags that only work together, shortest first. Each must be more than so many times the one before. */
+/** Flags that must be set together, shortest first. Each must be longer than the previous value times a factor. */
 interface Ladder {
   readonly names: readonly string[];
   readonly factors: readonly number[];
@@ -27,9 +27,9 @@ const LADDERS: Readonly<Record<string, Ladder>> = {
 
 /** Beyond this, a failure lasts noticeably longer than with upstream's values. */
 const SLOW: Readonly<Record<string, readonly [limitMs: number, consequence: string]>> = {
-  'leader-elect-lease-duration': [15_000, 'after a leader has failed, its work stops for so long'],
-  'election-timeout': [1_000, 'after the leader of etcd has failed, writes stop for at least so long'],
-  'node-monitor-grace-period': [50_000, 'pods of a lost node are replaced only after that'],
+  'leader-elect-lease-duration': [15_000, 'when the leader fails, no instance takes over for this long'],
+  'election-timeout': [1_000, 'when the etcd leader fails, writes stop for at least this long'],
+  'node-monitor-grace-period': [50_000, 'pods of a lost node are replaced only after this period'],
 };
 
 export function* checkTimings({ component, path, args }: FlagSet): Iterable<Finding> {
@@ -64,7 +64,7 @@ export function* checkTimings({ component, path, args }: FlagSet): Iterable<Find
   }
 }
 
-/** etcd has plain milliseconds. */
+/** etcd's flags are in milliseconds, without a unit. */
 function millisecondsOf(value: unknown): number | undefined {
   return durationMs(value) ?? (/^[0-9]+$/.test(String(value)) ? Number(value) : undefined);
 }

@@ -52,7 +52,7 @@ export function* checkVolumes({ spec }: SpecView, minor: number): Iterable<Findi
       const hidden = [...mounts.values()].find((own) => isBelow(own, mountPath) || isBelow(mountPath, own));
       if (hidden !== undefined) {
         const message = `mountPath ${mountPath} overlaps ${hidden}, which ${COMPONENTS[section]} needs`;
-        const fix = `write another one, for example: mountPath: /etc/${name}`;
+        const fix = `write another path, for example: mountPath: /etc/${name}`;
         yield invalid([...place, 'mountPath'], message, fix);
       }
       mounts.set(name, mountPath);
@@ -71,7 +71,7 @@ function* checkFiles(section: Section, named: readonly NamedFile[], mounts: Map<
   const present = [...mounts.values()];
   for (const { at, file, isOptional } of named) {
     if (present.some((mount) => isBelow(file, mount))) continue;
-    const message = `${COMPONENTS[section]} cannot use ${file}: no volume has it`;
+    const message = `${COMPONENTS[section]} cannot use ${file}: no volume contains the file`;
     const fix =
       at.at(-1) === 'audit-log-path'
         ? `write: audit-log-path: ${OWN_MOUNTS.apiServer['audit-log']}/${basename(file)}`
@@ -80,7 +80,7 @@ function* checkFiles(section: Section, named: readonly NamedFile[], mounts: Map<
   }
 }
 
-/** Adds it to `mounts`, so that the volumes of all fixes fit together. */
+/** Adds the volume to `mounts`, so that the volumes of all fixes are consistent. */
 function volumeFor(file: string, mounts: Map<string, string>): object {
   const isTaken = [...mounts.values()].some((mount) => isBelow(mount, dirname(file)));
   const [known] = [...mounts].filter(([, mount]) => isBelow(file, mount));
@@ -90,13 +90,13 @@ function volumeFor(file: string, mounts: Map<string, string>): object {
   return { name, hostPath: path, mountPath: path, readOnly: true };
 }
 
-/** The pod of etcd has only its data and its certificates. Members on machines of their own see all files. */
+/** The etcd pod mounts only its data and certificates. External etcd members see all files of their machine. */
 function* checkEtcdFiles({ etcd }: SpecView['spec']): Iterable<Finding> {
   if (etcd?.topology === 'external') return;
   for (const [name, value] of Object.entries(etcd?.extraArgs ?? {})) {
     if (Object.hasOwn(OWNED_FLAGS.etcd ?? {}, name)) continue;
     for (const file of pathsIn(value).filter((path) => !isBelow(path, '/var/lib/etcd') && !isBelow(path, '/dev'))) {
-      const message = `etcd cannot use ${file}: its pod has no volume with it`;
+      const message = `etcd cannot use ${file}: no volume of the etcd pod contains the file`;
       yield warning(['spec', 'etcd', 'extraArgs', name], message, 'remove it, or use a path in /var/lib/etcd');
     }
   }
@@ -116,7 +116,7 @@ interface NamedFile {
   /** Below the component's section. */
   readonly at: SpecPath;
   readonly file: string;
-  /** The component may start without it. */
+  /** The component can start without the file. */
   readonly isOptional?: boolean;
 }
 

@@ -40,7 +40,7 @@ describe('a command line of ssh', () => {
     expect(argv).not.toContain('ControlPersist');
   });
 
-  it("leaves the user's stricter word about host keys alone, and never says no", () => {
+  it("keeps the user's stricter host key setting, and never disables the check", () => {
     expect(line(sshArgv(TARGET, { sharing: 'no', knownHostsOnly: true }, ['true']))).not.toContain('StrictHost');
     expect(isStrict('user ops\nstricthostkeychecking true\n')).toBe(true);
     for (const word of ['ask', 'accept-new', 'false', 'off'])

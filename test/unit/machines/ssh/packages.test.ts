@@ -83,7 +83,7 @@ describe('packages of a host', () => {
     });
   });
 
-  it('that do not install are the error of the command', async () => {
+  it('fail with the error of the command if they cannot be installed', async () => {
     const installing = installPackages(ctx, machineThat([100]), OTHER, ['jq']);
     await expect(installing).rejects.toMatchObject({ code: 'COMMAND_FAILED' });
   });

@@ -42,7 +42,7 @@ async function run(argv: readonly string[], input: Input = ''): Promise<ExecResu
   }
 }
 
-describe('a command for the other end', () => {
+describe('a remote command', () => {
   it('is root, directly or through sudo that never asks', () => {
     const options = { inputBytes: 0, timeoutMs: 1_500, env: { A: 'b c' }, cwd: '/tmp' };
     expect(remoteArgv(['id'], { ...options, user: 'root' })[0]).toBe('bash');

@@ -26,7 +26,7 @@ describe('a setting that contradicts the cluster', () => {
     ['kubelet: { providerID: "aws:///a/i-1" }', 'the same providerID'],
     [
       '{ kubelet: { nodeLeaseDurationSeconds: 120 }, failover: fast }',
-      'every 30s, and a node counts as lost after 20s',
+      'every 30s, and a node is marked unhealthy after 20s',
     ],
     ['controllerManager: { extraArgs: { node-monitor-grace-period: 8s } }', 'every 10s'],
     ['apiServer: { extraArgs: { service-node-port-range: 80-9000 } }', '2379, 2380, 2381, 6443, 8404'],
@@ -37,7 +37,7 @@ describe('a setting that contradicts the cluster', () => {
     ],
     ['scheduler: { extraArgs: { bind-address: 10.88.0.11 } }', 'probes connect to 127.0.0.1'],
     ['controllerManager: { extraArgs: { controllers: -ttl } }', 'only the listed controllers run'],
-    ['controllerManager: { extraArgs: { cloud-config: /etc/c/cloud.conf } }', 'no volume has it'],
+    ['controllerManager: { extraArgs: { cloud-config: /etc/c/cloud.conf } }', 'no volume contains the file'],
     [
       'apiServer: { extraArgs: { tls-sni-cert-key: "/etc/kubernetes/pki/a.crt,/srv/a.key:a.example" } }',
       'use /srv/a.key:',
@@ -53,7 +53,7 @@ describe('a setting that contradicts the cluster', () => {
     expect(found(settings)).toMatchObject([{ kind: 'warning', message: expect.stringContaining(message) }]);
   });
 
-  it('of one machine is shown there', () => {
+  it('is reported at the machine that sets it', () => {
     expect(found('{}', 'kubelet: { clusterDNS: [10.96.0.10] }')).toMatchObject([
       { path: 'spec.machines[3].kubelet.clusterDNS' },
     ]);
@@ -86,7 +86,7 @@ describe('settings with which no kubelet starts', () => {
   it('include reserved memory that is not the sum of all reservations', () => {
     const reserving = (memory: string) =>
       `kubelet: { memoryManagerPolicy: Static, kubeReserved: { memory: 1Gi }, reservedMemory: [{ numaNode: 0, limits: { memory: ${memory} } }] }`;
-    expect(found(reserving('1Gi'))).toMatchObject([{ fix: 'change limits.memory of its entries to 1124Mi in all' }]);
+    expect(found(reserving('1Gi'))).toMatchObject([{ fix: 'change limits.memory of its entries to 1124Mi in total' }]);
     expect(found(reserving('1124Mi'))).toEqual([]);
   });
 

@@ -66,7 +66,7 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
   ],
   [
     'apiServer: { extraArgs: { service-cluster-ip-range: 10.96.0.0/12 } }',
-    'networking.serviceSubnet has the value',
+    'networking.serviceSubnet sets this value',
     'write networking: { serviceSubnet: 10.96.0.0/12 }',
   ],
   [
@@ -82,7 +82,7 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
   ],
   [
     'apiServer: { extraArgs: { audit-webhook-config-file: /etc/audit/webhook.yaml } }',
-    'kube-apiserver cannot use /etc/audit/webhook.yaml: no volume has it',
+    'kube-apiserver cannot use /etc/audit/webhook.yaml: no volume contains the file',
     'add to apiServer: extraVolumes: [ { name: extra, hostPath: /etc/audit, mountPath: /etc/audit, readOnly: true } ]',
   ],
   [
@@ -131,15 +131,15 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
     'write its fields here: kubelet: { maxPods: 200 }',
   ],
   ['kubelet: { systemReserved: { cpu: 1 } }', 'cpu must be text, not the number 1', 'write: cpu: "1"'],
-  ['kubelet: { cgroupDriver: cgroupfs }', 'kubelet and containerd must use the same', 'remove it'],
+  ['kubelet: { cgroupDriver: cgroupfs }', 'the kubelet and containerd must use the same driver', 'remove it'],
   ['kubelet: { imageMinimumGCAge: 1d }', 'must be a duration', 'write: imageMinimumGCAge: 24h'],
   ['kubeProxy: { mode: ipvs }', 'spec.kubeProxy.mode must be nftables', 'leave mode out'],
   ['featureGates: { MemoryQos: true }', 'Kubernetes v1.36 has no feature gate MemoryQos', 'did you mean MemoryQoS?'],
-  ['featureGates: { NodeSwap: false }', 'the feature of gate NodeSwap is always on in v1.36', 'remove it'],
+  ['featureGates: { NodeSwap: false }', 'feature gate NodeSwap is always on in v1.36', 'remove it'],
   ['featureGates: { PodsAPI: "yes" }', 'spec.featureGates.PodsAPI must be true or false', 'write: PodsAPI: true'],
   [
     'scheduler: { extraArgs: { config: /etc/scheduler.yaml } }',
-    'scheduler.configuration has the content',
+    'scheduler.configuration holds this configuration',
     'write scheduler: { configuration: { profiles: … } }',
   ],
   [

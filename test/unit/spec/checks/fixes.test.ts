@@ -113,7 +113,7 @@ const NAMED: readonly (readonly [string, string])[] = [
   ['kubelet: { extraArgs: { root-dir: /data } }', 'root-dir: /data (KubeletConfiguration v1.37 has no field for it)'],
   [
     'kubelet: { extraArgs: { node-labels: a=b } }',
-    'node-labels: a=b (cluster.yaml has it as the labels of the machine)',
+    'node-labels: a=b (cluster.yaml sets it as the labels of the machine)',
   ],
   ['kubelet: { maxPods: 90, extraArgs: { max-pods: 91 } }', 'maxPods: 90 (max-pods replaces it)'],
   ['kubelet: { extraArgs: { max-pods: many } }', 'max-pods: many (its value does not fit the field maxPods)'],
@@ -137,7 +137,7 @@ describe('a fix', () => {
       'keep one document in this file: move the fields of KubeletConfiguration to spec.kubelet, and other documents to files of their own',
     ]);
     const twice = file.replace('"machines"', '"kubelet": { "maxPods": 9 }, "kubelet": { "eventBurst": 9 }, "machines"');
-    expect(problemsOf(twice).map(({ fix }) => fix)).toEqual(['join the content of the two in one']);
+    expect(problemsOf(twice).map(({ fix }) => fix)).toEqual(['merge the two into one']);
   });
 });
 
@@ -172,7 +172,7 @@ describe('following all fixes', () => {
       return pairs.length === 0 ? undefined : [map, pairs, pairs.map(({ name, value }) => `--${name}=${value}`)][form];
     });
 
-  it('of flags in any form gives a valid file, and loses no value in silence', () => {
+  it('gives a valid file for flags in any form, and drops no value silently', () => {
     fc.assert(
       fc.property(inSomeForm(oidc), inSomeForm(kubeletFlags), (apiServer, kubelet) => {
         const settings = JSON.stringify({ apiServer: { extraArgs: apiServer }, kubelet: { extraArgs: kubelet } });
@@ -186,7 +186,7 @@ describe('following all fixes', () => {
     );
   });
 
-  it('of several mistakes at once gives what each gives alone', () => {
+  it('gives the same result for several mistakes at once as for each alone', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray([...CARRIED], { minLength: 2, maxLength: 5 }), (some) => {
         const { file } = followFixes(clusterWith(merged({}, ...some.map(([written]) => parse(written)))));
