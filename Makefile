@@ -14,7 +14,7 @@ help: ## list these targets
 setup: node_modules/.ready ## install what a cluster needs: npm and Debian packages (root)
 	@sh scripts/setup-host.sh
 
-setup-tests: node_modules/.ready ## install what tests need too, such as a browser
+setup-tests: node_modules/.ready ## also install test dependencies, such as a browser
 	@sh scripts/setup-host.sh tests
 
 up: setup ## build the demo cluster on this host, or update it (root)
@@ -29,10 +29,10 @@ status: node_modules/.ready ## show the demo cluster on one screen
 check: node_modules/.ready ## types, lint and unit tests: no root, no network, a minute or two
 	@$(TEST) check
 
-test: setup-tests ## check, the dashboard in a browser, load balancer configuration, and a real cluster (root)
+test: setup-tests ## run check, then test the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check browser balancers main
 
-test-all: setup-tests ## all suites but test-vm, except those that have passed for this commit; hours (root)
+test-all: setup-tests ## run all suites except test-vm, skipping those that passed for this commit; takes hours (root)
 	@$(TEST) --resume check browser balancers main $(SUITES)
 
 # For .github/workflows/nightly.yml.
@@ -44,16 +44,16 @@ test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debi
 	@QUORATE_TEST_KVM=$(KVM) $(TEST) vm
 
 test-browser: ## the dashboard in Chromium, with recorded states
-test-balancers: ## HAProxy, keepalived and NGINX check their configuration
+test-balancers: ## validate the configuration with HAProxy, keepalived and NGINX
 test-aws: ## the Terraform module for AWS, planned and applied without an account
-test-contract: ## machine drivers, errors of the host, downloads
+test-contract: ## machine drivers, host errors, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13
 test-install: ## npm install from a packed file and from git
 test-manual: ## the commands of the first pages, typed into a terminal
 test-clusters: ## interrupted runs, hosts over SSH, external etcd
 test-look: ## a new cluster: status, workloads, ports, kubeadm's commands
-test-usage: ## mistakes of users: deleted objects, refused pods, firewalls
-test-reports: ## what public bug reports did to other tools: full disks, dead APIs, lost addresses
+test-usage: ## user mistakes: deleted objects, refused pods, firewalls
+test-reports: ## failures from other tools' bug reports: full disks, dead APIs, lost addresses
 test-policies: ## Kubernetes' own tests of NetworkPolicy with Cilium, examples of the guide
 test-change: ## added, removed and replaced machines, certificates
 test-loss: ## crashes, backups, a lost quorum, lost control planes
@@ -61,7 +61,7 @@ test-drills: ## drills, and an operator that is killed during a fault
 test-monitoring: ## Prometheus, alerts, the dashboard with 500 machines
 test-upgrades: ## patch and minor upgrades, rollback, a cluster built before 0.1.0
 test-recovery: ## rotated CAs and keys, a restore of a gigabyte
-test-histories: ## random operations and mishaps on one cluster; SEED=1 STEPS=15 replays a walk
+test-histories: ## random operations and faults on one cluster; SEED=1 STEPS=15 replays a run
 test-alerts: ## every alert that a drill can fire
 test-browser test-balancers $(SUITES:%=test-%): setup-tests
 	@$(TEST) $(@:test-%=%)
@@ -85,14 +85,14 @@ docs: node_modules/.ready ## generate docs/reference and the JSON Schema
 lock: node_modules/.ready ## pin the digests of upstream's downloads, for all listed releases or those in ARGS (internet)
 	@node scripts/run-ts.mjs scripts/lock/main.ts $(ARGS)
 
-record-release: node_modules/.ready ## add today's commands and fields to those that must keep working
+record-release: node_modules/.ready ## add the current commands and fields to the released interface
 	@node scripts/run-ts.mjs scripts/released/main.ts
 
 site: site/.venv/.ready ## build the manual as a web site, which also works without a web server
 	@site/.venv/bin/sphinx-build --quiet --fail-on-warning -c site -d dist/site-cache . dist/site
 	@echo 'Open dist/site/index.html, or copy dist/site to a web server.'
 
-pictures: site/node_modules/.ready ## draw the diagrams in docs/images from the texts in site/pictures
+pictures: site/node_modules/.ready ## draw the diagrams in docs/images from the sources in site/pictures
 	@node site/pictures.mjs
 
 screenshots: setup-tests ## render the dashboard and a drill report into docs/images

@@ -28,10 +28,10 @@ export function renderAlertsPage(): string {
   ]);
   return page(
     'Alerts',
-    'Clusters with [monitoring](../guides/monitoring.md) have these alerts. `quorate monitoring export` writes them for your own Prometheus. Each alert names its [runbook](../guides/monitoring.md#runbook-links). The expressions are those of a cluster with three control planes. Alerts whose names begin with Cilium exist only with that pod network.',
+    'Clusters with [monitoring](../guides/monitoring.md) have these alerts. `quorate monitoring export` writes them for your own Prometheus. Each alert names its [runbook](../guides/monitoring.md#runbook-links). The expressions shown are for a cluster with three control planes. Alerts whose names begin with Cilium exist only with that pod network.',
     [
       table(['alert', 'severity', 'after', 'expression', 'how to test it'], rows),
-      'critical: the cluster does not work, or the next failure will stop it. warning: it needs attention soon.',
+      'critical: the cluster does not work, or the next failure will stop it. warning: the cluster needs attention soon.',
       '## One notification for each cause',
       'While the first alert fires, Alertmanager suppresses the others if the labels in the last column are the same. Prometheus still shows them.',
       table(['alert', 'suppresses', 'with the same'], absorbed),

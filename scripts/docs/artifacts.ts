@@ -31,7 +31,7 @@ export function renderArtifactsPage(): string {
         `- CoreDNS lacks the plugins ${projects.COREDNS_WITHOUT.map(code).join(', ')}.`,
         `- flannel lacks the backends ${projects.FLANNEL_WITHOUT.map(code).join(', ')}.`,
         '- Cilium has no Envoy, so HTTP rules in policies do not work. [Why](../adr/0019-cilium-image.md)',
-        '- Prometheus and Alertmanager have an API but no web pages. Prometheus finds targets only by file, static list and DNS.',
+        '- Prometheus and Alertmanager have an API but no web UI. Prometheus finds targets only by file, static list and DNS.',
       ].join('\n'),
     ],
   );

@@ -20,12 +20,12 @@ export function renderClusterYamlPage(): string {
   ]);
   return page(
     'cluster.yaml',
-    'This file describes one cluster. `quorate init` writes one with comments, and `quorate validate` checks it. Editors complete the fields with the help of [schema/cluster.schema.json](../../schema/cluster.schema.json).',
+    'This file describes one cluster. `quorate init` writes a commented file, and `quorate validate` checks it. Editors can complete the fields with [schema/cluster.schema.json](../../schema/cluster.schema.json).',
     [
       table(['field', 'type', 'default', 'meaning'], rows),
       ...[
         '## Flags and fields that quorate sets',
-        '[Settings of Kubernetes](../guides/settings.md) may contain all flags and fields of its components but these:',
+        '[Kubernetes settings](../guides/settings.md) accept all component flags and fields except these:',
         ownedTable(),
       ],
       ...['## YAML', TEXT],

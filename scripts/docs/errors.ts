@@ -4,16 +4,16 @@ import { code, page, table } from './markdown.ts';
 const FAMILY_WORDS: Record<keyof typeof FAMILIES, string> = {
   internal: 'a bug in quorate',
   config: 'the command line or cluster.yaml is wrong',
-  precondition: 'something is missing or has to be done first',
-  connect: 'a machine or an API server does not answer',
+  precondition: 'a precondition is not met',
+  connect: 'a machine or an API server is unreachable',
   command: 'a command on this host or on a machine failed',
-  etcd: 'etcd, or its quorum',
+  etcd: 'etcd is unhealthy, or its quorum is lost or at risk',
   kube: 'the Kubernetes API refused something, a condition was not met, or `quorate health` found a problem',
   'drill-failed': 'a drill or a rehearsal failed',
-  'drill-unknown': 'a drill has no result',
+  'drill-unknown': 'a drill is inconclusive',
   artifact: 'components or a backup are missing or damaged',
   machine: 'a local machine could not be created, started or stopped',
-  incomplete: 'done, except on machines that did not answer; run the same command again when they are back',
+  incomplete: 'done, except on unreachable machines; run the same command again when they are back',
   aborted: 'stopped by Ctrl-C, by `--timeout`, or because you answered no',
 };
 

@@ -7,7 +7,7 @@ export interface EventDeclaration {
   readonly type: string;
 }
 
-/** Reads the registry off the text of src/core/events.ts. Throws when an event has no comment. */
+/** Parses the event registry from the source of src/core/events.ts. Throws when an event has no comment. */
 export function eventDeclarations(source: string): readonly EventDeclaration[] {
   const body = /export interface EventData \{\n([\s\S]*?)\n\}\n/.exec(source)?.[1] ?? '';
   const entries = [...body.matchAll(/( {2}\/\*\*[\s\S]*?\*\/\n)? {2}'?([a-z.]+)'?: (\{[\s\S]*?\n? ?\});(?=\n|$)/g)];

@@ -8,7 +8,7 @@ export interface FiringDrill {
   readonly drill: string;
   /** `--hold`: how long the fault has to stay until the alert fires. */
   readonly holdMinutes?: number;
-  /** `--repeat`, for alerts that count. */
+  /** `--repeat`, for alerts that count occurrences. */
   readonly repeat?: number;
 }
 
@@ -68,7 +68,7 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   VirtualIpFlaps: drills(5, 'haproxy-hang'),
 
   CiliumAgentDown: none('drills stop an agent for less than five minutes'),
-  CiliumNodesUnreachable: none('nodes that drills cut off are down for other alerts too'),
+  CiliumNodesUnreachable: none('nodes that a drill cuts off also count as down for other alerts'),
   CiliumPolicyRefused: none('create a policy that Cilium cannot load'),
   CiliumPolicyNotApplied: none('it needs an agent that cannot load programs into the kernel'),
   CiliumOperatorDown: none('use `quorate kubectl -- -n kube-system scale deployment cilium-operator --replicas=0`'),
@@ -82,6 +82,6 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   RehearsalOverdue: none('it fires after 90 days'),
 
   TargetDown: drill('worker-kubelet-stop', 12),
-  AlertsNotSent: none('it could not be delivered; Watchdog covers this case'),
+  AlertsNotSent: none('the alert could not be delivered; Watchdog covers this case'),
   Watchdog: none('it always fires'),
 };

@@ -37,7 +37,7 @@ export function renderMachinesPage(): string {
             .join(', '),
         ]),
       ),
-      '[Certificates and keys](../guides/certificates-and-keys.md) are in `/etc/kubernetes/pki/`. Programs: [artifacts](artifacts.md).',
+      '[Certificates and keys](../guides/certificates-and-keys.md) are in `/etc/kubernetes/pki/`. Binaries: [artifacts](artifacts.md).',
       '## Local machines and hosts over SSH',
       'Both get the same files, units and steps. These are all the differences:',
       table(

@@ -10,7 +10,7 @@ import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { code, page, table } from './markdown.ts';
 import { renderedMachine } from './rendered-machine.ts';
 
-/** Programs and configuration of a machine of the demo cluster. */
+/** The processes and configuration of one machine in the demo cluster. */
 function seenMachine(spec: ClusterSpec, machine: MachineSpec): SecurityFacts {
   const facts = parseMachineFacts('', machine.address, { fromMs: 0, toMs: 0 });
   const components = CATALOGUE.filter(({ id }) => id === 'static-pods' || id === 'kubelet');
@@ -57,7 +57,7 @@ export function renderSecurityPage(): string {
   ]);
   return page(
     'Security controls',
-    `Every control of the ${BENCHMARK}, in our own words, with the value in a new cluster. \`quorate security check\` shows those of a running cluster. Controls that **you** decide depend on your workloads and people; for them, the table has what the benchmark asks for or what a new cluster has. [How to show a cluster to an auditor](../guides/audits.md)`,
+    `Every control of the ${BENCHMARK}, in our own words, with the value in a new cluster. \`quorate security check\` shows the values in a running cluster. Controls that **you** decide depend on your workloads and people; for these, the table shows the benchmark requirement or the value in a new cluster. [How to show a cluster to an auditor](../guides/audits.md)`,
     sections,
   );
 }
