@@ -21,7 +21,7 @@ describe('blocked connections', () => {
     await page.context().close();
   });
 
-  it('are not asked for before they are on the screen, and once only without Cilium', async () => {
+  it('are not requested until they are on screen, and only once without Cilium', async () => {
     const { page } = await open('healthy', { viewport: { width: 360, height: 740 } });
     const asked: string[] = [];
     page.on('request', (request) => asked.push(new URL(request.url()).pathname));

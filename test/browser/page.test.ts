@@ -20,7 +20,7 @@ const VERDICTS: readonly (readonly [StateName, verdict: string, command: string 
 describe('the page', () => {
   const open = useBrowser();
 
-  it.each(VERDICTS)('of a cluster that is %s says: %s', async (state, verdict, command) => {
+  it.each(VERDICTS)('shows the verdict for a cluster that is %s: %s', async (state, verdict, command) => {
     const { page, complaints } = await open(state, { viewport: { width: 360, height: 740 } });
     expect(await page.locator('h1').textContent()).toBe(verdict);
     expect(await page.title()).toContain(verdict);

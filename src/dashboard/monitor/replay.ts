@@ -1,5 +1,4 @@
-// Recorded states instead of a cluster: for tests, for screenshots, and for looking at a page without breaking
-// anything.
+// Recorded states instead of a cluster: for tests, screenshots, and previews of the page.
 import type { Activity, Picture, Point, Update } from './picture.ts';
 import { makeListeners, type PictureSource } from './source.ts';
 

@@ -30,7 +30,7 @@ export type ProbeAnswer =
   | { readonly say: 'failed'; readonly ask: ProbeRequest['ask']; readonly error: ErrorData };
 
 export interface ProbeProcess extends Pick<PreparedProbes, 'series' | 'registers'> {
-  /** The header of the history has to be written before. Call it once. */
+  /** Call once, after the header of the history is written. */
   start(recorder: FileRecorder): Promise<Probing>;
   /** Ends the process with all of its connections and commands. Always call it. */
   end(): Promise<void>;

@@ -53,7 +53,7 @@ export interface PreparedProbes {
   readonly series: readonly SeriesInfo[];
   /** What each register holds; one without a value is missing. */
   readonly registers: Readonly<Record<string, string>>;
-  /** The header of the history has to be written before. Call it once. */
+  /** Call once, after the header of the history is written. */
   start(recorder: Recorder): Probing;
 }
 

@@ -81,8 +81,8 @@ beforeAll(async () => {
 beforeEach(() => open(withDrills));
 afterEach(() => dashboard.close());
 
-describe('who may look', () => {
-  it('whoever has the token, which the browser exchanges for a cookie that no script and no other site gets', async () => {
+describe('access control', () => {
+  it('exchanges the token for a cookie that scripts and other sites cannot read', async () => {
     const { status, headers } = await ask(`/?token=${dashboard.token}`, {});
     expect({ status, location: headers.location }).toEqual({ status: 303, location: '/' });
     expect(String(headers['set-cookie'])).toMatch(/; Path=\/; HttpOnly; SameSite=Strict$/);
@@ -98,12 +98,12 @@ describe('who may look', () => {
     '/api/connections',
     '/?token=wrong',
     '/api/picture?token=wrong',
-  ])('no client without the token or the cookie: %s', async (path) => {
+  ])('refuses a client without the token or the cookie: %s', async (path) => {
     expect((await ask(path, {})).status).toBe(401);
     expect((await ask(path, { cookie: `${cookie.split('=')[0]}=wrong` })).status).toBe(401);
   });
 
-  it('nobody under another name, which could be a page of somebody else that leads here', async () => {
+  it('refuses other host names, to prevent DNS rebinding', async () => {
     expect((await ask('/api/picture', { cookie, host: 'evil.example' })).status).toBe(421);
     expect((await ask('/api/picture', { cookie, host: 'evil.example:7867' })).status).toBe(421);
     for (const name of ['localhost:9000', '[::1]:1', '127.0.0.1']) {
@@ -111,7 +111,7 @@ describe('who may look', () => {
     }
   });
 
-  it('a link on another site works: the browser keeps the cookie back once, and is asked to come again', async () => {
+  it('lets a link on another site work, by reloading after the browser withholds the cookie', async () => {
     const { status, headers } = await ask('/', { 'sec-fetch-site': 'cross-site' });
     expect({ status, refresh: headers.refresh }).toEqual({ status: 200, refresh: '0; url=/' });
   });
@@ -129,11 +129,11 @@ describe('who may look', () => {
 describe('an address that others can reach', () => {
   const parts = () => ({ cluster: 'demo', source, records, assets });
 
-  it.each(['0.0.0.0', '::', '192.0.2.1'])('is refused unless it is meant: %s', async (address) => {
+  it.each(['0.0.0.0', '::', '192.0.2.1'])('is refused unless explicitly allowed: %s', async (address) => {
     await expect(startDashboard(parts(), { address, port: 0 })).rejects.toMatchObject({ code: 'DASHBOARD_EXPOSED' });
   });
 
-  it('is refused where drills may be started, even if it is meant: the token goes there in the clear', async () => {
+  it('is always refused if drills can be started, because the token is sent in clear text', async () => {
     const options = { address: '192.0.2.1', port: 0, mayBeReached: true };
     const refused = startDashboard({ ...parts(), records: withDrills }, options);
     await expect(refused).rejects.toMatchObject({
@@ -142,7 +142,7 @@ describe('an address that others can reach', () => {
     });
   });
 
-  it('is told as others open it, where it listens on every address of this host', async () => {
+  it('is printed as other hosts open it, if the server listens on all addresses', async () => {
     const everywhere = await startDashboard(parts(), { address: '0.0.0.0', port: 0, mayBeReached: true });
     try {
       expect(everywhere.urls.join()).not.toContain('0.0.0.0');
@@ -152,12 +152,12 @@ describe('an address that others can reach', () => {
     }
   });
 
-  it('is an address: under a name nobody would be answered', async () => {
+  it('must be an IP address, because requests to a host name are refused', async () => {
     const options = { address: 'example.org', port: 0, mayBeReached: true };
     await expect(startDashboard(parts(), options)).rejects.toMatchObject({ code: 'USAGE' });
   });
 
-  it('says when a port is taken; without a wish it finds another one', async () => {
+  it('reports a requested port that is taken, and otherwise finds a free port', async () => {
     const port = Number(new URL(dashboard.url).port);
     await expect(startDashboard(parts(), { port })).rejects.toMatchObject({ code: 'DASHBOARD_PORT_TAKEN' });
   });
@@ -191,7 +191,7 @@ describe('starting a drill', () => {
     expect(started).toEqual([]);
   });
 
-  it('is refused by a dashboard that only looks', async () => {
+  it('is refused by a read-only dashboard', async () => {
     await dashboard.close();
     await open(records);
     expect((await startDrill(ours())).status).toBe(403);
@@ -199,12 +199,12 @@ describe('starting a drill', () => {
   });
 });
 
-describe('what is served', () => {
-  it('the picture', async () => {
+describe('the server', () => {
+  it('serves the picture', async () => {
     expect(JSON.parse((await ask('/api/picture')).body)).toEqual(JSON.parse(JSON.stringify(pictures[0])));
   });
 
-  it('reports of drills, in a sandbox that reaches nothing', async () => {
+  it('serves drill reports in a sandbox without network access', async () => {
     const { body, headers } = await ask('/api/drills/one/report.html');
     expect(body).toContain('<script>');
     expect(headers['content-security-policy']).toMatch(/^sandbox allow-scripts; default-src 'none'/);
@@ -216,7 +216,7 @@ describe('what is served', () => {
     '/api/runs/..%2fx',
     '/..%2f..%2fpackage.json',
     '/package.json',
-  ])('nothing outside: %s', async (path) => {
+  ])('serves no other files: %s', async (path) => {
     expect([400, 404]).toContain((await ask(path)).status);
   });
 });

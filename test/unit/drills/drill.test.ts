@@ -129,7 +129,7 @@ describe('a run of drills', () => {
     ]);
   });
 
-  it('asks with the blast radius before anything is broken, and a no leaves nothing behind', async () => {
+  it('confirms the blast radius before any fault, and leaves nothing behind if declined', async () => {
     const { ran, parts } = makeParts();
     const confirm = vi.fn(async () => {
       throw new QuorateError('ABORTED', 'no');
@@ -143,7 +143,7 @@ describe('a run of drills', () => {
     await expect(findRun('latest')).rejects.toMatchObject({ code: 'DRILL_RUN_NOT_FOUND' });
   });
 
-  it('is refused while faults are left, while the cluster is not well, and while somebody else works on it', async () => {
+  it('is refused while faults remain, the cluster is unhealthy, or the cluster is locked', async () => {
     const { ran, parts } = makeParts();
     await expect(drill({ parts: { ...parts, observe: async () => sick } })).rejects.toMatchObject({
       code: 'DRILL_NOT_STEADY',
@@ -168,7 +168,7 @@ describe('a run of drills', () => {
     expect(ran).toEqual([]);
   });
 
-  it('refuses what takes too much when it is named, and leaves it out of a family', async () => {
+  it('refuses a named scenario beyond tolerance, and skips it in a family', async () => {
     const { ran, parts } = makeParts();
     const named = { parts, choice: { names: ['quorum-loss'] } };
     await expect(drill(named)).rejects.toMatchObject({ code: 'DRILL_BEYOND_TOLERANCE' });
@@ -192,7 +192,7 @@ describe('a run of drills', () => {
     });
   });
 
-  it('goes on after a repetition that failed to run, once the cluster is well again', async () => {
+  it('continues after a repetition that failed to run, once the cluster is healthy again', async () => {
     const { ran, parts } = makeParts(({ repetition, scenario }) => {
       if (scenario.name === 'etcd-kill' && repetition === 1) throw new Error('cp2 does not answer');
     });
@@ -227,7 +227,7 @@ describe('a run of drills', () => {
     expect([ran.length, stopped]).toEqual([1, 'faults not healed: cp9 is isolated: cp9 is no longer in cluster.yaml']);
   });
 
-  it('ends with the first one that does not pass when it was told so', async () => {
+  it('stops at the first repetition that does not pass, with --no-keep-going', async () => {
     const { ran, parts } = makeParts();
     const judgeRun: DrillParts['judgeRun'] = (_history, { name }) => makeRun({ scenario: name, verdict: 'unknown' });
     const { stopped } = await drill({ parts: { ...parts, judgeRun }, keepGoing: false });
@@ -298,7 +298,7 @@ describe('what drills put into the cluster', () => {
 });
 
 describe('stored runs', () => {
-  it('are judged again from their histories, beside the verdict of then', async () => {
+  it('are judged again from their histories, next to the original verdict', async () => {
     const { parts } = makeParts();
     await drill({ parts, seed: 1 });
     const judgeRun: DrillParts['judgeRun'] = (_history, { name }) => makeRun({ scenario: name }, 1);
@@ -329,7 +329,7 @@ describe('healing', () => {
     drivers: () => createFakeDriver({ power: 'running', rules: [{ when: ['sh'], answer: {} }] }),
   });
 
-  it('has nothing to heal, clears up all the same, and says how the cluster is', async () => {
+  it('cleans up and reports cluster health even with nothing to heal', async () => {
     const removeWorkload = vi.fn();
     const { parts } = makeParts();
     const report = await healDrills(recordingContext(), spec, options({ ...parts, removeWorkload }));
@@ -337,7 +337,7 @@ describe('healing', () => {
     expect(removeWorkload).toHaveBeenCalledOnce();
   });
 
-  it('heals what is written down, does the rest all the same when one cannot be healed, and is not done then', async () => {
+  it('heals the remaining journal entries when one fails, and reports that it is incomplete', async () => {
     const journal = openFaultJournal(spec.name);
     for (const left of [fault('1'), fault('2', 'cp9')]) await journal.add(left);
     const removeWorkload = vi.fn();

@@ -90,7 +90,7 @@ describe('quorate lab', () => {
     expect(await json('stop')).toMatchObject({ error: { code: 'CLUSTER_NOT_FOUND' } });
   });
 
-  it('refuses a name that is no exercise, and completes the others', async () => {
+  it('refuses an unknown exercise, and completes the known names', async () => {
     expect(await json('start', 'nonsense')).toMatchObject({ exitCode: 2, error: { code: 'USAGE' } });
     const { stdout } = await cli(['__complete', '--', 'lab', 'start', 'e']);
     expect(stdout.trim()).toBe('etcd-member');

@@ -16,8 +16,8 @@ etcd_server_leader_changes_seen_total 3
 etcd_server_proposals_applied_total 1234
 curl 0`.split('\n');
 
-describe('what a machine says', () => {
-  it('is read: address, member, load balancer', () => {
+describe('the sample of a machine', () => {
+  it('contains the address, the etcd member and the load balancer', () => {
     const stat = [
       'haproxy',
       '# pxname,svname,status,',
@@ -45,7 +45,7 @@ describe('what a machine says', () => {
     });
   });
 
-  it('a sign of life is no sample', () => {
+  it('is absent for a heartbeat', () => {
     expect(parseSample(['beat'])).toBeUndefined();
   });
 
@@ -53,18 +53,18 @@ describe('what a machine says', () => {
     ['refused', ['beat', 'vip none', 'curl 7'], 'down'],
     ['silent', ['beat', 'vip none', 'curl 28'], 'down'],
     ['not to be asked, for there is no curl', ['beat', 'vip none', 'curl 127'], undefined],
-  ])('a member that is %s', (_what, lines, member) => {
+  ])('reports a member that is %s', (_what, lines, member) => {
     expect(parseSample(lines)).toEqual({ holdsVip: false, ...(member === undefined ? {} : { member }) });
   });
 
-  it('comes line by line from the script, which says first that it is there', () => {
+  it('comes line by line from the script, which sends a heartbeat first', () => {
     const argv = ['-c', SAMPLE_SCRIPT, 'quorate-look', '-', '-', '-'];
     expect(execFileSync('sh', argv, { input: 'beat\nlook\n' }).toString()).toBe('beat\nend\nbeat\nend\n');
   });
 });
 
-describe('what the API says', () => {
-  it('nodes as kubectl prints them', () => {
+describe('parsing API responses', () => {
+  it('reads nodes as kubectl prints them', () => {
     const body = JSON.stringify({
       columnDefinitions: [
         { name: 'Name' },
@@ -84,7 +84,7 @@ describe('what the API says', () => {
     ]);
   });
 
-  it('a lease', () => {
+  it('reads a lease', () => {
     const spec = { holderIdentity: 'cp2_8d1', renewTime: '2026-11-20T12:00:00.500000Z', leaseTransitions: 4 };
     expect(parseLease(JSON.stringify({ spec }))).toEqual({
       holder: 'cp2',
@@ -93,7 +93,7 @@ describe('what the API says', () => {
     });
   });
 
-  it.each(['', '{}', 'null', '[]', '{"kind":"Status"}'])('nothing of it is made of %j', (body) => {
+  it.each(['', '{}', 'null', '[]', '{"kind":"Status"}'])('returns nothing for %j', (body) => {
     expect(parseNodes(body)).toBeUndefined();
     expect(parseLease(body)).toBeUndefined();
   });
@@ -107,7 +107,7 @@ describe('alerts', () => {
     activeAt: '2026-11-20T12:00:00Z',
   });
 
-  it('come gravest first; links other than https are left out', () => {
+  it('are sorted by severity, and keep only https links', () => {
     const alerts = [alert('B', 'warning', { runbook_url: 'javascript:alert(1)' }), alert('A', 'critical')];
     const parsed = parseAlerts(['', JSON.stringify({ status: 'success', data: { alerts } })]);
     expect(parsed?.map(({ name, runbookUrl }) => [name, runbookUrl])).toEqual([
@@ -116,7 +116,7 @@ describe('alerts', () => {
     ]);
   });
 
-  it('that ask for nobody are left out: the Watchdog fires for as long as all is well', () => {
+  it('omit the Watchdog, which always fires', () => {
     const unlabelled = { ...alert('Own', ''), labels: { alertname: 'Own' } };
     const alerts = [alert('Watchdog', 'none'), unlabelled];
     expect(parseAlerts([JSON.stringify({ data: { alerts } })])?.map(({ name }) => name)).toEqual(['Own']);

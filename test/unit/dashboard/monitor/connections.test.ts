@@ -37,7 +37,7 @@ function oneNode() {
 }
 
 describe('blocked connections on the dashboard', () => {
-  it('are read from the first question until half a minute after the last one', async () => {
+  it('are read from the first request until 30 s after the last request', async () => {
     const { hubble, open, runs } = oneNode();
     const watch = connectionWatch(silentContext(), hubble);
     await vi.advanceTimersByTimeAsync(60_000);

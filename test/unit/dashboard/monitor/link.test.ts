@@ -43,7 +43,7 @@ async function ask(question: string, afterMs = 0): Promise<void> {
 }
 
 describe('a link to a machine', () => {
-  it('asks on one stream, and gives whole answers only', async () => {
+  it('uses one stream, and delivers only complete responses', async () => {
     await ask('look');
     theirs?.write('beat\nvip ');
     await settle();
@@ -58,7 +58,7 @@ describe('a link to a machine', () => {
     });
   });
 
-  it('finds a machine silent that has lost its power between two questions, within 2.5 s of its last word', async () => {
+  it('detects within 2.5 s a machine that lost power between two requests', async () => {
     await ask('look');
     theirs?.write('beat\nend\n');
     await settle();
@@ -68,7 +68,7 @@ describe('a link to a machine', () => {
     expect(link.isSilent()).toBe(true);
   });
 
-  it('takes the end of the stream for silence, and opens another one ever more seldom', async () => {
+  it('treats the end of the stream as unreachable, and reconnects with backoff', async () => {
     await ask('look');
     canOpen = false;
     theirs?.end();

@@ -43,7 +43,7 @@ function looks(more: Partial<InspectionRequests> = {}): InspectionRequests {
 const pictureOf = (seen: InspectionRequests): Picture => composePicture(spec, merge(spec, whole, seen));
 const roles = ({ status }: Picture) => Object.fromEntries(status.etcd.map(({ name, role }) => [name, role]));
 
-describe('a whole look, brought up to date', () => {
+describe('a full inspection merged with later probes', () => {
   it('stays as it is while nothing happens: only numbers move', () => {
     const picture = pictureOf(looks());
     expect(picture.status).toMatchObject({
@@ -55,7 +55,7 @@ describe('a whole look, brought up to date', () => {
     expect(essence(pictureOf(later))).toBe(essence(picture));
   });
 
-  it('shows a control plane without power at once: member, API server, address and the way out', () => {
+  it('shows a powered-off control plane at once: member, API server, address and the fix', () => {
     const { status, situations } = pictureOf(looks({ power: { ...looks().power, cp1: 'stopped' } }));
     expect(status.machines[0]).toMatchObject({ name: 'cp1', state: 'stopped' });
     expect(status.apiServers[0]).toMatchObject({ ready: false, detail: 'the machine is stopped' });
@@ -64,7 +64,7 @@ describe('a whole look, brought up to date', () => {
     expect(situations).toMatchObject([{ command: 'quorate machine start cp1' }]);
   });
 
-  it('takes a host that has gone silent for one that does not answer', () => {
+  it('shows a host that stops responding as unreachable', () => {
     const seen = looks({ power: {}, machines: { ...looks().machines, cp3: 'silent' } });
     const picture = pictureOf(seen);
     expect(picture.status.machines[2]).toMatchObject({ state: 'unreachable' });
@@ -78,7 +78,7 @@ describe('a whole look, brought up to date', () => {
     expect(picture.status.endpoint.vipHolders).toEqual(['cp2']);
   });
 
-  it('of two that claim to lead believes the newer one', () => {
+  it('believes the newer of two members that claim to lead', () => {
     expect(roles(pictureOf(looks({ machines: { cp1: leading, cp2: leading, cp3: sample() } })))).toMatchObject({
       cp1: 'follower',
       cp2: 'leader',
@@ -112,10 +112,10 @@ describe('a whole look, brought up to date', () => {
   });
 });
 
-describe('without a leader', () => {
+describe('etcd without a leader', () => {
   const leaderless = { cp1: 'silent', cp2: sample({ member: member({ hasLeader: false }) }) } as const;
 
-  it('a majority elects another one: for some seconds that is no loss of the quorum', () => {
+  it('keeps its quorum for a few seconds while a majority elects a leader', () => {
     const machines = { ...leaderless, cp3: leaderless.cp2 };
     const justLost = looks({ machines, leaderSeenMs: looks().nowMs - 2_000 });
     expect(pictureOf(justLost).status.quorum).toMatchObject({ up: 2, survives: 0 });
@@ -123,7 +123,7 @@ describe('without a leader', () => {
     expect(pictureOf(longLost).status.quorum).toMatchObject({ up: 2, survives: -1 });
   });
 
-  it('a minority has lost the quorum, and the picture says which command recovers', () => {
+  it('has lost its quorum with a minority, and the picture names the recovery command', () => {
     const power = { ...looks().power, cp1: 'stopped', cp3: 'stopped' } as const;
     const { status, situations } = pictureOf(looks({ power, machines: leaderless }));
     expect(status.quorum).toMatchObject({ up: 1, needed: 2, survives: -1 });

@@ -28,7 +28,7 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-it('tells what a run does while its journal grows, whoever runs it, and nothing of other clusters', async () => {
+it('follows the growing journal of any run, and ignores other clusters', async () => {
   const start = (cluster: string) => line('run.started', { verb: 'drill run', cluster, pid: process.pid }, Date.now());
   follower = followRuns('demo', (update) => void told.push(update), dir);
   const path = join(dir, '20261120T193000.123Z-drill-run-demo.ndjson');

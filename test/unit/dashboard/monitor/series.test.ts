@@ -13,7 +13,7 @@ const member = (fsyncs: number, fsyncSeconds: number): MemberSample => ({
 const round = (t: number, members: Round['members']): Round => ({ t, members, latencyMs: 2.5 });
 
 describe('the points of a round', () => {
-  it('are the mean since the round before, and null for who does not answer', () => {
+  it('are the mean since the previous round, and null for a member that does not respond', () => {
     const before = round(1_000, { cp1: member(100, 1), cp2: member(100, 1), cp3: member(900, 9) });
     const now = round(3_000, { cp1: member(110, 1.05), cp2: undefined, cp3: member(3, 0.01) });
     expect(pointsOf(now, before)).toEqual([

@@ -18,7 +18,7 @@ const point = (t: number, values: Point['values'], series: Point['series'] = 'et
 });
 
 describe('the verdict', () => {
-  it('is bad when nobody answers at the endpoint, whatever etcd says', () => {
+  it('is bad when the endpoint is unreachable, whatever etcd reports', () => {
     const observed = { ...healthy.observed, endpoint: { ready: false, detail: 'connection refused' } };
     const { tone, headline, detail } = verdictOf(pictureOf({ ...healthy, observed }));
     expect([tone, headline]).toEqual(['bad', 'The API is unreachable']);

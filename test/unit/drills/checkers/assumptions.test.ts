@@ -30,37 +30,37 @@ const bad = (recorded: History) =>
   checkHistory(recorded).flatMap(({ check, verdict }) => (verdict === 'pass' ? [] : [`${check} ${verdict}`]));
 const judged = (...records: readonly HistoryRecord[]) => bad(history(names, ...records));
 
-it('assumptions come first, and all of this history holds', () => {
+it('assumptions are checked first, and all hold for a valid history', () => {
   const results = checkHistory(history(names, ...basis));
   const order = ['recording', 'processes', 'values', 'clock', 'probes', ...CHECKS];
   expect(results.map(({ check }) => check)).toEqual(order);
   expect(results.map(({ verdict }) => verdict)).toEqual(order.map(() => 'pass'));
 });
 
-describe('an assumption that does not hold makes unknown what relies on it', () => {
+describe('a broken assumption makes dependent checks unknown', () => {
   const everything = CHECKS.map((check) => `${check} unknown`);
 
-  it('the history was cut off', () => {
+  it('if the history is truncated', () => {
     expect(bad({ ...history(names, ...basis), truncated: true })).toEqual(['recording unknown', ...everything]);
   });
 
-  it('probing never ended', () => {
+  it('if probing never ended', () => {
     const records = without(({ kind }) => kind === 'mark').concat(mark(6, 'steady'));
     expect(judged(...records)).toEqual(['recording unknown', ...everything]);
   });
 
-  it('an operation ends before it begins', () => {
+  it('if an operation ends before it begins', () => {
     expect(judged(...basis, read(60, 50, 'a'))).toEqual(['recording unknown', ...everything]);
   });
 
-  it('a client had two operations at a time', () => {
+  it('if a client had two operations at a time', () => {
     expect(judged(...basis, read(10, 20, 'a', { process: 2 }), read(15, 25, 'a', { process: 2 }))).toEqual([
       'processes unknown',
       'registers unknown',
     ]);
   });
 
-  it('a client went on after an operation of which it does not know how it ended', () => {
+  it('if a client continued after an operation with an unclear result', () => {
     const lost = write(10, 20, 'b', { process: 2, type: 'info' });
     expect(judged(...basis, lost, read(30, 31, 'a', { process: 2 }))).toEqual([
       'processes unknown',
@@ -71,11 +71,11 @@ describe('an assumption that does not hold makes unknown what relies on it', () 
   it.each([
     ['was written twice', [write(10, 11, 'a')], names],
     ['was there from the beginning', [], header({ ...names, registers: { r: 'a' } })],
-  ])('a value that is written %s', (_name, records, first) => {
+  ])('if a value is written %s', (_name, records, first) => {
     expect(bad(history(first, ...basis, ...records))).toEqual(['values unknown', 'registers unknown']);
   });
 
-  it('and says which one', () => {
+  it('and the detail names the assumption', () => {
     const result = checkHistory(history(names, ...basis, write(10, 11, 'a'))).find(
       ({ check }) => check === 'registers',
     );
@@ -95,13 +95,13 @@ describe('the clock', () => {
     expect(judged(...lags(1, 11))).toEqual([]);
   });
 
-  it('is unknown where one was so late that an outage could have been missed', () => {
+  it('is unknown if a timer was so late that an outage could have been missed', () => {
     const worst = (lag: number) => judged(...lags(...new Array(99).fill(1), lag));
     expect(worst(1_000)).toEqual([]);
     expect(worst(1_001)).toEqual(['clock unknown']);
   });
 
-  it('tells how often and how much', () => {
+  it('reports how often and how late timers were', () => {
     const result = checkHistory(history(names, ...lags(1, 1, 1, 1, 1, 42)));
     expect(result.find(({ check }) => check === 'clock')).toMatchObject({
       verdict: 'pass',
@@ -113,7 +113,7 @@ describe('the clock', () => {
     expect(judged(...basis, cost(0, 5_000))).toEqual([]);
   });
 
-  it('is unknown where nobody looked', () => {
+  it('is unknown if timer lag was not measured', () => {
     expect(judged(...lags())).toEqual(['clock unknown']);
   });
 });

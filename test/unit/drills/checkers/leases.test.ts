@@ -29,7 +29,7 @@ describe('a lease has one acting holder', () => {
   });
 });
 
-describe('a lease has not', () => {
+describe('a lease has more than one acting holder', () => {
   it.each([
     [
       'when another one takes it too early',
@@ -60,7 +60,7 @@ describe('a lease has not', () => {
   });
 });
 
-describe('nobody can tell', () => {
+describe('the lease check is unknown', () => {
   it('when a holder between two others was not seen', () => {
     expect(check(...renewed, cp2(9000, { transitions: 3 }))).toMatchObject({
       verdict: 'unknown',
@@ -98,7 +98,7 @@ describe('once a clock was stepped', () => {
     expect(checkStepped(lease(4500, { renewMs: 1000 }))).toMatchObject({ verdict: 'fail' });
   });
 
-  it('nobody can tell whether a handover came too early', () => {
+  it('an early handover is unknown', () => {
     expect(checkStepped(behind(6000), cp2(9000))).toMatchObject({ verdict: 'unknown', counts: { untold: 1 } });
     expect(checkStepped(released(6000), cp2(6300))).toMatchObject({ verdict: 'pass' });
   });

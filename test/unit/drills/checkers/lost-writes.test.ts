@@ -6,7 +6,7 @@ import { add, final, history, write } from '../../../helpers/drills/build.ts';
 const check = (...records: readonly HistoryRecord[]) => checkLostWrites(history(...records));
 
 describe('acknowledged writes', () => {
-  it('are all there, and what was uncertain may be; those to registers are not looked for here', () => {
+  it('are all present, uncertain writes may be, and register writes are ignored', () => {
     const uncertain = [add(4, 5, 'c', { type: 'info' }), add(6, 7, 'd', { type: 'info' })];
     const failed = add(8, 9, 'e', { type: 'fail' });
     expect(
@@ -47,7 +47,7 @@ describe('acknowledged writes', () => {
     expect(check(...records)).toMatchObject({ verdict: 'fail', detail, counts: { phantoms: 1, lost: 0 } });
   });
 
-  it('that were tried again after a failure are not invented', () => {
+  it('are not counted as invented when they were retried after a failure', () => {
     expect(check(add(0, 1, 'a', { type: 'fail' }), add(2, 3, 'a'), final(20, ['a']))).toMatchObject({
       verdict: 'pass',
     });
@@ -65,11 +65,11 @@ describe('acknowledged writes', () => {
       /after the final reading/,
     ],
     ['nothing was acknowledged', [add(0, 1, 'a', { type: 'info' }), final(20, [])], /^no write was acknowledged/],
-  ])('cannot be told of where %s', (_name, records, detail) => {
+  ])('are unknown where %s', (_name, records, detail) => {
     expect(check(...records)).toMatchObject({ verdict: 'unknown', detail: expect.stringMatching(detail) });
   });
 
-  it('that are lost from one set fail, though another set was not read', () => {
+  it('fail when lost from one set, even if another set was not read', () => {
     expect(check(add(0, 1, 'a'), add(0, 1, 'b', { key: 'other' }), final(20, []))).toMatchObject({ verdict: 'fail' });
   });
 });

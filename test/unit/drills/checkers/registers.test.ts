@@ -33,7 +33,7 @@ describe('a register is linearizable', () => {
   });
 });
 
-describe('a register is not', () => {
+describe('a register is not linearizable', () => {
   it.each<[string, readonly HistoryRecord[], RegExp]>([
     [
       'when a read misses a write',
@@ -66,7 +66,11 @@ describe('a register is not', () => {
       /before it was written at 0\.002 s/,
     ],
     ['when a value is read that no client wrote', [write(0, 1, 'a'), read(2, 3, 'x')], /which no client wrote/],
-    ['when a write is read that had certainly failed', [write(0, 1, 'a', failed), read(2, 3, 'a')], /definitely failed/],
+    [
+      'when a write is read that had certainly failed',
+      [write(0, 1, 'a', failed), read(2, 3, 'a')],
+      /definitely failed/,
+    ],
     [
       'when a write that nobody can tell of is seen and then not any more',
       [write(0, 1, 'a', info), read(2, 3, 'a'), read(4, 5, null)],
@@ -78,7 +82,7 @@ describe('a register is not', () => {
     expect(result.anomaly?.text).toMatch(text);
   });
 
-  it('and the first anomaly is shown with what people need to see it', () => {
+  it('and the report shows the first anomaly with its records', () => {
     const result = check(
       write(0, 1, 'v17', { process: 1, series: 'w', revision: 5 }),
       write(2, 3, 'v18', { process: 1, series: 'w', revision: 6 }),

@@ -5,8 +5,8 @@ import { history, replica } from '../../../helpers/drills/build.ts';
 
 const check = (...replicas: readonly ReplicaRecord[]) => checkReplicas(history(...replicas));
 
-describe('members of etcd', () => {
-  it('hold the same', () => {
+describe('etcd members', () => {
+  it('pass when they hold the same data', () => {
     expect(check(replica('cp1'), replica('cp2'), replica('cp3'))).toEqual({
       check: 'replicas',
       verdict: 'pass',
@@ -15,7 +15,7 @@ describe('members of etcd', () => {
     });
   });
 
-  it('do not: one lacks what another has applied', () => {
+  it('fail when one lacks what another has applied', () => {
     expect(check(replica('cp1'), replica('cp2', { hash: '8' }), replica('cp3'))).toMatchObject({
       verdict: 'fail',
       detail: 'cp1 and cp2 hold different data at revision 90, seen at 1000.000 s',
@@ -23,7 +23,7 @@ describe('members of etcd', () => {
     });
   });
 
-  it('cannot be compared behind different compactions, nor when nobody was asked', () => {
+  it('cannot be compared after different compactions, or if none was queried', () => {
     expect(check(replica('cp1'), replica('cp2', { hash: '8', compactRevision: '60' }))).toMatchObject({
       verdict: 'unknown',
       detail: 'cp2 and cp1 were compacted at different revisions',

@@ -23,19 +23,22 @@ describe('a target that was chosen by a role', () => {
     ['the leader of etcd', LEADER, 'the etcd leader'],
     ['the holder of a lease', SCHEDULER, 'the leading kube-scheduler'],
     ['the holder of the virtual IP', { pick: 'vip-holder' }, 'the machine with the virtual IP'],
-  ])('had it, or nobody can tell what the drill shows: %s', (_name, target, words) => {
+  ])('must have had the role, or the verdict is unknown: %s', (_name, target, words) => {
     expect(check(target, ...roles, hit('cp2'))).toMatchObject([{ verdict: 'pass', counts: { targets: 1 } }]);
     expect(check(target, ...roles, hit('cp1'))).toMatchObject([
       { verdict: 'unknown', detail: `cp1 was targeted as ${words}, but cp2 had that role at 1.000 s` },
     ]);
   });
 
-  it.each<Target>([{ pick: 'follower', of: 'etcd' }, { pick: 'vip-backup' }])('had it not: $pick', (target) => {
-    expect(check(target, ...roles, hit('cp1'))).toMatchObject([{ verdict: 'pass' }]);
-    expect(check(target, ...roles, hit('cp2'))).toMatchObject([{ verdict: 'unknown' }]);
-  });
+  it.each<Target>([{ pick: 'follower', of: 'etcd' }, { pick: 'vip-backup' }])(
+    'did not have the role: $pick',
+    (target) => {
+      expect(check(target, ...roles, hit('cp1'))).toMatchObject([{ verdict: 'pass' }]);
+      expect(check(target, ...roles, hit('cp2'))).toMatchObject([{ verdict: 'unknown' }]);
+    },
+  );
 
-  it('may lose it by the fault, or by an earlier one of the same scenario', () => {
+  it('may lose the role through this fault or an earlier fault of the scenario', () => {
     const moved = state(1500, 'etcd-leader', 'cp1', 'cp3');
     const records = [...roles, hit('cp2'), moved, hit('cp2', 2000, 'kill-2')];
     expect(checkRoles(history(...records), [call(LEADER), call(LEADER)])).toMatchObject([

@@ -8,7 +8,7 @@ import { VIOLATIONS } from '../../../helpers/drills/violations.ts';
 
 const RUNS = 40;
 
-describe('the checkers catch, each time that it is planted,', () => {
+describe('the checkers catch every planted violation', () => {
   it.each(VIOLATIONS.map((violation) => [violation.name, violation] as const))('%s', (_name, violation) => {
     let planted = 0;
     const property = fc.property(SIMULATIONS, (simulation) => {

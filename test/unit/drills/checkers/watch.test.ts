@@ -12,7 +12,7 @@ const written = (revision: number, value = `v${revision}`) => write(revision, re
 const put = (t: number, revision: number, value = `v${revision}`) => watch(t, 'put', revision, 'r', value);
 const three = [written(11), written(12), written(13)];
 
-describe('a watch is in order and whole', () => {
+describe('a watch is ordered and complete', () => {
   it.each<[string, readonly HistoryRecord[]]>([
     ['from its list on', [...three, watch(10, 'listed', 10), put(11, 11), put(12, 12), put(13, 13)]],
     ['whatever happened before its list, or behind its end', [...three, watch(11, 'listed', 11), put(12, 12)]],
@@ -76,7 +76,7 @@ describe('a watch is in order and whole', () => {
   });
 });
 
-describe('a watch is not', () => {
+describe('a watch fails the check', () => {
   it.each<[string, readonly HistoryRecord[], string]>([
     [
       'when it misses an acknowledged write',
@@ -151,7 +151,7 @@ describe('a watch is not', () => {
     });
   });
 
-  it('and is shown with the write and with what came before and behind', () => {
+  it('and the anomaly shows the write with the events before and after it', () => {
     const result = check(...three, watch(10, 'listed', 10), put(11, 11), put(13, 13));
     expect(result.anomaly?.excerpt).toEqual([
       expect.stringMatching(/write r = "v12" {2}ok, revision 12$/),
@@ -161,7 +161,7 @@ describe('a watch is not', () => {
   });
 });
 
-it('a key that a stream has to deliver, and of which it delivered nothing, is missed', () => {
+it('a stream fails if it delivers nothing for a key that it must deliver', () => {
   const named = header({ series: [{ ...series('stream', 'stream'), keys: ['r', 'other'] }] });
   const missed = write(12, 12.5, 'x', { key: 'other', revision: 12 });
   const records = [written(11), missed, written(13), watch(10, 'listed', 10), put(11, 11), put(13, 13)];
@@ -170,7 +170,7 @@ it('a key that a stream has to deliver, and of which it delivered nothing, is mi
   expect(check(...records)).toMatchObject({ verdict: 'pass' });
 });
 
-it('a set that came into being while it was watched is missed, but none of etcd that the API does not know', () => {
+it('a stream must deliver a set created while it watched, but not a set that exists only in etcd', () => {
   const named = header({ series: [{ ...series('stream', 'stream'), keys: WATCHED_KEYS }] });
   const added = (key: string) => write(12, 12.5, 'x', { name: 'add', key, revision: 12 });
   const seen = [watch(10, 'listed', 10), watch(11, 'bookmark', 11), watch(13, 'put', 13, 'r1', 'y')];
@@ -178,7 +178,7 @@ it('a set that came into being while it was watched is missed, but none of etcd 
   expect(checkWatch(history(named, added(ETCD_SET), ...seen))).toMatchObject({ verdict: 'pass' });
 });
 
-it('of a stream that ended for good nobody can tell where writes failed since', () => {
+it('a stream that ended for good is unknown if writes have failed since', () => {
   const failed = write(5_900, 5_990, 'x', { type: 'info' });
   const records = [...three, watch(10, 'listed', 10), put(11, 11), watch(11.5, 'ended'), failed];
   expect(check(...records, mark(6_000, 'probing-ended'))).toMatchObject({ verdict: 'unknown' });

@@ -35,18 +35,18 @@ function sshPorts(login: NodeJS.ProcessEnv): readonly string[] {
 }
 
 describe('the ports of the SSH server', () => {
-  it('are the one by which the operator came, whatever was dialled, and those that it listens on', () => {
+  it('are the port that quorate connected through, whatever was dialled, and the listening ports', () => {
     sshdSays('echo "port 22"; echo "listenaddress 0.0.0.0:22"; echo "listenaddress [::]:2022"');
     const ports = sshPorts({ SSH_CONNECTION: '2001:db8::1 50022 10.88.0.11 2222' });
     expect(ports).toEqual(expect.arrayContaining(['22', '2022', '2222']));
   });
 
-  it('are the one by which the operator came where the server says nothing', () => {
+  it('are the port that quorate connected through, if the server reports none', () => {
     sshdSays('echo "Missing privilege separation directory: /run/sshd" >&2; exit 255');
     expect(sshPorts({ SSH_CONNECTION: '192.0.2.1 50022 10.88.0.11 2222' })).toContain('2222');
   });
 
-  it('are the usual one on a machine without any, which is reached otherwise', () => {
+  it('default to 22 on a machine without an SSH server', () => {
     sshdSays('exit 127');
     // Tests may be run over SSH themselves.
     const own = process.env.SSH_CONNECTION?.split(' ')[3] ?? '22';
@@ -83,7 +83,7 @@ describe('the host that the drill is run from', () => {
     expect(await whyNot('network-drop', { peers: 'others', percent: 5 })).toBeUndefined();
   });
 
-  it('is no machine that the driver has made on it', async () => {
+  it('is not confused with a local machine that runs on it', async () => {
     for (const fault of ['power-off', 'machine-hang', 'network-drop'])
       expect(await whyNot(fault, { peers: 'all' }, {} as MachineProvider)).toBeUndefined();
   });

@@ -108,7 +108,7 @@ sshd() { echo "listenaddress 0.0.0.0:2022"; }
     expect(rules).toMatch(/oifname != "eth0" accept\ntcp sport \{ .*2022.* \} accept\nicmpv6 .* accept\ndrop\n/);
   });
 
-  it('are those of some machines, of a port, or of chance', async () => {
+  it('can be limited to some machines, a port, or a percentage', async () => {
     const others = await rulesOf({ peers: 'others', port: 2380, percent: 30 });
     expect(others).toMatch(/^ip saddr \{ .*10\.88\.0\.12.* \} tcp dport 2380 numgen random mod 100 < 30 drop$/m);
     expect(others).toMatch(/^ip daddr \{ .* \} tcp sport 2380 /m);
@@ -126,7 +126,7 @@ sshd() { echo "listenaddress 0.0.0.0:2022"; }
 });
 
 describe('a power loss without a provider', () => {
-  it('is silence, which the machine ends by a restart', async () => {
+  it('drops all packets, and ends with a restart', async () => {
     const here = faultsHere(
       spec,
       `nft() { if [ "$1" = list ]; then echo "table inet quorate_drill_r_1"; else cat >/dev/null; fi; }
@@ -165,7 +165,7 @@ sleep() { :; }
   });
 });
 
-it('what is done on several machines ends with the last of them, also when the first one fails', async () => {
+it('work on several machines waits for all of them, even if the first fails', async () => {
   const ended: string[] = [];
   const work = onEach({ ...active(), targets: spec.machines.slice(0, 2) }, async ({ name }) => {
     if (name === 'cp1') throw new Error('cp1 failed');

@@ -25,7 +25,7 @@ const scratch = mkdtempSync(join(tmpdir(), 'quorate-history-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 describe('a history', () => {
-  it('is sorted into its kinds, each in the order of time, operations by when they were asked', () => {
+  it('is grouped by kind and sorted by time, operations by their start', () => {
     const records = [
       ...[write(20, 30, 'b'), write(0, 90, 'a'), read(5, 6, null)],
       ...[watch(9, 'put', 7, 'r', 'a'), watch(8, 'listed', 6)],
@@ -42,7 +42,7 @@ describe('a history', () => {
     expect(parsed.truncated).toBeUndefined();
   });
 
-  it('that was cut off within a line is read without it, and says so', () => {
+  it('is read without a truncated last line, and marked as truncated', () => {
     const whole = text(header(), write(0, 1, 'a'), write(2, 3, 'b'));
     const parsed = parseHistory(whole.slice(0, -20));
     expect(parsed.operations.map(({ value }) => value)).toEqual(['a']);
@@ -64,7 +64,7 @@ describe('a history', () => {
     ['has a write without a value', text(header(), op(0, 1, { name: 'write', key: 'r' }))],
     ['has a successful read without a value', text(header(), op(0, 1, { name: 'read', key: 'r' }))],
     ['has a lease that is none', text(header(), state(1, 'lease', 'kube-scheduler', '{"holder":"cp1"}'))],
-  ])('that %s is refused', (_name, bad) => {
+  ])('is refused if it %s', (_name, bad) => {
     expect(() => parseHistory(bad)).toThrow(invalid);
   });
 
@@ -87,7 +87,7 @@ describe('a history', () => {
     expect(await readHistory(path)).toMatchObject({ operations: [{ value: 'a', invoke: 1.25 }] });
   });
 
-  it('that could not be written is not taken for whole', async () => {
+  it('is not taken as complete if it could not be written', async () => {
     const path = join(scratch, 'taken.ndjson');
     writeFileSync(path, 'of somebody else');
     const recorder = createRecorder(path);
@@ -95,7 +95,7 @@ describe('a history', () => {
     await expect(recorder.close()).rejects.toEqual(invalid);
   });
 
-  it('that is not there, or not readable, is refused too', async () => {
+  it('is refused if it is missing or unreadable', async () => {
     await expect(readHistory(join(scratch, 'missing.ndjson'))).rejects.toEqual(invalid);
     writeFileSync(join(scratch, 'bad.ndjson'), 'no\n');
     await expect(readHistory(join(scratch, 'bad.ndjson'))).rejects.toThrow(/bad\.ndjson:1: not JSON/);

@@ -36,7 +36,7 @@ const assemble = (...judged: Parameters<typeof assembleReport>[0]) =>
   assembleReport(judged, { scenarios: CATALOGUE, summarize: sumUp });
 
 describe('a report', () => {
-  it('of one run has the scenarios in the order of the catalogue, and sums up its writes', () => {
+  it('lists the scenarios of one run in catalogue order, and sums their writes', () => {
     const report = assemble({
       manifest: manifest({}),
       runs: [makeRun({ scenario: 'a' }), makeRun({ scenario: 'b' }, 2)],
@@ -115,7 +115,7 @@ describe('a report', () => {
     });
   });
 
-  it('knows a scenario that the catalogue has no more by what was stored of it', () => {
+  it('uses the stored copy of a scenario that is no longer in the catalogue', () => {
     const gone = makeScenario({ name: 'gone', title: 'Of an earlier release' });
     const report = assemble({
       manifest: manifest({ scenarios: [stored(gone)] }),
@@ -124,7 +124,7 @@ describe('a report', () => {
     expect(report.scenarios.map(({ title }) => title)).toEqual(['Of an earlier release']);
   });
 
-  it('of a run that was killed lasts until its last repetition ended', () => {
+  it('ends a killed run at the end of its last repetition', () => {
     const { endedAt: _endedAt, ...killed } = manifest({ outcome: 'running' });
     const run = makeRun({ scenario: 'a', startedAt: '2026-11-21T21:03:00.000Z' });
     expect(assemble({ manifest: killed, runs: [run] }).durationMs).toBe(200_000);
@@ -152,13 +152,13 @@ describe('a stored repetition', () => {
   };
 
   it('is what its history proves', async () => expect(await judge({})).toEqual(['pass', undefined]));
-  it('is no pass when it ended early', async () => {
+  it('does not pass when it ended early', async () => {
     expect(await judge({ error: 'cp2: no answer' })).toEqual(['unknown', 'cp2: no answer']);
   });
   it('has failed when the cluster did not come back', async () => {
     expect(await judge({ error: 'etcd has no leader', isUnrecovered: true })).toEqual(['fail', 'etcd has no leader']);
   });
-  it('is unknown without a history, and says why: what ended it before what cannot be read', async () => {
+  it('is unknown without a history, and prefers its own error to the read error', async () => {
     expect(await judge({}, false)).toEqual(['unknown', 'no a-1.ndjson']);
     expect(await judge({ error: 'not steady' }, false)).toEqual(['unknown', 'not steady']);
   });

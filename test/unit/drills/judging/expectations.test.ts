@@ -13,7 +13,7 @@ const judged = (records: readonly HistoryRecord[], metric: MetricQuery, atMost =
     source: 'test',
   });
 
-describe('what was waited for and never came', () => {
+describe('an expected event that never came', () => {
   const hit = [fault(1_000, 'injecting', ['cp1']), fault(1_010, 'injected', ['cp1'])];
   const known = state(0, 'etcd-leader', 'cp2', 'cp1');
   const verdict = (endMs: number, metric: MetricQuery, ...records: readonly HistoryRecord[]) =>
@@ -23,7 +23,7 @@ describe('what was waited for and never came', () => {
     expect(verdict(3_500, { name: 'leader' }, known)).toBe('fail');
   });
 
-  it('cannot be told when the history ends before the limit', () => {
+  it('is unknown when the history ends before the limit', () => {
     expect(verdict(2_500, { name: 'leader' }, known)).toBe('unknown');
   });
 
@@ -34,30 +34,30 @@ describe('what was waited for and never came', () => {
     { name: 'node' },
     { name: 'pods' },
     { name: 'holder', lease: 'kube-scheduler' },
-  ])('cannot be told where nobody knows what was before: $name', (metric) => {
+  ])('is unknown if the earlier state is unknown: $name', (metric) => {
     expect(verdict(9_000, metric)).toBe('unknown');
   });
 
-  it('of a series is missed where it was asked, and cannot be told where not', () => {
+  it('fails for a series that was probed, and is unknown otherwise', () => {
     const back: MetricQuery = { name: 'back', series: 's', from: 'healing' };
     const healing = fault(2_000, 'healing', ['cp1']);
     expect(verdict(9_000, back, healing, op(3_000, 3_001, { type: 'fail' }))).toBe('fail');
     expect(verdict(9_000, back, healing, op(1_500, 1_501, { type: 'fail' }))).toBe('unknown');
   });
 
-  it('of health is missed since the last healing, or the injection of what heals itself', () => {
+  it('is timed from the last healing, or from a self-healing injection, for cluster health', () => {
     const healing = fault(2_000, 'healing', ['cp1']);
     expect(verdict(4_500, { name: 'healthy' }, healing)).toBe('fail');
     expect(verdict(3_500, { name: 'healthy' }, healing)).toBe('unknown');
     expect(verdict(3_500, { name: 'healthy' })).toBe('fail');
   });
 
-  it('of health cannot be told where the repetition ended before it was waited for', () => {
+  it('is unknown for cluster health if the repetition ended before the wait', () => {
     const ended = judged([...hit, op(9_000, 9_001, {})], { name: 'healthy' });
     expect(ended.verdict).toBe('unknown');
   });
 
-  it('is no matter of outages and counts: those have a value, or nobody looked', () => {
+  it('does not apply to outages and counts, which have a value unless nothing was probed', () => {
     expect(verdict(9_000, { name: 'outage', series: 's' })).toBe('unknown');
     expect(verdict(9_000, { name: 'changes', what: 'vip' })).toBe('unknown');
   });
@@ -72,12 +72,12 @@ describe('an outage within its limit', () => {
     ...[0, 50, 100].map((t) => op(150 + pauseMs + t, 151 + pauseMs + t, {})),
   ];
 
-  it('cannot be told where nobody asked for longer than the limit', () => {
+  it('is unknown if probing paused for longer than the limit', () => {
     expect(judged(paused(700), outage, 500)).toMatchObject({ verdict: 'unknown', measurement: { value: undefined } });
     expect(judged(paused(500), outage, 500).verdict).toBe('pass');
   });
 
-  it('cannot be told, either, where one of several machines was not asked for longer than the limit', () => {
+  it('is unknown if one of several machines was not probed for longer than the limit', () => {
     const known = header({ series: ['cp1', 'cp2'].map((machine) => ({ ...series(`s-${machine}`), machine })) });
     const on = (machine: string, pauseMs: number) =>
       paused(pauseMs).map((record) => ({ ...record, series: `s-${machine}` }));
@@ -95,16 +95,16 @@ describe('an outage within its limit', () => {
     expect([1_000, 6_000].map(verdict)).toEqual(['unknown', 'pass']);
   });
 
-  it('is missed where a question waited for its answer meanwhile', () => {
+  it('fails if a request was pending meanwhile', () => {
     expect(judged(paused(700, 699), outage, 500)).toMatchObject({ verdict: 'fail', measurement: { value: 699 } });
   });
 
-  it('of next to nothing allows for timers that are late by less than a question', () => {
+  it('tolerates timer lag below one probe interval when the limit is near zero', () => {
     expect(judged(paused(90), outage, 1).verdict).toBe('pass');
     expect(judged(paused(110), outage, 1).verdict).toBe('unknown');
   });
 
-  it('cannot be told where the last answer before it was noticed so late that it may have been beyond the limit', () => {
+  it('is unknown if timer lag may hide an outage beyond the limit', () => {
     const noticedLate = [op(0, 1, {}), op(50, 800, {}), op(850, 851, { type: 'fail' })];
     const back = [1_500, 1_550, 1_600].map((t) => op(t, t + 1, {}));
     const of = (lagMs: number) => judged([...noticedLate, ...back, cost(1_000, lagMs)], outage, 1_000);
@@ -112,7 +112,7 @@ describe('an outage within its limit', () => {
     expect(of(5)).toMatchObject({ verdict: 'pass', measurement: { value: 750 } });
   });
 
-  it('is missed whoever was late', () => {
+  it('fails regardless of timer lag once it exceeds the limit', () => {
     const failed = [
       op(1_000, 1_001, { type: 'fail' }),
       op(3_000, 3_001, {}),

@@ -34,7 +34,7 @@ const brokenFrom = (whole: History, t: number): History => ({
 });
 
 describe('one repetition', () => {
-  it('passes with what it is about', () => {
+  it('passes, and reports its scenario', () => {
     const report = judgeRun(clean(), scenario);
     expect(report).toMatchObject({
       ...{ run: '20261120T120000Z-demo', scenario: 'api-server-kill', repetition: 1, seed: 1, cluster: 'demo' },
@@ -76,7 +76,7 @@ describe('one repetition', () => {
     expect(report).toMatchObject({ verdict: 'unknown', expectations: [{ verdict: 'unknown' }] });
   });
 
-  it('has no figures where it ended before its fault was there', () => {
+  it('has no figures if it ended before its fault was injected', () => {
     const faults: Scenario['faults'] = [{ fault: 'power-off', target: { pick: 'vip-holder' }, atMs: 0 }];
     const report = judgeRun({ ...clean(), faults: [] }, { ...scenario, faults });
     expect(report.expectations).toEqual([]);
@@ -86,7 +86,7 @@ describe('one repetition', () => {
   it.each([
     ['below', 2, 'fail'],
     ['at', 1, 'pass'],
-  ])('has a value %s its least one', (_name, atLeast, verdict) => {
+  ])('has a value %s its lower limit', (_name, atLeast, verdict) => {
     const { atMost: _, ...rest } = outage;
     const expects = [{ ...rest, metric: { name: 'acknowledged', series: 's' } as const, atLeast }];
     const hit = [fault(0, 'injecting'), fault(0, 'injected')];
@@ -95,11 +95,11 @@ describe('one repetition', () => {
   });
 });
 
-describe('what is drawn of a repetition', () => {
+describe('the timeline of a repetition', () => {
   const drawn = (...records: readonly HistoryRecord[]) =>
     judgeRun(history(header({ series: [series('s'), series('idle')] }), ...records), scenario);
 
-  it('a series: latencies of its successes, and the worst in each slot', () => {
+  it('has the latencies of successes of a series, and the worst result in each slot', () => {
     const operations = [
       op(0, 10, {}),
       op(100, 130, {}),
@@ -119,14 +119,14 @@ describe('what is drawn of a repetition', () => {
     expect(idle?.slots.every((slot) => slot === null)).toBe(true);
   });
 
-  it('a stream: when it was not open, from the steady state on', () => {
+  it('shows when a stream was closed, from the steady state on', () => {
     const closed = [watch(50, 'ended'), watch(90, 'opened', 1), watch(200, 'ended'), watch(1700, 'listed', 5)];
     const records = [watch(0, 'listed', 1), ...closed, mark(100, 'steady'), mark(4000, 'probing-ended')];
     const report = judgeRun(history(header({ series: [series('stream', 'stream')] }), ...records), scenario);
     expect(report.series).toMatchObject([{ outageMs: 1500, outages: [{ fromMs: 200, toMs: 1700 }] }]);
   });
 
-  it('changes: first values and what they became, holders of leases but not their renewals', () => {
+  it('has first values and changes, and lease holders but not renewals', () => {
     const records = [
       ...[state(0, 'node', 'cp1', 'Ready'), state(5, 'node', 'cp1', 'Ready'), state(9, 'node', 'cp1', 'Unknown')],
       ...[lease(1, {}), lease(3, {}), lease(7, { holder: 'cp2' })],
@@ -139,7 +139,7 @@ describe('what is drawn of a repetition', () => {
     ]);
   });
 
-  it('cost and length', () => {
+  it('has the cost and the duration', () => {
     const costs = [
       { ...cost(1, 3), hostIdle: 0.5 },
       { ...cost(2, 7), cpu: 0.3, rssBytes: 2e8, hostIdle: 0.25 },

@@ -35,7 +35,7 @@ describe('outage', () => {
   });
 });
 
-describe('on one side of the faults', () => {
+describe('a metric for the targets or the other machines', () => {
   const machines = ['cp1', 'cp2', 'cp3'];
   const known = header({ series: machines.map((machine) => ({ ...series(`ask-${machine}-new`), machine })) });
   const on = (machine: string, records: readonly OperationRecord[]) =>
@@ -50,23 +50,23 @@ describe('on one side of the faults', () => {
   ];
   const outage = { name: 'outage', series: 'ask-*-new' } as const;
 
-  it('an outage is that of the worst machine there', () => {
+  it('takes the outage of the worst machine on that side', () => {
     expect(of({ ...outage, on: 'others' }, ...all)).toBe(400);
     expect(of({ ...outage, on: 'targets' }, ...all)).toBe(1400);
   });
 
-  it('what they acknowledge is summed up, of all machines where no side is named', () => {
+  it('sums acknowledged writes, over all machines if no side is named', () => {
     const healed = [...all, fault(1700, 'healing', ['cp1'])];
     expect(of({ name: 'acknowledged', series: 'ask-*-new' }, ...healed)).toBe(10);
   });
 
-  it('it cannot be told where there is no such machine, or one was not asked', () => {
+  it('is unknown if there is no such machine, or one was not probed', () => {
     const everybody = [fault(1000, 'injecting', machines), fault(1010, 'injected', machines)];
     expect(of({ ...outage, on: 'others' }, ...all, ...everybody)).toBeUndefined();
     expect(of({ ...outage, on: 'others' }, known, ...on('cp2', every100('ooo')), ...hit, end)).toBeUndefined();
   });
 
-  it('quickest is of what was asked while the fault was there, and not refused', () => {
+  it('takes the quickest request during the fault that was not refused', () => {
     const asked = [
       ...[op(900, 901, {}), op(1100, 1190, {}), op(1200, 1201, { type: 'fail' })],
       ...[op(1300, 1380, { type: 'info' }), op(3001, 3002, {})],
@@ -114,7 +114,7 @@ describe('outage of a stream', () => {
     expect(of(outage, ...once, watch(3000, 'ended'), end)).toBe(2000);
   });
 
-  it('is 0 where it never ended, and cannot be told where there was none', () => {
+  it('is 0 if the stream never ended, and unknown if there was no stream', () => {
     expect(of(outage, watch(0, 'opened', 1), end)).toBe(0);
     expect(of(outage, end)).toBeUndefined();
   });
@@ -130,7 +130,7 @@ describe('acknowledged', () => {
     expect(of({ ...acknowledged, graceMs: 120 }, ...records)).toBe(1);
   });
 
-  it('is 0 only where something was asked meanwhile', () => {
+  it('is 0 only if requests were sent meanwhile', () => {
     expect(of(acknowledged, ...every100('ff', 1100), ...hit, ...healing, end)).toBe(0);
     expect(of(acknowledged, ...every100('oo'), ...hit, ...healing, end)).toBeUndefined();
     expect(of(acknowledged, ...every100('oo'), end)).toBeUndefined();
@@ -166,10 +166,10 @@ describe('back and healthy', () => {
   });
 });
 
-describe('what takes over', () => {
+describe('failover metrics', () => {
   const leader = (t: number, value: string, member = 'cp2') => state(t, 'etcd-leader', member, value);
 
-  it('leader: any member names another one than before', () => {
+  it('leader: any member reports a new leader', () => {
     const before = [leader(0, 'cp1'), leader(0, 'cp1', 'cp3')];
     expect(of({ name: 'leader' }, ...before, ...hit, leader(1500, ''), leader(2510, 'cp3'))).toBe(1510);
     expect(of({ name: 'leader' }, ...before, ...hit, leader(1500, ''), leader(2510, 'cp1'))).toBeUndefined();
@@ -181,7 +181,7 @@ describe('what takes over', () => {
     expect(of({ name: 'leader' }, leader(0, 'cp1'), ...hit, leader(1005, 'cp3'))).toBe(5);
   });
 
-  it('holder: of this lease, another one than before; given up is nobody', () => {
+  it('holder: this lease has a new holder; a released lease has none', () => {
     const query = { name: 'holder', lease: 'kube-scheduler' } as const;
     const records = [
       lease(0, {}),
@@ -202,7 +202,7 @@ describe('what takes over', () => {
     expect(of({ ...query, on: 'others' }, ...records.slice(0, -1))).toBeUndefined();
   });
 
-  it('vip: a machine has it that had not', () => {
+  it('vip: another machine gains the address', () => {
     const vip = (t: number, machine: string, value: string) => state(t, 'vip', machine, value);
     const before = [vip(0, 'cp1', 'yes'), vip(0, 'cp2', 'no')];
     expect(of({ name: 'vip' }, ...before, ...hit, vip(1200, 'cp1', 'no'), vip(2010, 'cp2', 'yes'))).toBe(1010);
@@ -210,7 +210,7 @@ describe('what takes over', () => {
     expect(of({ name: 'vip' }, ...hit, vip(2010, 'cp2', 'yes'))).toBeUndefined();
   });
 
-  it('backend and node: of a target, that was well before', () => {
+  it('backend and node: count only a target that was healthy before', () => {
     const backend = (t: number, server: string, value: string) => state(t, 'backend', `cp3/${server}`, value);
     const up = [backend(0, 'cp1', 'up'), backend(0, 'cp2', 'up')];
     const down = [backend(1110, 'cp2', 'down'), backend(1210, 'cp1', 'down')];
@@ -241,7 +241,7 @@ describe('changes', () => {
     of({ name: 'changes', what }, ...records);
   const leader = (t: number, member: string, value: string) => state(t, 'etcd-leader', member, value);
 
-  it('of etcd count each leader once, however late members hear of it', () => {
+  it('count each etcd leader once, however late members learn of it', () => {
     const records = [
       ...[leader(0, 'cp1', 'cp1'), leader(0, 'cp2', 'cp1'), leader(100, 'cp1', 'cp2'), leader(200, 'cp1', 'cp3')],
       ...[leader(300, 'cp2', ''), leader(310, 'cp2', 'cp2'), leader(320, 'cp2', 'cp3'), leader(330, 'cp3', 'cp3')],
@@ -250,14 +250,14 @@ describe('changes', () => {
     expect(changes('etcd-leader', ...records, leader(400, 'cp2', 'cp1'), leader(410, 'cp1', 'cp1'))).toBe(3);
   });
 
-  it('of etcd count an election that the same member wins, and no term from before', () => {
+  it('count an etcd election that the same member wins, but no earlier term', () => {
     const inTerm = (t: number, member: string, term: number) => ({ ...leader(t, member, 'cp1'), term });
     const records = [inTerm(0, 'cp1', 7), inTerm(0, 'cp2', 7), leader(50, 'cp1', ''), inTerm(90, 'cp2', 9)];
     expect(changes('etcd-leader', ...records.slice(0, 3))).toBe(0);
     expect(changes('etcd-leader', ...records, inTerm(95, 'cp1', 5), inTerm(99, 'cp1', 9))).toBe(1);
   });
 
-  it('of leases are summed, and renewing is none, nor giving up', () => {
+  it('are summed over leases, without renewals and releases', () => {
     const scheduler = [lease(0, {}), lease(1, {}), lease(2, { holder: '' }), lease(3, { holder: 'cp2' })];
     const manager = [lease(0, {}), lease(9, { holder: 'cp3' })].map((record) => ({
       ...record,
@@ -266,7 +266,7 @@ describe('changes', () => {
     expect(changes('lease', ...scheduler, ...manager)).toBe(2);
   });
 
-  it('of the virtual IP count who gets it', () => {
+  it('count each new holder of the virtual IP', () => {
     const vip = (t: number, machine: string, value: string) => state(t, 'vip', machine, value);
     expect(changes('vip', vip(0, 'cp1', 'yes'), vip(0, 'cp2', 'no'), vip(5, 'cp1', 'no'), vip(6, 'cp1', 'yes'))).toBe(
       0,
@@ -274,7 +274,7 @@ describe('changes', () => {
     expect(changes('vip', vip(0, 'cp1', 'yes'), vip(5, 'cp2', 'yes'), vip(6, 'cp1', 'no'))).toBe(1);
   });
 
-  it('cannot be told where nobody was ever seen in charge', () => {
+  it('are unknown if no holder was ever seen', () => {
     expect([changes('etcd-leader', leader(0, 'cp1', '')), changes('lease'), changes('vip')]).toEqual(
       new Array(3).fill(undefined),
     );

@@ -50,7 +50,7 @@ describe('an outage', () => {
     expect(outageWindows(operations, 2000).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[50, 1110]]);
   });
 
-  it('of one request that hung among others that were answered is counted when it was asked', () => {
+  it('is counted from the start of a request that hung while others succeeded', () => {
     const answered = [100, 150, 200, 250].map((t) => op(t, t + 5, {}));
     const operations = [op(0, 5, {}), op(50, 1050, { type: 'info' }), ...answered];
     expect(outageWindows(operations, 2000).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[5, 105]]);
@@ -58,13 +58,13 @@ describe('an outage', () => {
 });
 
 describe('probing', () => {
-  it('ends at its mark, and what is asked behind it belongs to no series', () => {
+  it('ends at its mark, and later requests belong to no series', () => {
     const recorded = history(op(10, 20, {}), op(150, 160, {}), mark(100, 'probing-ended'));
     expect(probingEnd(recorded)).toBe(100);
     expect(operationsBySeries(recorded).get('s')).toHaveLength(1);
   });
 
-  it('of a history without that mark ends with its last answer', () => {
+  it('ends with the last response in a history without that mark', () => {
     expect(probingEnd(history(op(10, 400, {}), op(150, 160, {})))).toBe(400);
   });
 

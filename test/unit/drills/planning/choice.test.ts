@@ -63,7 +63,7 @@ describe('the choice of scenarios', () => {
     expect(lackOf(makeScenario({ name: 'x' }), makeSpec())).toBeUndefined();
   });
 
-  it('says what a cluster lacks of what balances, and of clocks', () => {
+  it('says when a cluster lacks load balancers or separate clocks', () => {
     const lack = (needs: Needs, spec: ClusterSpec) => lackOf(makeScenario({ name: 'n', needs }), spec);
     const named = makeSpec();
     const { host, port, authority, url } = named.endpoint;
@@ -129,7 +129,7 @@ const radiusOf = (faults: readonly FaultCall[], spec = makeSpec(), named: readon
 const ONE: Target = { pick: 'one', of: 'control-plane' };
 
 describe('the blast radius', () => {
-  it('of one of three control planes is one voter, which leaves no tolerance and is allowed', () => {
+  it('is one voter for one of three control planes, which is allowed but leaves no tolerance', () => {
     expect(radiusOf([fault(ONE)])).toEqual({
       scenario: 's',
       title: 'Title of s',
@@ -141,12 +141,12 @@ describe('the blast radius', () => {
     });
   });
 
-  it('of a program beside etcd takes no voter', () => {
+  it('has no voter for a component other than etcd', () => {
     const { voters, toleranceLeft } = radiusOf([fault(ONE, { options: { component: 'kube-scheduler' } })]);
     expect([voters, toleranceLeft]).toEqual([0, 1]);
   });
 
-  it('of what is slow, not away, takes no voter', () => {
+  it('has no voter for a fault that only slows a member', () => {
     const everywhere: Target = { pick: 'all', of: 'control-plane' };
     for (const name of ['api-flood', 'cpu-hog']) {
       const { voters, beyond } = radiusOf([fault(everywhere, { fault: name })]);
@@ -156,7 +156,7 @@ describe('the blast radius', () => {
     expect(radiusOf([fault(everywhere)]).voters).toBe(3);
   });
 
-  it('of what leaves members their way to each other takes no voter', () => {
+  it('has no voter for a fault that leaves members connected', () => {
     const harmless = ['etcd-move-leader', 'vip-removed', 'vip-conflict', 'network-balancers-blocked'];
     for (const name of [...harmless, 'network-loss', 'network-delay', 'clock-back', 'clock-drift']) {
       const { voters, toleranceLeft } = scenarioRadius(makeSpec(), scenarioNamed(SCENARIOS, name));
@@ -189,7 +189,7 @@ describe('the blast radius', () => {
     ['minority', 5, 2],
     ['majority', 3, 2],
     ['all', 5, 5],
-  ] as const)('of a %s of %d voters is %d', (pick, controlPlanes, voters) => {
+  ] as const)('for a %s of %d voters is %d', (pick, controlPlanes, voters) => {
     expect(radiusOf([fault({ pick, of: 'etcd' })], makeSpec({ controlPlanes })).voters).toBe(voters);
   });
 
@@ -213,7 +213,7 @@ describe('the blast radius', () => {
     );
   });
 
-  it('of zones is that of the zones with most voters', () => {
+  it('assumes the zones with the most voters', () => {
     const spec = makeSpec({ workers: 0 });
     const zoned = (zones: readonly string[]) => ({
       ...spec,
@@ -237,7 +237,7 @@ describe('the blast radius', () => {
     });
   });
 
-  it('of a run says how long is watched at least and at most', () => {
+  it('gives the minimum and maximum probing time of a run', () => {
     const waits = { faults: [fault(ONE, { atMostMs: 60_000 })], observeMs: 9_000, deadlineMs: 20_000 };
     const radius = blastRadius(makeSpec(), [makeScenario({ name: 'a', ...waits })], 5);
     expect(radius.quorum).toBe('3 voters, quorum 2, tolerates 1 failure');

@@ -68,7 +68,7 @@ describe('targets', () => {
     expect(hit).toEqual(spec.machines.filter((machine) => machine.zone === zone).map(({ name }) => name));
   });
 
-  it('chooses the same for the same seed, and others for others', () => {
+  it('chooses the same targets for the same seed, and others for other seeds', () => {
     const one = (seed: number) => choose({ pick: 'one', of: 'control-plane' }, seed)[0];
     expect(one(7)).toBe(one(7));
     expect(new Set(Array.from({ length: 40 }, (_, seed) => one(seed))).size).toBe(3);
@@ -79,10 +79,12 @@ describe('targets', () => {
     expect(choose({ pick: 'follower', of: 'etcd' }, 1, { named: ['cp3'] })).toEqual(['cp3']);
     const refused = (target: Target, name: string) => () => choose(target, 1, { named: [name] });
     expect(refused({ pick: 'follower', of: 'etcd' }, 'cp2')).toThrow('an etcd follower: cp2 leads now');
-    expect(refused({ pick: 'vip-backup' }, 'cp1')).toThrow('a machine that can take the virtual IP: cp1 holds the virtual IP now');
+    expect(refused({ pick: 'vip-backup' }, 'cp1')).toThrow(
+      'a machine that can take the virtual IP: cp1 holds the virtual IP now',
+    );
   });
 
-  it('says so when nobody is what it is looking for', () => {
+  it('reports when no machine matches', () => {
     const nobody = { spec, roles: { leases: {} }, random: createRandom(1) };
     expect(() => chooseTargets({ pick: 'leader', of: 'etcd' }, nobody)).toThrow(
       /the etcd leader: demo has no such machine now/,

@@ -4,7 +4,7 @@ import type { Recorder } from '../../../../src/drills/history/recorder.ts';
 import { startCost } from '../../../../src/drills/probes/ticker.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 
-it('what probing costs is told with what this host has left', async () => {
+it('the cost of probing is recorded with the idle time of the host', async () => {
   const records: HistoryRecord[] = [];
   const recorder = { now: () => performance.now(), write: (record: HistoryRecord) => records.push(record) };
   const running = startCost(recorder as unknown as Recorder);

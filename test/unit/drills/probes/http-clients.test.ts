@@ -78,7 +78,7 @@ describe.each([
     expect((await outcome(READ, client)).type).toBe(read);
   });
 
-  it('says what an answer said', async () => {
+  it('records the content of a response', async () => {
     const client = clientOf(await serve((socket) => socket.write(answer(200, 'the value'))), make);
     expect(await outcome(READ, client)).toEqual({ type: 'ok', value: 'the value' });
     expect(await outcome(WRITE, client)).toEqual({ type: 'ok', revision: 7 });
@@ -106,13 +106,13 @@ describe.each([
     expect(await outcome(WRITE, client)).toEqual({ type: 'fail', error: `the certificate is not valid for ${HOST}` });
   });
 
-  it('a certificate of another authority: it certainly did not happen', async () => {
+  it('a certificate from another CA: it certainly did not happen', async () => {
     const server = await serve((socket) => socket.write(answer(200)));
     const { secureContext } = await serve(() => {});
     expect((await outcome(WRITE, clientOf({ port: server.port, secureContext }, make))).type).toBe('fail');
   });
 
-  it('silence after the question, within the deadline: nobody can tell', async () => {
+  it('no response within the deadline: the result is unclear', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     // Only once the server has the question does the deadline pass.
     const client = clientOf(await serve(() => void vi.advanceTimersByTime(300)), make);
@@ -128,13 +128,13 @@ describe.each([
     ['ended in the middle', (socket: net.Socket) => socket.end('HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\n{}')],
     ['ended before it', (socket: net.Socket) => socket.end()],
     ['no HTTP', (socket: net.Socket) => socket.write('what?\r\n\r\n')],
-  ])('an answer that is %s: nobody can tell', async (_what, behave) => {
+  ])('a response that is %s: the result is unclear', async (_what, behave) => {
     const client = clientOf(await serve(behave), make);
     expect((await outcome(WRITE, client)).type).toBe('info');
     expect((await outcome(READ, client)).type).toBe('fail');
   });
 
-  it('an answer that does not say what it should: nobody can tell', async () => {
+  it('an invalid response body: the result is unclear', async () => {
     const client = clientOf(await serve((socket) => socket.write(answer(200, 'no JSON'))), make);
     const read = (body: string) => JSON.parse(body);
     expect((await outcome({ ...WRITE, read }, client)).type).toBe('info');
@@ -157,7 +157,7 @@ describe.each([
 });
 
 describe('connections', () => {
-  it('are made for each question, or kept', async () => {
+  it('are opened for each request, or reused', async () => {
     const server = await serve((socket, _question, count) => socket.write(answer(200, String(count))));
     const fresh = clientOf(server, newConnections);
     for (let count = 0; count < 3; count += 1) expect((await outcome(READ, fresh)).value).toBe('1');
@@ -167,7 +167,7 @@ describe('connections', () => {
     expect(server.connections()).toBe(4);
   });
 
-  it('are made anew after a question without an answer, and when the server has closed them', async () => {
+  it('are reopened after a timeout, and after the server closes them', async () => {
     let isSilent = false;
     const server = await serve((socket) => {
       if (!isSilent) socket.write(answer(200, 'kept', 'connection: close\r\n'));

@@ -28,21 +28,21 @@ const ask = (client: Client, path = '/', deadlineMs = DEADLINE_MS) => client.ask
 const kindOf = async (client: Client, path?: string) => (await ask(client, path)).kind;
 
 describe('a connection that is kept', () => {
-  it('carries all questions, those that are asked at one time, too', async () => {
+  it('carries all requests, including concurrent ones', async () => {
     const { api, client } = await serving(answering);
     expect(await kindOf(client)).toBe('answer');
     expect(await Promise.all([1, 2, 3].map(() => kindOf(client)))).toEqual(['answer', 'answer', 'answer']);
     expect(api.connections()).toBe(1);
   });
 
-  it('outlives a question without an answer', async () => {
+  it('survives a request that times out', async () => {
     const { api, client } = await serving((stream, path) => path === '/' && answering(stream));
     expect(await ask(client, '/slow', 50)).toEqual({ kind: 'none', wasSent: true, error: 'no answer in time' });
     expect(await kindOf(client)).toBe('answer');
     expect(api.connections()).toBe(1);
   });
 
-  it('is made anew by the next question when it has been cut', async () => {
+  it('is reopened by the next request after it breaks', async () => {
     const { api, client } = await serving(answering);
     await ask(client);
     api.cut();
@@ -50,7 +50,7 @@ describe('a connection that is kept', () => {
     expect(api.connections()).toBe(2);
   });
 
-  it('ends in peace when the server goes away: what is under way is answered, the next question goes elsewhere', async () => {
+  it('closes gracefully on GOAWAY: pending requests finish, the next request goes elsewhere', async () => {
     const held: ServerHttp2Stream[] = [];
     const { api, client } = await serving((stream, path) => {
       if (path === '/') answering(stream);
@@ -68,7 +68,7 @@ describe('a connection that is kept', () => {
     expect(await slow).toBe('answer');
   });
 
-  it('asks nobody any more when it has ended in the moment of an answer', async () => {
+  it('sends nothing more after it ends during a response', async () => {
     const thrown = vi.fn();
     process.prependListener('uncaughtException', thrown);
     ends.push(() => process.off('uncaughtException', thrown));
@@ -83,7 +83,7 @@ describe('a connection that is kept', () => {
     expect(thrown).not.toHaveBeenCalled();
   });
 
-  it('keeps everybody waiting while it is silent, until a ping has no answer', async () => {
+  it('blocks all requests while the server hangs, until a ping times out', async () => {
     holdClock();
     const { api, client } = await serving(answering, { idleMs: 300, pongMs: 300 });
     await ask(client);
@@ -108,7 +108,7 @@ describe('a connection that is kept', () => {
     expect(api.connections()).toBe(1);
   });
 
-  it('says that nothing was sent where there is none', async () => {
+  it('reports that nothing was sent if it cannot connect', async () => {
     const { api, client } = await serving(answering);
     await api.close();
     expect(await ask(client)).toEqual({ kind: 'none', wasSent: false, error: 'connect ECONNREFUSED' });

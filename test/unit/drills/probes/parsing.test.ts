@@ -11,7 +11,7 @@ import {
 import { parseAnswer, renderQuestion } from '../../../../src/drills/probes/http1.ts';
 import { readAddressLine, readServerLine } from '../../../../src/drills/probes/states.ts';
 
-describe('answers of etcd', () => {
+describe('etcd responses', () => {
   const header = {
     cluster_id: '7515555232407553033',
     member_id: '7926729609958142837',
@@ -28,7 +28,7 @@ describe('answers of etcd', () => {
     expect(readGet(JSON.stringify({ header }))).toEqual({ value: null });
   });
 
-  it('that are none are refused, not taken for an absent key', () => {
+  it('are refused if invalid, not taken for an absent key', () => {
     expect(() => readGet('{"code":14,"message":"etcdserver: no leader"}')).toThrow();
     expect(() => readPut('{}')).toThrow();
   });
@@ -63,7 +63,7 @@ describe('registers of the API', () => {
 describe('HTTP', () => {
   const parse = (text: string, hasEnded = false) => parseAnswer(Buffer.from(text), hasEnded);
 
-  it('is whole, or waited for', () => {
+  it('is parsed only once a response is complete', () => {
     const whole = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nab';
     for (let length = 0; length < whole.length; length += 1) expect(parse(whole.slice(0, length))).toBeUndefined();
     expect(parse(whole)).toEqual({ status: 200, body: 'ab', isKept: true });
@@ -72,7 +72,7 @@ describe('HTTP', () => {
     expect(parse(chunked)?.body).toBe('ab');
   });
 
-  it('without a length ends with its connection', () => {
+  it('ends a response without a length when the connection closes', () => {
     expect(parse('HTTP/1.0 200 OK\r\n\r\nab')).toBeUndefined();
     expect(parse('HTTP/1.0 200 OK\r\n\r\nab', true)).toEqual({ status: 200, body: 'ab', isKept: false });
     expect(parse('HTTP/1.1 204 No Content\r\n\r\n')).toEqual({ status: 204, body: '', isKept: true });
@@ -86,10 +86,10 @@ describe('HTTP', () => {
   });
 });
 
-describe('what machines say', () => {
+describe('parsing command output', () => {
   const line = '2: host0    inet 10.89.0.10/32 scope global host0\\       valid_lft forever preferred_lft forever';
 
-  it('of an address', () => {
+  it('reads an address line', () => {
     expect(readAddressLine(line, '10.89.0.10')).toBe(true);
     expect(readAddressLine(`Deleted ${line}`, '10.89.0.10')).toBe(false);
     expect(readAddressLine(line, '10.89.0.1')).toBeUndefined();
@@ -103,7 +103,7 @@ describe('what machines say', () => {
     ['# be_id be_name srv_id srv_name srv_addr srv_op_state', undefined],
     ['> 1', undefined],
     ['', undefined],
-  ])('of a server: %s', (text, expected) => {
+  ])('reads a server line: %s', (text, expected) => {
     expect(readServerLine(text)).toEqual(expected);
   });
 });

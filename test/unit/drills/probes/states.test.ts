@@ -27,7 +27,7 @@ function writing() {
 const ready = (status: string) => ({ conditions: [{ type: 'Ready', status }] });
 
 describe('states', () => {
-  it('of nodes change with their condition Ready', () => {
+  it('follow the Ready condition of nodes', () => {
     const { write, seen } = writing();
     const handler = nodeStates(write);
     const node = (status: string) => ({ metadata: { name: 'w1', resourceVersion: '1' }, status: ready(status) });
@@ -44,7 +44,7 @@ describe('states', () => {
     ]);
   });
 
-  it('of pods count those that are ready and were not told to end', () => {
+  it('count pods that are ready and not terminating', () => {
     const { write, seen } = writing();
     const handler = podStates(write, ['w1', 'w2']);
     const pod = (uid: string, node: string, status: string, deletionTimestamp?: string) => ({
@@ -67,7 +67,7 @@ describe('states', () => {
     expect(seen().slice(2)).toEqual(['pods w2 1', 'pods w1 0', 'pods w3 1', 'pods w2 0']);
   });
 
-  it('of leases hold what the object said, of the followed ones only', () => {
+  it('record the content of the watched leases only', () => {
     const { write, seen } = writing();
     const spec = {
       holderIdentity: 'cp1_x',
@@ -148,7 +148,7 @@ describe('the workload', () => {
     expect(asked).toEqual(['dead', 'alive', 'alive']);
   });
 
-  it('is asked on one connection of a node until that breaks; a node that gives none in time is no answer', async () => {
+  it('is probed over one connection from a node until it breaks; a connect timeout is a failure', async () => {
     const server = createServer((_request, response) => void response.end('OK')).listen(0, '127.0.0.1');
     await once(server, 'listening');
     const connections: Socket[] = [];

@@ -75,7 +75,7 @@ describe('ticking', () => {
     expect(overlaps(records)).toBe(0);
   });
 
-  it('does not make up for ticks that a busy processor has let pass', async () => {
+  it('does not make up for ticks missed on a busy CPU', async () => {
     const recorder = memoryRecorder();
     let lostMs = 0;
     const late = { ...recorder, now: () => recorder.now() + lostMs };

@@ -89,11 +89,11 @@ describe('the list of scenarios', () => {
 });
 
 describe('one scenario', () => {
-  it('with a fault that heals itself', async () => {
+  it('is shown with a fault that heals itself', async () => {
     await expect(`${renderScenario(killed, PLAIN_THEME)}\n`).toMatchFileSnapshot(`${GOLDEN}/show.txt`);
   });
 
-  it('with several faults, in ASCII, on a narrow terminal', async () => {
+  it('is shown with several faults, in ASCII, on a narrow terminal', async () => {
     await expect(`${renderScenario(lost, { ...ASCII_THEME, width: 80 })}\n`).toMatchFileSnapshot(
       `${GOLDEN}/show-ascii.txt`,
     );

@@ -9,7 +9,7 @@ import { apiServerKill, etcdLeaderKill, greenReport, HOSTILE, hostileReport, sam
 const textOf = (page: string) => readMarkup(page, 'html').texts.join('');
 
 describe('the HTML report', () => {
-  it('of a failed and a skipped scenario', async () => {
+  it('shows a failed and a skipped scenario', async () => {
     const small: Recipe = { ...etcdLeaderKill, repetitions: 3 };
     const page = renderDrillHtml(
       reportOf([scenarioOf(small, 'default'), skippedScenario(apiServerKill, 'fast', 'it needs 3 control planes')]),
@@ -54,8 +54,8 @@ describe('the HTML report', () => {
   });
 });
 
-describe('what the page may do', () => {
-  it('is to run its own script only, and to load nothing', () => {
+describe('the security of the page', () => {
+  it('allows only its own script, and loads nothing', () => {
     const page = renderDrillHtml(sampleReport());
     const { attributes } = readMarkup(page, 'html');
     const policy = attributes.find(({ value }) => value.startsWith('default-src'));

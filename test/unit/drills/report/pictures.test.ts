@@ -29,7 +29,7 @@ describe('slots as a path', () => {
 });
 
 describe('tracks', () => {
-  it('of the virtual IP: who has it, nobody, and two at once', () => {
+  it('show one, no and two holders of the virtual IP', () => {
     const marks = [
       mark(0, 'vip', 'cp1', 'yes'),
       mark(0, 'vip', 'cp2', 'no'),
@@ -55,13 +55,13 @@ describe('tracks', () => {
     ['{"holder":"cp1_6f1c","durationSeconds":15}', 'cp1'],
     ['{"holder":"","durationSeconds":15}', 'nobody'],
     ['', 'nobody'],
-  ])('of a lease %j: %s', (value, holder) => {
+  ])('show a lease %j: %s', (value, holder) => {
     expect(valuesOf([mark(3, 'lease', 'kube-scheduler', value)])).toEqual([
       ['lease kube-scheduler', `3-100 ${holder}`],
     ]);
   });
 
-  it('of each node and backend by itself', () => {
+  it('show each node and backend separately', () => {
     const marks = [
       mark(0, 'node', 'w1', 'Ready'),
       mark(0, 'backend', 'lb/cp1', 'up'),
@@ -120,9 +120,9 @@ describe('numbers', () => {
   });
 });
 
-describe('what is picked out', () => {
+describe('the summary', () => {
   const runs = sampleReport().scenarios.flatMap(({ runs }) => runs);
-  it('is the repetition with the worst verdict, then with the longest outage', () => {
+  it('picks the repetition with the worst verdict, then with the longest outage', () => {
     expect(
       worstRun(runs.filter(({ scenario, profile }) => scenario === 'etcd-leader-kill' && profile === 'default'))
         ?.repetition,
@@ -132,7 +132,7 @@ describe('what is picked out', () => {
     expect(worstRun([])).toBeUndefined();
   });
 
-  it('is the outage of a series through the load balancer, where there are such', () => {
+  it('prefers outages of series through the load balancer', () => {
     const cut = runs.filter(({ scenario }) => scenario === 'partition-minority');
     expect(worstOutage(cut)?.series).toBe('api-write-reused');
     const direct = cut.map((run) => ({ ...run, series: run.series.filter(({ machine }) => machine !== undefined) }));
@@ -140,7 +140,7 @@ describe('what is picked out', () => {
     expect(worstOutage([])).toBeUndefined();
   });
 
-  it('is fail before unknown before pass before skipped', () => {
+  it('ranks fail before unknown before pass before skipped', () => {
     expect(worstEnding(['skipped', 'pass', 'unknown', 'fail'])).toBe('fail');
     expect(worstEnding(['skipped', 'pass'])).toBe('pass');
     expect(worstEnding(['skipped'])).toBe('skipped');

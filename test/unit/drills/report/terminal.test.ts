@@ -8,11 +8,11 @@ const GOLDEN = '../../../golden/drill';
 const runsOf = (report: ReturnType<typeof sampleReport>) => report.scenarios.flatMap(({ runs }) => runs);
 
 describe('a report on a terminal', () => {
-  it('has a block a scenario, whatever went wrong, and the sums', async () => {
+  it('has a block for each scenario, all problems, and the totals', async () => {
     await expect(`${renderDrillReport(sampleReport(), PLAIN_THEME)}\n`).toMatchFileSnapshot(`${GOLDEN}/report.txt`);
   });
 
-  it('says of a report in which all is well just that', () => {
+  it('reports no problems when everything passed', () => {
     const text = renderDrillReport(greenReport(), PLAIN_THEME);
     expect(text.split('\n').at(-1)).toBe(
       '✓ 14,210 acknowledged writes, 0 lost; 1 scenario passed, 0 failed, 0 unknown, 0 skipped',
@@ -31,7 +31,7 @@ describe('a report on a terminal', () => {
     expect(renderDrillReport(sampleReport(), ASCII_THEME)).toMatch(/^[\n\x20-\x7e]*$/);
   });
 
-  it('says of a host that had no time to give that it hadn’t', () => {
+  it('warns about a host without idle CPU', () => {
     const withIdle = (hostIdle: number) => {
       const report = greenReport();
       const scenarios = report.scenarios.map((scenario) => ({

@@ -44,7 +44,7 @@ it('machines of this host that are off are started first, those too that a lost 
   expect(running()).toEqual(['cp1', 'cp2', 'cp3', 'w1']);
 });
 
-it('a machine that does not start is said, and keeps no other one from being healed', async () => {
+it('a machine that does not start is reported, and the others are still healed', async () => {
   const { driver, tools, running } = afterReboot([stopped]);
   driver.inside(spec, 'w1').failures.push({ operation: 'start', code: 'MACHINE_FAILED', message: 'w1 does not boot' });
   const ctx = recordingContext();
@@ -53,7 +53,7 @@ it('a machine that does not start is said, and keeps no other one from being hea
   expect(ctx.events.filter(({ code }) => code === 'warning')).toHaveLength(1);
 });
 
-it('with nothing to heal no machine is started: its owner may have stopped it', async () => {
+it('no machine is started if there is nothing to heal: its owner may have stopped it', async () => {
   const { tools, running } = afterReboot([]);
   await healOutstanding(recordingContext(), tools);
   expect(running()).toEqual([]);

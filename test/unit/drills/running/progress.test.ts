@@ -39,7 +39,7 @@ describe('what clients see', () => {
 });
 
 describe('progress of a drill', () => {
-  it('is every fault, and about one look a second, until it is ended', () => {
+  it('reports every fault, and probe results about once a second, until stopped', () => {
     const ctx = recordingContext();
     let subscriber: (record: HistoryRecord) => void = () => {};
     let now = 0;

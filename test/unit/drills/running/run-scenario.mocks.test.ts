@@ -50,12 +50,12 @@ async function endOf(problem?: QuorateError) {
   }
 }
 
-it('that it did not, whatever it does not answer afterwards', async () => {
+it('reports that the cluster did not recover, even if the final reads fail', async () => {
   const problem = new QuorateError('WAIT_TIMED_OUT', 'etcd has no leader');
   expect(await endOf(problem)).toEqual({ error: problem, marks: ['steady', 'probing-ended'] });
 });
 
-it('a cluster that did, with what could not be read', async () => {
+it('reports the read error if the cluster recovered', async () => {
   const { error, marks } = await endOf();
   expect(error).toMatchObject({ code: 'API_UNREACHABLE' });
   expect(marks).toEqual(['steady', 'healthy', 'probing-ended']);

@@ -40,7 +40,7 @@ describe('the catalogue', () => {
     }
   });
 
-  it('expects no outage of nothing, for the wait for an answer is one', () => {
+  it('never expects a zero outage, because waiting for a response counts as one', () => {
     const limits = SCENARIOS.flatMap(({ expects }) => expects)
       .filter(({ metric }) => metric.name === 'outage')
       .flatMap(({ atMost }) => (typeof atMost === 'object' ? Object.values(atMost) : atMost));

@@ -85,7 +85,7 @@ describe('the journal of faults', () => {
     expect((await journal.list()).map(({ id, targets }) => [id, targets])).toEqual([['2', ['cp2']]]);
   });
 
-  it('is no run', async () => {
+  it('is not listed as a run', async () => {
     await openFaultJournal('demo').add(fault('1'));
     expect(await runIds()).toEqual([]);
   });

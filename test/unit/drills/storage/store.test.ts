@@ -60,7 +60,7 @@ describe('the store of drills', () => {
     expect(readdirSync(run.directory)).toEqual(['run.json']);
   });
 
-  it('finds a run by its id, a beginning that is its own, or as the newest', async () => {
+  it('finds a run by its id, by a unique prefix, or as the latest', async () => {
     await create('demo', minute(1));
     await create('lab', minute(2));
     const find = async (word: string, cluster?: string) => (await findRun(word, cluster)).manifest.id;
@@ -71,13 +71,13 @@ describe('the store of drills', () => {
     expect(await runIds()).toEqual(['20261121T210200Z-lab', '20261121T210100Z-demo']);
   });
 
-  it('prefers the whole id to the beginning of another one', async () => {
+  it('prefers an exact id to a prefix of another id', async () => {
     await create('demo', minute(1));
     await create('demo', minute(1));
     expect((await findRun('20261121T210100Z-demo')).manifest.id).toBe('20261121T210100Z-demo');
   });
 
-  it('refuses what is nothing or more than one, and leaves paths alone', async () => {
+  it('refuses unknown and ambiguous ids, and paths', async () => {
     await create('demo', minute(1));
     await create('demo', minute(2));
     await expect(findRun('2026')).rejects.toMatchObject({
