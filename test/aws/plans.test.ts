@@ -73,7 +73,7 @@ describe.each(PROGRAMS)('a plan of %s', (program) => {
       ['-var=cloud_init=second -target=terraform_data.vm["cp1"]', ALL.slice(1), 0, 'the plan may be applied'],
       ['-var=disk=second -target=terraform_data.disk', ALL, 3, '--allow terraform_data.disk'],
       ['-var=memory=8', ALL, 3, 'updates several etcd members'],
-      ['-var=memory=0', ALL, 3, 'planning has failed'],
+      ['-var=memory=0', ALL, 3, 'planning failed'],
       ['-var=workers=[2]', ALL, 3, 'delete terraform_data.worker[1], of worker2'],
       ['-var=workers=[1,2,3]', ALL, 0, 'the plan may be applied'],
       ['-destroy', ALL, 3, 'quorate down'],

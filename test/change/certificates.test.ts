@@ -96,7 +96,7 @@ describe('certs check', () => {
     try {
       const run = await quorate(['certs', 'check', '-f', CLUSTER_FILE]);
       expect(run.exitCode).toBe(7);
-      expect(run.stdout).toContain(`kubelet of cp1 presents another one than ${path}`);
+      expect(run.stdout).toContain(`kubelet of cp1 serves a certificate other than ${path}`);
     } finally {
       await mustOnMachine('cp1', `mv /root/kubelet-server.pem ${real}`);
     }

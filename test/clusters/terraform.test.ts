@@ -130,7 +130,7 @@ describe('machines from Terraform', () => {
     await up();
     expect(await take(plan)).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('the plan may be applied') });
     await untilStatus({ quorum: { voters: 3, up: 3 } }, file);
-    expect((await take(join(directory, 'three.json'))).stdout).toContain('has the machines of Terraform');
+    expect((await take(join(directory, 'three.json'))).stdout).toContain("already has Terraform's machines");
     await expectHealthy(file);
   });
 });

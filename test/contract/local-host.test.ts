@@ -97,7 +97,7 @@ describe('local machines on this host', () => {
     const recording = recordingContext();
     await provider.prepareHost(recording, { ...spec, machines: [machine] });
     expect(recording.events.filter(({ code }) => code === 'warning')).toMatchObject([
-      { data: { text: `cp1 does not run ${other} yet; to create it again: quorate machine replace cp1` } },
+      { data: { text: `cp1 does not run ${other} yet; to recreate the machine: quorate machine replace cp1` } },
     ]);
   });
 

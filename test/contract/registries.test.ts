@@ -150,11 +150,11 @@ describe('registries', () => {
     it('without a login, or with a wrong one, it says which registry wants one', async () => {
       write({ 'other.test': { username: 'a', password: 'b' } });
       expect((await quorate(pull('basic.test'), { under: IN_NAMESPACE, env })).stderr).toContain(
-        'basic.test asks for a login, and registries.credentialsFile has none for it',
+        'basic.test requires credentials, and registries.credentialsFile has none for it',
       );
       write({ 'basic.test': { username: 'ops', password: 'wrong-password' } });
       const { stderr } = await quorate(pull('basic.test'), { under: IN_NAMESPACE, env });
-      expect(stderr).toContain('basic.test refuses the login');
+      expect(stderr).toContain('basic.test rejected the credentials');
       expect(stderr).not.toContain('wrong-password');
     });
   });

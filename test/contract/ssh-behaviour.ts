@@ -164,7 +164,7 @@ export function sshBehaviour(lab: SshLab, spec: ClusterSpec): void {
   it('refuses a wrong key with SSH_AUTH_FAILED', async () => {
     await expect(reach({ keyPath: lab.strangeKeyPath }).exec(ctx, ['true'])).rejects.toMatchObject({
       code: 'SSH_AUTH_FAILED',
-      message: expect.stringContaining('refuses the login of root'),
+      message: expect.stringContaining('rejected the SSH login of root'),
     });
   });
 

@@ -82,7 +82,7 @@ describe('the suite of drills', () => {
   it('leaves a healthy cluster with no fault and nothing of its own', async () => {
     await expectHealthy();
     await expectNoWorkload();
-    expect(await onCluster('drill', 'heal')).toMatch(/no faults/);
+    expect(await onCluster('drill', 'heal')).toMatch(/no drill faults/);
     await untilStatus({ leases: [{ holder: expect.stringMatching(/./) }, { holder: expect.stringMatching(/./) }] });
   });
 });

@@ -46,7 +46,7 @@ describe.each(SEEDS)('seed %i', (seed) => {
     const advice = await firstAdvice(cluster);
     if (onlyShows(advice)) await show(cluster, advice);
     // The data is intact, so no advice may give it up without a word.
-    else if (!mishaps.includes('empty-disk')) expect(advice.does, advice.command).toContain('only not mounted');
+    else if (!mishaps.includes('empty-disk')) expect(advice.does, advice.command).toContain('just not mounted');
     await expectOneHistory(cluster, origin);
     for (const repair of repairs) for (const machine of machines) await repair(cluster, machine);
   }

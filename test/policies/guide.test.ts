@@ -139,6 +139,6 @@ describe('the guide to network policies', () => {
     );
     skip(hasEnvoy, 'this image has Envoy');
     const text = example('web-to-payments').replace('dns: [{ matchPattern: "*" }]', 'http: [{ method: GET }]');
-    await expect(applyText(text)).rejects.toThrow('rules for HTTP and TLS need Envoy');
+    await expect(applyText(text)).rejects.toThrow('HTTP and TLS rules need Envoy');
   });
 });

@@ -107,7 +107,7 @@ describe('the key of service accounts', () => {
     expect(kidOf(after)).not.toBe(kidOf(before));
     for (const one of [before, after]) expect(await whoAmI(one)).toContain('system:serviceaccount:default:default');
     const early = await quorate(['certs', 'rotate-sa-key', '--finish', '--yes', '-f', CLUSTER_FILE]);
-    expectError(early, 'ROTATION_REFUSED', 3, /tokens of the old key/);
+    expectError(early, 'ROTATION_REFUSED', 3, /tokens signed by the old key/);
     expect(
       (await mustRun(['certs', 'rotate-sa-key', '--finish', '--min-age', '1s', '--yes', '-f', CLUSTER_FILE])).exitCode,
     ).toBe(0);

@@ -54,7 +54,7 @@ it('import terraform refuses a plan that replaces all control planes at their ad
   await writeFile(join(directory, 'plan.json'), JSON.stringify(plan));
   const { exitCode, stderr } = await run('import', 'terraform', join(directory, 'plan.json'), '--yes');
   expect([exitCode, stderr]).toEqual([3, expect.stringContaining('replace acme_vm.node[2], of cp3')]);
-  expect(stderr).not.toContain('could not be asked');
+  expect(stderr).not.toContain('could not be queried');
 });
 
 it('machine exec takes options between the machine and --', async () => {

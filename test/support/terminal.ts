@@ -10,7 +10,7 @@ const ANSWERS: readonly (readonly [seen: RegExp, typed: string])[] = [
   // The dashboard.
   [/Ctrl-C stops it\.\s*$/, CTRL_C],
   // quorate status --watch
-  [/q quits(; \d+ more lines in a taller window)?\s*$/, 'q'],
+  [/q quits(; \d+ more lines? in a taller window)?\s*$/, 'q'],
   // A root shell on a machine.
   [/# $/, 'exit\n'],
 ];

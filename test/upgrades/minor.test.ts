@@ -110,7 +110,7 @@ describe(`${FROM} to ${TO}`, () => {
       const run = await quorate(['up', '--yes', '-f', file, '-o', 'plain']);
       expect(run.exitCode, run.stderr).toBe(7);
       expect(run.stderr).toContain('code: ROLLED_BACK');
-      expect(run.stderr).toContain(`${last} was put back as it was`);
+      expect(run.stderr).toContain(`${last} was rolled back`);
     });
     await mustOnMachine(last, `ctr -n k8s.io images rm ${image}`);
     expect([...(await runningVersions(file))].sort()).toEqual([FROM, TO]);

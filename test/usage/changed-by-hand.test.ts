@@ -62,7 +62,7 @@ it('taints that were removed come back without ending more pods than their budge
     { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata, spec: { minAvailable: 4, selector } },
   );
   await kubectl(['rollout', 'status', `deployment/${NAME}`, '--timeout=10m']);
-  expect(await onCluster('plan')).toMatch(/moves 1 pod elsewhere, as their disruption budgets allow: default\/guests-/);
+  expect(await onCluster('plan')).toMatch(/evicts 1 pod, respecting PodDisruptionBudgets: default\/guests-/);
   // With one pod a node the three could never go: they may share the workers.
   await kubectl(['patch', 'deployment', NAME, '--type=json', '-p', RELAX]);
   await kubectl(['rollout', 'status', `deployment/${NAME}`, '--timeout=10m']);
@@ -113,7 +113,7 @@ it('a member that was removed by hand joins again', async () => {
       .find((line) => line.includes(' cp3,'))
       ?.split(',')[0] ?? expect.fail(list);
   await mustOnMachine('cp1', `etcdctl member remove ${id}`);
-  expect(await untilFailing('etcd-members')).toContain('cp3 is no member');
+  expect(await untilFailing('etcd-members')).toContain('cp3 is not an etcd member');
   await takeWayOut(await untilSituation('etcd-member-lost', 'cp3'));
   await expectHealthy();
 });

@@ -19,7 +19,7 @@ it('that lets in SSH and ping only, as ufw does', async () => {
     'w2',
     'chain input { type filter hook input priority filter; policy drop; ct state established,related accept; iifname "lo" accept; ip protocol icmp accept; tcp dport 22 accept; }',
   );
-  expect(await untilFailing('kubelets')).toContain('port 10250 of w2 is silent');
+  expect(await untilFailing('kubelets')).toContain('port 10250 of w2 is unreachable');
   expect(await untilFailing('pod-network')).toContain('w2 is cut off from pods');
   expect((await untilSituation('node-cut-off')).command).toContain('machine exec w2');
 });

@@ -21,7 +21,7 @@ describe('Debian 13 as the control plane', () => {
     const { operator, startPod } = server();
     await startPod('cp1');
     await operator.must(['etcd', 'snapshot', 'save']);
-    expect(await operator.must(['etcd', 'snapshot', 'verify', 'latest'])).toContain('is undamaged');
+    expect(await operator.must(['etcd', 'snapshot', 'verify', 'latest'])).toContain('is intact');
   });
 
   it("is unhealthy when etcd's disk is almost full", async () => {

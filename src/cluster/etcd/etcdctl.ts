@@ -1,4 +1,4 @@
-// Runs etcdctl on the machine (ADR 0003): etcd's ports are open only to peers and API servers, and this works over SSH.
+// Runs etcdctl on the machine (ADR 0004): etcd's ports are open only to peers and API servers, and this works over SSH.
 // Member IDs have 64 bits, so they are kept as the hexadecimal strings that etcdctl prints.
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';

@@ -7,7 +7,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, toQuorateError } from '../../core/errors.ts';
 import type { ErrorData } from '../../core/events.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { type Fleet, withLeaving } from '../../machines/fleet.ts';
 import { bareHost } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
@@ -165,6 +165,7 @@ async function observeMachines(
         const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);
         return { name, state, facts: { ...facts, memoryBytes }, ...look };
       } catch (error) {
+        throwIfAborted(ctx);
         return { name, state: 'unreachable', error: asData(error) };
       }
     },

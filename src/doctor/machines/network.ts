@@ -15,7 +15,7 @@ export const dnsServerCheck: MachineCheck = {
     seenMachines(question).flatMap((seen): MachineProblem[] => {
       const { machine, facts, look } = seen;
       if (look === undefined || !isNode(machine)) return [];
-      // The kubelet uses the same file (node/kubelet-config.ts).
+      // The kubelet uses the same file (node/components/kubelet.ts).
       const isResolved = facts.units['systemd-resolved.service']?.active === true;
       const path = isResolved ? RESOLVED_PATH : '/etc/resolv.conf';
       const servers = look.nameServers[path] ?? [];

@@ -22,7 +22,7 @@ export const CILIUM_CASES: readonly AlertCase[] = [
     alert: 'CiliumNodesUnreachable',
     when: { ...unreachable('cp1', turns(0, 1)), ...unreachable('w1', turns(0, 4)) },
     firesAt: '6m',
-    fires: [{ summary: 'Pods do not reach all nodes, although Cilium runs there' }],
+    fires: [{ summary: 'Some nodes are unreachable over the pod network, although their Cilium agents are up' }],
     // The others miss a machine that is down.
     quietWhen: { ...powerOff('w1'), ...unreachable('cp1', turns(0, 1)), ...unreachable('w2', turns(0, 1)) },
   },
@@ -41,7 +41,7 @@ export const CILIUM_CASES: readonly AlertCase[] = [
     alert: 'CiliumPolicyNotApplied',
     when: { [series('cilium_endpoint_regenerations_total', { ...agent('w2'), outcome: 'fail' })]: '0x3 1+1x236' },
     firesAt: '11m',
-    fires: [{ labels: { instance: 'w2' }, summary: 'Pods on w2 do not get changes of network policies' }],
+    fires: [{ labels: { instance: 'w2' }, summary: 'Pods on w2 do not get network policy changes' }],
     // One attempt failed, and the next did not.
     quietWhen: { [series('cilium_endpoint_regenerations_total', { ...agent('w2'), outcome: 'fail' })]: turns(0, 1) },
   },
@@ -50,7 +50,7 @@ export const CILIUM_CASES: readonly AlertCase[] = [
     when: { [OPERATOR]: '1x3 stale' },
     orWhen: crashes(JOBS.ciliumOperator, '10.88.0.11:9963'),
     firesAt: '11m',
-    fires: [{ summary: 'No operator of Cilium runs' }],
+    fires: [{ summary: 'No Cilium operator is running' }],
     // The other replica is there. Without any metrics of Cilium, nothing is known.
     quietWhen: {
       [OPERATOR]: turns(1, 0),

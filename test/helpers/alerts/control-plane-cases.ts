@@ -17,7 +17,7 @@ export const CONTROL_PLANE_CASES: readonly AlertCase[] = [
     alert: 'ApiServersDown',
     when: ends(JOBS.apiServer, 'cp1', 'cp3'),
     firesAt: '2m',
-    fires: [{ summary: 'Only 1 of 3 API servers answer' }],
+    fires: [{ summary: 'Only 1 of 3 API servers are up' }],
     quietWhen: ends(JOBS.apiServer, 'cp1'),
   },
   {
@@ -51,14 +51,14 @@ export const CONTROL_PLANE_CASES: readonly AlertCase[] = [
     alert: 'ControllerManagerNoLeader',
     when: lease(JOBS.controllerManager, vanishes()),
     firesAt: '1m30s',
-    fires: [{ summary: 'No kube-controller-manager has led for 30 seconds' }],
+    fires: [{ summary: 'No kube-controller-manager has been the leader for 30 seconds' }],
     quietWhen: takesOver(JOBS.controllerManager),
   },
   {
     alert: 'SchedulerNoLeader',
     when: lease(JOBS.scheduler, turns(1, 0)),
     firesAt: '1m30s',
-    fires: [{ summary: 'No kube-scheduler has led for 30 seconds' }],
+    fires: [{ summary: 'No kube-scheduler has been the leader for 30 seconds' }],
     quietWhen: takesOver(JOBS.scheduler),
   },
 ];

@@ -17,7 +17,7 @@ export const ETCD_CASES: readonly AlertCase[] = [
     alert: 'EtcdQuorumLost',
     when: powerOff('cp1', 'cp2'),
     firesAt: '2m',
-    fires: [{ summary: 'etcd has lost its quorum: 1 of 3 members answer, 2 are needed' }],
+    fires: [{ summary: 'etcd has lost its quorum: 1 of 3 members are up, 2 are needed' }],
     quietWhen: powerOff('cp1'),
   },
   {
