@@ -1,4 +1,4 @@
-// What a backup is (ADR 0012): an encrypted tar, and a label beside it. Control planes write them (node/backup.ts); the
+// What a backup is (ADR 0012): an encrypted tar, and a label beside it. Control planes write them (backup.sh); the
 // functions here read the label and meta.json and compare them.
 import { z } from 'zod';
 import { QuorateError } from '../core/errors.ts';

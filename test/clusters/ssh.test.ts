@@ -74,7 +74,10 @@ describe('hosts over SSH', () => {
     expect(run?.checks.filter(({ verdict }) => verdict === 'fail')).toEqual([]);
     expect(run?.spreads.find(({ expectation }) => expectation.metric.name === 'acknowledged')?.max).toBe(0);
     expect((await inside('w1', 'cat', '/proc/1/stat')).stdout).not.toBe(before);
-    expect(await onHosts('drill', 'heal')).toMatchObject({ exitCode: 0, stdout: expect.stringMatching(/no drill faults/) });
+    expect(await onHosts('drill', 'heal')).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringMatching(/no drill faults/),
+    });
     await expectHealthy(file);
   });
 

@@ -35,7 +35,7 @@ export function followFixes(written: Fields): { readonly file: Fields; readonly 
     const problem = problemsOf(file).find(({ kind }) => kind !== 'warning');
     if (problem === undefined) return { file, said: said.join('\n') };
     said.push(`${problem.message}: ${problem.fix}`);
-    follow(file, pathOf(problem.path), problem.fix.replace(/; (?:this |--oidc|see |\S+ knows: ).*/, ''));
+    follow(file, pathOf(problem.path), problem.fix.replace(/; (?:this |--oidc|see |\S+ accepts: ).*/, ''));
   }
   throw new Error(`the fixes do not end:\n${said.slice(-4).join('\n')}`);
 }

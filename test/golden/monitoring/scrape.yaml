@@ -1,5 +1,5 @@
 # Written by quorate for the cluster demo.
-# For a Prometheus that watches this cluster and no other: among the members of two, a lost quorum goes unnoticed.
+# Use a Prometheus that scrapes only this cluster: with etcd members of two clusters, a lost quorum goes unnoticed.
 scrape_configs:
   - job_name: etcd
     metric_relabel_configs:

@@ -214,7 +214,7 @@ describe('pull', () => {
     finish();
     expect(await second).toEqual(await first);
     expect(idle.asked).toEqual([]);
-    expect(JSON.stringify(waits()[0]?.data)).toContain('another step of this command uses it');
+    expect(JSON.stringify(waits()[0]?.data)).toContain('another step of this command holds the lock');
   });
 
   it('takes over from a process that died while it held the cache', async () => {

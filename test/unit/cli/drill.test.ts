@@ -65,12 +65,12 @@ async function storeUnknown(): Promise<StoredRun> {
 
 describe('an invalid drill command', () => {
   it.each([
-    ['no scenario', ['run'], 'no scenario is named'],
-    ['an unknown scenario', ['run', 'no-such-drill'], 'there is no scenario "no-such-drill"'],
+    ['no scenario', ['run'], 'no scenario was selected'],
+    ['an unknown scenario', ['run', 'no-such-drill'], 'unknown scenario "no-such-drill"'],
     ['zero repetitions', ['run', '--repeat', '0'], '"0" is not a number of repetitions'],
     ['an invalid seed', ['run', '--seed', '4294967296'], '"4294967296" is not a seed'],
     ['an unknown family', ['run', '--family', 'etcd,plumbing'], 'plumbing'],
-    ['an unknown scenario to show', ['show', 'no-such-drill'], 'there is no scenario "no-such-drill"'],
+    ['an unknown scenario to show', ['show', 'no-such-drill'], 'unknown scenario "no-such-drill"'],
     ['a missing run', ['check'], "missing required argument 'drill-run'"],
   ])('%s exits with 2 before anything is touched', async (_name, argv, text) => {
     const { exitCode, stdout, stderr } = await cli(['drill', ...argv]);
@@ -138,9 +138,9 @@ describe('quorate drill check and report', () => {
 describe('a report that cannot be written', () => {
   it.each([
     ['--html', '/nonexistent/x.html', 'the directory does not exist', 'create it first: mkdir -p /nonexistent'],
-    ['--junit', tmpdir(), 'it is a directory', 'name a file that you can write'],
-    ['--html', '', 'it is not the name of a file', 'name a file that you can write'],
-    ['--junit', '/dev/null/x.xml', 'a part of its path is not a directory', 'name a file that you can write'],
+    ['--junit', tmpdir(), 'it is a directory', 'choose a writable path'],
+    ['--html', '', 'it is not the name of a file', 'choose a writable path'],
+    ['--junit', '/dev/null/x.xml', 'a path component is not a directory', 'choose a writable path'],
   ])('fails %s %s before any prompt or fault', async (option, path, reason, hint) => {
     for (const argv of [['run', 'api-server-kill', '--yes'], ['report']]) {
       const { exitCode, stdout } = await cli(['drill', ...argv, option, path, '-o', 'json']);
@@ -173,7 +173,7 @@ describe('quorate drill list', () => {
     expect(await listed('--family', 'etcd')).toEqual(etcd);
     expect(await listed('--suite', 'ci')).toEqual(all.filter(({ tags }) => tags.includes('ci')));
     const { exitCode, stderr } = await cli(['drill', 'list', '--family', 'plumbing']);
-    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('there is no family "plumbing"')]);
+    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('unknown family "plumbing"')]);
   });
 });
 
@@ -247,7 +247,7 @@ describe('results of drills', () => {
   it('say what is done before a drill begins', () => {
     const lines = radiusLines(scenarioRadius(makeSpec(), { ...SCENARIO, prepare: 'gather-roles' }), PLAIN_THEME);
     expect(lines[0]).toBe(
-      'before it starts, kube-scheduler and kube-controller-manager on the other control planes are frozen for some seconds, and restarted if they led',
+      'before it starts, kube-scheduler and kube-controller-manager on the other control planes are frozen for a few seconds, and restarted if they were the leader',
     );
   });
 

@@ -37,9 +37,9 @@ describe('the hint of a timeout', () => {
 
   it.each([
     [true, new QuorateError('ETCD_UNAVAILABLE', 'cp1: Error: context deadline exceeded')],
-    [true, new QuorateError('MACHINE_UNREACHABLE', 'cp1 does not answer over SSH: no login within 35 s')],
+    [true, new QuorateError('MACHINE_UNREACHABLE', 'cp1 is unreachable over SSH: no login within 35 s')],
     [true, new QuorateError('API_UNREACHABLE', 'list nodes', { cause: new DOMException('', 'AbortError') })],
-    [false, new QuorateError('MACHINE_UNREACHABLE', 'cp1 does not answer over SSH: Connection refused')],
+    [false, new QuorateError('MACHINE_UNREACHABLE', 'cp1 is unreachable over SSH: Connection refused')],
     [false, new QuorateError('ABORTED', 'stopped on request')],
     [false, new QuorateError('WAIT_TIMED_OUT', 'ran past its --timeout', { data: { isExactTimeout: true } })],
   ])('is added (%s) to %s', (isAdded, error) => {

@@ -85,7 +85,7 @@ describe('the stage of a member', () => {
     const observed = seen('unknown', 'unreachable', 'none');
     expect(lifeOf(observed)).toBe('unknown');
     expect(stageOf('cp1', observed)).toBe('waiting');
-    expect(() => startControlPlane.plan(spec, observed)).toThrow('cp2: no answer, so there may already');
+    expect(() => startControlPlane.plan(spec, observed)).toThrow('cp2: no answer, so cannot check whether a cluster');
   });
 
   it('begins nothing where a cluster has been and every disk is empty', () => {

@@ -64,9 +64,14 @@ describe('the controllers of AWS', () => {
 
   it.each([
     ['a node without an ID', /\n +providerID: \S+1$/m, '', 'worker1 has none'],
-    ['an ID of another cloud', 'aws:///eu-central-1b/i-0123456789abcdef1', 'hcloud://1', 'not that of an AWS instance'],
+    [
+      'an ID of another cloud',
+      'aws:///eu-central-1b/i-0123456789abcdef1',
+      'hcloud://1',
+      'not the ID of an AWS instance',
+    ],
     ['another zone', 'zone: eu-central-1b', 'zone: b', 'the instance of worker1 is in eu-central-1b'],
-    ['an option of AWS elsewhere', 'provider: aws', 'provider: external', 'cloud.volumes has no use'],
+    ['an option of AWS elsewhere', 'provider: aws', 'provider: external', 'cloud.volumes has no effect'],
   ])('are refused with %s', (_what, pattern, by, message) => {
     const text = FILE.replace(pattern, by);
     expect(text).not.toBe(FILE);

@@ -143,14 +143,14 @@ describe('certs check', () => {
 
   it('finds an authority that ends, which no leaf tells of', () => {
     const nearEnd = failures(survey(NOW_MS + 3640 * DAY_MS)).join('\n');
-    expect(nearEnd).toMatch(/not-ending: .*ca of cp1 ends on /);
+    expect(nearEnd).toMatch(/not-ending: .*ca of cp1 expires on /);
   });
 
   it.each<[string, () => CertificateSurvey, RegExp]>([
     [
       'an old certificate from memory',
       () => survey(NOW_MS, {}, other),
-      /^served: kube-apiserver of cp1 presents another one than/,
+      /^served: kube-apiserver of cp1 serves a certificate other than/,
     ],
     [
       'a port without an answer',
@@ -160,13 +160,13 @@ describe('certs check', () => {
     [
       'a program that still uses the old one',
       () => survey(NOW_MS, { programs: { 'kube-scheduler': 'stale' } }),
-      /^reloaded: kube-scheduler of cp1 began before/,
+      /^reloaded: kube-scheduler of cp1 started before/,
     ],
     [
       'a kubeconfig for another server',
       () =>
         survey(NOW_MS, { kubeconfigs: [{ path: '/etc/kubernetes/admin.conf', server: 'https://x', authority: '' }] }),
-      /^kubeconfigs: \/etc\/kubernetes\/admin.conf of cp1 names https:\/\/x, not https:\/\/10\.87\.0\.10:6443$/,
+      /^kubeconfigs: \/etc\/kubernetes\/admin.conf of cp1 points to https:\/\/x, not https:\/\/10\.87\.0\.10:6443$/,
     ],
     [
       'a kubeconfig that trusts another authority',
@@ -180,7 +180,7 @@ describe('certs check', () => {
             },
           ],
         }),
-      /^kubeconfigs: .* trusts another authority/,
+      /^kubeconfigs: .* trusts a CA other than/,
     ],
     [
       'a renewal that failed',

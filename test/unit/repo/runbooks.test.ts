@@ -14,12 +14,12 @@ const QUOTED = [
   'namespaces cannot be deleted',
   'is changing the cluster',
   'is not registered',
-  'no node takes it',
-  'of their authority is not on this machine',
+  'unschedulable: ',
+  'the CA key is not on this machine',
   'pods reach pods on other nodes',
   'quorum lost',
-  'raised again at once',
-  'the API lets new pods into kube-system',
+  'etcd raised',
+  'the API admits new pods to kube-system',
   'was changed by hand',
 ];
 

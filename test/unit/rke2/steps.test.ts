@@ -72,9 +72,9 @@ describe('the steps to install RKE2', () => {
     standIn('ssh', `echo "$@" > ${dir}/ssh; for last; do :; done; exec sh -c "$last"`);
     standIn('sudo', 'exec "$@"');
     standIn('openssl', 'echo secret');
-    await type(stepNamed(steps, 'Create the token').commands);
+    await type(stepNamed(steps, 'Create the cluster token').commands);
     standIn('openssl', 'echo another');
-    await type(stepNamed(steps, 'Create the token').commands);
+    await type(stepNamed(steps, 'Create the cluster token').commands);
     const { commands } = stepNamed(steps, 'Copy the token');
     await type(commands);
     expect(commands.join()).toContain("ssh -p 2222 -i ~/'.ssh/my key' ops@rack-7 ");

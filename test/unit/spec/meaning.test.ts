@@ -147,7 +147,7 @@ describe('endpoint and addresses', () => {
     ['10.87.0.1:6443', 'own address'],
     ['10.87.0.10:0', 'not within 1-65535'],
     ['10.87.0.10:70000', 'not within 1-65535'],
-    ['10.87.0.10:10250', 'used by another part'],
+    ['10.87.0.10:10250', 'used by another control plane component'],
     ['k8s.example.com:6443', 'keepalived needs an IPv4 address'],
     ['10.87.0.300:6443', 'neither an IPv4 address nor a DNS name'],
     ['https://10.87.0.10', 'is not host:port'],
@@ -177,7 +177,7 @@ describe('endpoint and addresses', () => {
     const machines = [...controlPlanes(3), { ...worker, address: '10.87.0.11' }];
     const text = messages(check({ machines }));
     expect(text).toContain(
-      'address 10.87.0.11 of worker1 is already the address of cp1, which got it because it has no address',
+      'address 10.87.0.11 of worker1 is already the address of cp1, which was assigned that address automatically',
     );
   });
 

@@ -99,7 +99,7 @@ describe('characters that are not what they look like', () => {
   it('are one problem when the file has to be saved again', () => {
     const added = Buffer.from('    - { name: worker2, role: worker, local: {} }\r\n', 'utf16le').toString();
     expect(shortly(fileWith({}) + added)).toEqual([
-      '12: a zero byte in column 2 | save the file as UTF-8; a part of it is UTF-16; this line has 49',
+      '12: a zero byte in column 2 | save the file as UTF-8; part of the file is UTF-16; this line has 49',
     ]);
   });
 

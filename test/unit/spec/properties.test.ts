@@ -146,7 +146,7 @@ describe('renderClusterYaml', () => {
     [{ subnet: '10.0.0.0/16' }, 'prefix length 24'],
     [{ subnet: 'x' }, 'prefix length 24'],
     [{ subnet: '10.43.1.0/24' }, 'overlaps'],
-    [{ kubernetesVersion: 'v1.2' }, 'is not a release of Kubernetes'],
+    [{ kubernetesVersion: 'v1.2' }, 'is not a Kubernetes release'],
   ])('refuses %j as a wrong command line', (wrong, text) => {
     let error: unknown;
     try {

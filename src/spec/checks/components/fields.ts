@@ -127,7 +127,7 @@ function fixOf(fields: Fields, name: string, type: string, minor: number): strin
   if (isMap(value) && Object.keys(value).some((key) => known.includes(key))) {
     return `move its fields (${Object.keys(value).join(', ')}) up by one level`;
   }
-  return `${removal(value)}; ${type}  accepts:${free.slice(0, SHOWN).join(', ')}${free.length > SHOWN ? ' …' : ''}`;
+  return `${removal(value)}; ${type} accepts: ${free.slice(0, SHOWN).join(', ')}${free.length > SHOWN ? ' …' : ''}`;
 }
 
 /** Other tools take flags of the kubelet and kube-proxy: extraArgs, kubeletExtraArgs, extra_args, kubelet-arg. */

@@ -327,7 +327,7 @@ data:
             record: instance:up:max
           - alert: ControlPlaneDown
             annotations:
-              description: "No program on this machine has answered for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate recover."
+              description: "No component on this machine has responded for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate recover."
               runbook_url: docs/runbooks/control-plane-lost.md
               summary: Control plane {{ $labels.instance }} is down
             expr: instance:up:max == 0 and on (instance) up{job="apiserver"}
@@ -336,7 +336,7 @@ data:
               severity: critical
           - alert: MachineDown
             annotations:
-              description: "No program on this machine has answered for five minutes. Pods of a worker start on other nodes. Start with: quorate status."
+              description: "No component on this machine has responded for five minutes. Pods of a worker start on other nodes. Start with: quorate status."
               runbook_url: docs/runbooks/machine-down.md
               summary: Machine {{ $labels.instance }} is down
             expr: instance:up:max == 0 unless on (instance) up{job="apiserver"}
@@ -354,7 +354,7 @@ data:
               severity: warning
           - alert: ClockSkew
             annotations:
-              description: "New certificates and tokens may be refused there. Start with: timedatectl on the machine. Its time service does not run, or reaches no server."
+              description: "New certificates and tokens may be refused there. Start with: timedatectl on the machine. Its time service is not running, or cannot reach an NTP server."
               runbook_url: docs/runbooks/clock-skew.md
               summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off
             expr: abs((node_time_seconds{job="node-exporter"} - timestamp(node_time_seconds{job="node-exporter"})) - on () group_left () quantile(0.5, (node_time_seconds{job="node-exporter"} - timestamp(node_time_seconds{job="node-exporter"})))) > 0.5
@@ -367,7 +367,7 @@ data:
             annotations:
               description: 'The cluster accepts no changes. Running pods continue. Down: {{ range query "(up{job=\"etcd\"} == 0 or avg_over_time(up{job=\"etcd\"}[1m]) < 0.5) or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Start with: quorate recover, which shows how to fix it.'
               runbook_url: docs/runbooks/quorum-lost-machines-down.md
-              summary: "etcd has lost its quorum: {{ $value }} of 3 members answer, 2 are needed"
+              summary: "etcd has lost its quorum: {{ $value }} of 3 members are up, 2 are needed"
             expr: (count(up{job="etcd"} == 1) or vector(0)) < 2
             for: 1m
             labels:
@@ -392,7 +392,7 @@ data:
               severity: critical
           - alert: EtcdMemberDown
             annotations:
-              description: "It does not start, or keeps crashing. Start with: quorate machine logs {{ $labels.instance }} --component etcd."
+              description: "The member does not start, or keeps crashing. Start with: quorate machine logs {{ $labels.instance }} --component etcd."
               runbook_url: docs/runbooks/etcd-member-lost.md
               summary: The etcd member on {{ $labels.instance }} is down, but its machine is up
             expr: (up{job="etcd"} == 0 or avg_over_time(up{job="etcd"}[1m]) < 0.5) unless on (instance) instance:up:max == 0
@@ -401,7 +401,7 @@ data:
               severity: warning
           - alert: EtcdMemberCutOff
             annotations:
-              description: It cannot reach its peers. Check TCP port 2380 between the machines, in both directions.
+              description: The member cannot reach its peers. Check TCP port 2380 between the machines, in both directions.
               runbook_url: docs/runbooks/etcd-no-leader.md
               summary: The etcd member on {{ $labels.instance }} is cut off from the leader
             expr: etcd_server_has_leader{job="etcd"} == 0 and on () max(etcd_server_has_leader{job="etcd"}) == 1
@@ -437,7 +437,7 @@ data:
               severity: warning
           - alert: EtcdDatabaseGrows
             annotations:
-              description: A program creates objects without end, such as events. Check which kind of object is the most frequent.
+              description: A client keeps creating objects, such as Events. Check which kind of object is the most frequent.
               runbook_url: docs/runbooks/etcd-nospace.md
               summary: The etcd database on {{ $labels.instance }} will reach its quota within four hours
             expr: predict_linear(etcd_mvcc_db_total_size_in_bytes{job="etcd"}[4h], 4 * 3600) > etcd_server_quota_backend_bytes{job="etcd"} and etcd_mvcc_db_total_size_in_bytes{job="etcd"} / etcd_server_quota_backend_bytes{job="etcd"} <= 0.8
@@ -475,7 +475,7 @@ data:
               severity: warning
           - alert: EtcdRequestsSlow
             annotations:
-              description: The machine lacks CPU time, or a client reads very much at once. Check for clients that list all objects.
+              description: The machine lacks CPU time, or a client reads a lot of data at once. Check for clients that list all objects.
               runbook_url: docs/runbooks/etcd-slow.md
               summary: etcd on {{ $labels.instance }} takes {{ $value | humanizeDuration }} to apply a request (p99)
             expr: histogram_quantile(0.99, sum by (instance, le) (rate(etcd_server_apply_duration_seconds_bucket{job="etcd"}[5m]))) > 0.15
@@ -513,7 +513,7 @@ data:
             annotations:
               description: 'Down: {{ range query "up{job=\"apiserver\"} == 0" }}{{ .Labels.instance }} {{ end }}. Without an API server, kubectl fails and nothing in the cluster can change. Start with: quorate status.'
               runbook_url: docs/runbooks/api-server-trouble.md
-              summary: Only {{ $value }} of 3 API servers answer
+              summary: Only {{ $value }} of 3 API servers are up
             expr: (count(up{job="apiserver"} == 1) or vector(0)) < 2
             for: 1m
             labels:
@@ -549,7 +549,7 @@ data:
             annotations:
               description: "Failed pods are not replaced, and nothing is scaled. Normally a standby takes over within 20 seconds. Start with: quorate status, which shows the leaders."
               runbook_url: docs/runbooks/no-leader-elected.md
-              summary: No kube-controller-manager has led for 30 seconds
+              summary: No kube-controller-manager has been the leader for 30 seconds
             expr: (max(leader_election_master_status{job="kube-controller-manager",name="kube-controller-manager"}) or vector(0)) == 0
             for: 30s
             labels:
@@ -558,7 +558,7 @@ data:
             annotations:
               description: "New pods stay Pending. Normally a standby takes over within 20 seconds. Start with: quorate status, which shows the leaders."
               runbook_url: docs/runbooks/no-leader-elected.md
-              summary: No kube-scheduler has led for 30 seconds
+              summary: No kube-scheduler has been the leader for 30 seconds
             expr: (max(leader_election_master_status{job="kube-scheduler",name="kube-scheduler"}) or vector(0)) == 0
             for: 30s
             labels:
@@ -576,7 +576,7 @@ data:
               severity: warning
           - alert: LoadBalancerBackendDown
             annotations:
-              description: "It is not ready, has a wrong certificate, or {{ $value }} load balancers cannot reach it. Start with: quorate status."
+              description: "The API server is not ready, has a wrong certificate, or {{ $value }} load balancers cannot reach it. Start with: quorate status."
               runbook_url: docs/runbooks/load-balancer-trouble.md
               summary: Load balancers do not use the API server on {{ $labels.instance }}, although it is up
             expr: count by (instance) (label_replace(haproxy_server_status{job="haproxy",proxy="kube-apiserver",state="UP"} == 0, "instance", "$1", "server", "(.+)")) and on (instance) up{job="apiserver"} == 1
@@ -603,7 +603,7 @@ data:
               severity: critical
           - alert: VirtualIpFlaps
             annotations:
-              description: Each move breaks all connections through the address. Check for packet loss, and for a load balancer that fails its checks at times.
+              description: Each move breaks all connections through the address. Check for packet loss, and for a load balancer that fails its checks intermittently.
               runbook_url: docs/runbooks/load-balancer-trouble.md
               summary: The virtual IP 10.88.0.10 has moved {{ $value | printf "%.0f" }} times within 15 minutes
             expr: sum(increase(quorate_virtual_ip_taken_total[15m])) >= 4
@@ -621,7 +621,7 @@ data:
               severity: warning
           - alert: CertificateEndsVerySoon
             annotations:
-              description: "Programs that use it will stop working. A negative time means that it has expired. Start with: quorate certs renew."
+              description: "Components that use the certificate will stop working. A negative time means that it has expired. Start with: quorate certs renew."
               runbook_url: docs/runbooks/certificates-expired.md
               summary: A certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
             expr: (min by (instance) (quorate_certificate_not_after_seconds) - time()) < 604800
@@ -629,7 +629,7 @@ data:
               severity: critical
           - alert: CertificateRenewalFailed
             annotations:
-              description: "It tries again every day. Start with: journalctl -u quorate-renew-certificates on the machine."
+              description: "The machine retries every day. Start with: journalctl -u quorate-renew-certificates on the machine."
               runbook_url: docs/runbooks/certificates-expired.md
               summary: "{{ $labels.instance }} could not renew its certificates"
             expr: quorate_renewal_last_attempt_success == 0
@@ -674,7 +674,7 @@ data:
         rules:
           - alert: TargetDown
             annotations:
-              description: The program does not run, or Prometheus cannot reach it. Alerts that need its metrics cannot fire. The first command of the runbook shows the reason.
+              description: The component is not running, or Prometheus cannot reach it. Alerts that need its metrics cannot fire. The first command of the runbook shows the reason.
               runbook_url: docs/runbooks/monitoring-trouble.md
               summary: Prometheus cannot read metrics from {{ $labels.job }} on {{ $labels.instance }}
             expr: (up{job!~"etcd|apiserver|haproxy"} == 0 or avg_over_time(up{job!~"etcd|apiserver|haproxy"}[1m]) < 0.5) unless on (instance) instance:up:max == 0

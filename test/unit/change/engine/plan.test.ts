@@ -41,7 +41,7 @@ describe('the quorum budget of a plan', () => {
   it('says what the gate will refuse', () => {
     expect(budget(withDead(healthy, 'cp3'), ['restart', 'cp1'], ['restart', 'cp3'])).toEqual([
       '3 voters, 1 down (cp3): restarting cp1 would leave 1 up, below quorum 2',
-      'cp3 is down already, restarting it takes nothing away; 3 voters, 1 down (cp3), tolerance left 0',
+      'cp3 is already down, so a restart does not affect the quorum; 3 voters, 1 down (cp3), tolerance left 0',
     ]);
   });
 

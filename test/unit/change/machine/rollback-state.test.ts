@@ -121,7 +121,7 @@ describe('what a machine ran', () => {
     await saveRollbackState(ctx, machine, STATE, [KUBELET]);
     await discardRollbackState(ctx, machine);
     expect(existsSync(join(root, DIR))).toBe(false);
-    await expect(restoreRollbackState(ctx, machine)).rejects.toThrow('nothing was kept');
+    await expect(restoreRollbackState(ctx, machine)).rejects.toThrow('no saved state to roll back to');
     expect(rooted.told()).toEqual([]);
   });
 });

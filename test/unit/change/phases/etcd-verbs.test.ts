@@ -73,8 +73,8 @@ describe('defrag', () => {
     const { machines, skipped } = chooseToDefrag(spec, mixed, [], false);
     expect(machines.map(({ name }) => name)).toEqual(['cp2']);
     expect(Object.fromEntries(skipped.map(({ name, reason }) => [name, reason]))).toEqual({
-      cp1: 'its file is smaller than 100 MiB',
-      cp3: 'it does not answer',
+      cp1: 'its database is smaller than 100 MiB',
+      cp3: 'it is unreachable',
       fe: 'its machine is not in cluster.yaml',
     });
     expect(chooseToDefrag(spec, mixed, [], true).machines.map(({ name }) => name)).toEqual(['cp2', 'cp1']);
@@ -158,7 +158,7 @@ describe('alarms clear', () => {
     expect(() => phase.plan(spec, both)).toThrowError(
       expect.objectContaining({
         code: 'ETCD_ALARMED',
-        hint: 'give it new data: quorate etcd member replace cp3',
+        hint: 'replace the member: quorate etcd member replace cp3',
       }),
     );
   });

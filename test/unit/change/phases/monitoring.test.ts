@@ -41,7 +41,7 @@ describe('monitoring', () => {
     );
     // Control planes hold a copy of cluster.yaml for their backups; that is all that a roll is for here.
     const rolls = found.filter(({ id }) => id.endsWith('/roll')).map(({ title }) => title);
-    expect(rolls).toEqual(Array(3).fill('write configuration of backups (1 file)'));
+    expect(rolls).toEqual(Array(3).fill('write backup configuration (1 file)'));
   });
 
   it('leaves nothing behind when it is disabled', () => {

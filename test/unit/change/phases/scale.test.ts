@@ -181,8 +181,8 @@ describe('a member that is replaced', () => {
     expect(() => planned(three, observed)).toThrowError(
       expect.objectContaining({
         code: 'ETCD_MEMBER_LOST',
-        message: 'cp2 is a member of etcd (a1), but its data is gone',
-        hint: 'replace it with a new one: quorate etcd member replace cp2',
+        message: 'cp2 is an etcd member (a1), but its data is gone',
+        hint: 'replace the member: quorate etcd member replace cp2',
       }),
     );
   });

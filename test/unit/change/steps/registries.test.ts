@@ -44,7 +44,7 @@ it('writes what cluster.yaml names, removes it again, and leaves the files of ot
   };
   const paths = () => Object.keys(host.files()).filter((path) => !path.startsWith(WRITTEN_DIR));
   expect(await apply()).toBeUndefined();
-  expect(await apply({ mirrors, credentialsFile: 'c' })).toBe('write settings of registries (2 files)');
+  expect(await apply({ mirrors, credentialsFile: 'c' })).toBe('write registry settings (2 files)');
   expect(paths().sort()).toEqual([...owners, `${HOSTS}/docker.io/hosts.toml`, LOGINS].sort());
   expect(await apply({ mirrors, credentialsFile: 'c' })).toBeUndefined();
   expect(await apply({ credentialsFile: 'c' })).toBe(`remove ${HOSTS}/docker.io/hosts.toml`);

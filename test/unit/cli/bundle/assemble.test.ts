@@ -34,7 +34,7 @@ describe('quorate artifacts bundle', () => {
     expect(report.problems).toEqual([
       expect.stringMatching(/^no packages for debian-13: /),
       expect.stringMatching(/^no packages for ubuntu-26\.04: /),
-      expect.stringContaining('without it'),
+      expect.stringContaining('does not include quorate'),
     ]);
     const { sums } = await openBundle(ctx, dir, signing.publicPath);
     expect([...sums.keys()].sort()).toEqual(['README.txt', 'runc/v1.5.2/runc', 'sbom.cdx.json']);

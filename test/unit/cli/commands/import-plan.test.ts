@@ -78,7 +78,7 @@ describe.each([
   ['may restart all members', planOf(planes('update', { memory: 8 })), 'update acme_vm.node["cp1"], of cp1: memory'],
   ['does not know its output yet', planOf(planes('delete,create'), NAMES, UNKNOWN), 'of cp1'],
   ['has a target that the output does not use', planOf([vm('cp1', 'delete')], NAMES, TARGETED), 'of cp1'],
-  ['has failed', { errored: true, planned_values: {} }, 'planning has failed'],
+  ['has failed', { errored: true, planned_values: {} }, 'planning failed'],
 ])('a plan that %s', (_what, plan, text) => {
   it.each([[NAMES], ['unreachable' as const], ['foreign' as const]])(
     'is refused when the cluster is %s',

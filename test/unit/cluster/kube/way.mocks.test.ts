@@ -82,7 +82,7 @@ afterEach(() => {
 function machine(name: string, address: string): Machine {
   const run = (argv: readonly string[]) => {
     ran.push(`${name}: ${argv.join(' ')}`);
-    if (silent.has(name)) throw new QuorateError('MACHINE_UNREACHABLE', `${name} does not answer over SSH`);
+    if (silent.has(name)) throw new QuorateError('MACHINE_UNREACHABLE', `${name} is unreachable over SSH`);
   };
   return {
     name,

@@ -66,7 +66,7 @@ describe('the status of a cluster with such policies', () => {
       '! flannel does not enforce your NetworkPolicies: 3 in db, web',
       '    more: docs/guides/network-policies.md',
     ]);
-    expect(screen).not.toContain('nothing to worry about');
+    expect(screen).not.toContain('no warnings');
   });
 
   it('counts namespaces beyond the third', async () => {

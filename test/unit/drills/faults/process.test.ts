@@ -40,7 +40,7 @@ describe('a frozen component', () => {
 
   it('cannot be replaced once it has continued', async () => {
     await processSignal.heal(ctx, here.tools, frozen);
-    await expect(processSignal.run(ctx, here.tools, frozen, 'cp1', 'replace')).rejects.toThrow('healed already');
+    await expect(processSignal.run(ctx, here.tools, frozen, 'cp1', 'replace')).rejects.toThrow('already healed');
   });
 });
 
@@ -50,7 +50,7 @@ it('a static pod is found by an argument that no other program of that name has'
   const fault = { ...frozen, options: { component: 'kube-scheduler', signal: 'TERM' } };
   try {
     await processSignal.prepare?.(ctx, own.tools, fault);
-    await expect(processSignal.inject(ctx, own.tools, fault)).rejects.toThrow('no kube-scheduler runs');
+    await expect(processSignal.inject(ctx, own.tools, fault)).rejects.toThrow('kube-scheduler is not running');
   } finally {
     own.remove();
   }

@@ -66,7 +66,7 @@ heal() { if is_same_boot "$FAULT_DIR/boot"; then echo healed >>"$did"; else echo
     here.watchdog('r-1');
     expect(here.did()).toEqual(expect.arrayContaining(['healed', 'systemctl stop quorate-drill-r-1.timer']));
     expect(left()).toEqual([]);
-    await expect(fault.inject(ctx, here.tools, active())).rejects.toThrow('it has been healed already');
+    await expect(fault.inject(ctx, here.tools, active())).rejects.toThrow('the fault is already healed');
   });
 
   it('can be healed again, and after another boot', async () => {

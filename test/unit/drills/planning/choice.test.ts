@@ -275,7 +275,7 @@ describe('--target', () => {
     expect(() => checkNamedTarget(several, makeSpec(), 'cp1')).toThrow(
       expect.objectContaining({
         message: '--target: leader does not let you choose the target machine',
-        hint: 'of these, --target cp1 fits: any, follower; run the others without it',
+        hint: '--target cp1 applies only to: any, follower; run the others without it',
       }),
     );
   });

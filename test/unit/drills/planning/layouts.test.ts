@@ -76,7 +76,7 @@ it('etcd on machines of its own is drilled as well, and not where it has to fail
     'must break the etcd quorum, but takes down only 0 of 3 voters here',
   );
   for (const { name, prepare } of SCENARIOS)
-    if (prepare === 'gather-roles') expect(lackOn(EXTERNAL, name), name).toContain('needs etcd on control planes');
+    if (prepare === 'gather-roles') expect(lackOn(EXTERNAL, name), name).toContain('needs stacked etcd');
 });
 
 it('two of five zones are no loss of the quorum, and three of five control planes are', () => {

@@ -39,7 +39,7 @@ describe('the HTML report', () => {
     const text = textOf(renderDrillHtml(sampleReport()));
     expect(text).toContain('First anomaly, repetition 3, 10.91 s into the history');
     expect(text).toContain('add drill-set 733      ok    7 ms  revision 48215   <- not there at the end');
-    expect(text).toContain('The worst of 10 repetitions: number 3');
+    expect(text).toContain('The worst of 10 repetitions: repetition 3');
   });
 
   it('names every picture, every table and every column', () => {

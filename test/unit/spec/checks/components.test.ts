@@ -92,7 +92,7 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
   ],
   [
     'apiServer: { extraArgs: { service-account-issuer: https://tokens.example.com } }',
-    'API servers would refuse the tokens that pods have now',
+    'API servers would reject the current tokens of pods',
     'write: service-account-issuer: [ https://tokens.example.com, https://kubernetes.default.svc.cluster.local ]',
   ],
   [
