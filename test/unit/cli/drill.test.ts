@@ -138,8 +138,8 @@ describe('quorate drill check and report', () => {
 describe('a report that cannot be written', () => {
   it.each([
     ['--html', '/nonexistent/x.html', 'the directory does not exist', 'create it first: mkdir -p /nonexistent'],
-    ['--junit', tmpdir(), 'it is a directory', 'choose a writable path'],
-    ['--html', '', 'it is not the name of a file', 'choose a writable path'],
+    ['--junit', tmpdir(), 'the path is a directory', 'choose a writable path'],
+    ['--html', '', 'not a file name', 'choose a writable path'],
     ['--junit', '/dev/null/x.xml', 'a path component is not a directory', 'choose a writable path'],
   ])('fails %s %s before any prompt or fault', async (option, path, reason, hint) => {
     for (const argv of [['run', 'api-server-kill', '--yes'], ['report']]) {
