@@ -49,7 +49,7 @@ function refuseTotalLoss(spec: ClusterSpec, observed: Observed): void {
   if (life !== 'down' || unseen.length > 0 || !hasFormed) return;
   if (Object.values(observed.machines).some(({ facts }) => facts?.hasEtcdData)) return;
   throw new QuorateError('ETCD_MEMBER_LOST', 'no machine has any etcd data left', {
-    hint: 'restore a backup: quorate restore latest; or start over: quorate down, then quorate up',
+    hint: 'if a disk for /var/lib/etcd is not mounted, mount it; otherwise restore a backup: quorate restore latest',
   });
 }
 

@@ -8,6 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { deleteCommand } from '../../node/delete.ts';
 import { STAND_IN_DATA_DIR, STAND_IN_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import endScript from '../../node/scripts/end-stand-ins.sh';
@@ -128,7 +129,7 @@ async function startStandIns(
     // An interrupted run may have started it.
     const { exitCode } = await remote.exec(ctx, ['systemctl', 'is-active', '--quiet', unit], { allowFailure: true });
     if (exitCode === 0) continue;
-    await remote.exec(ctx, ['rm', '-rf', `${STAND_IN_DATA_DIR}/${standIn.member.name}`]);
+    await remote.exec(ctx, deleteCommand(`${STAND_IN_DATA_DIR}/${standIn.member.name}`));
     await remote.exec(ctx, [
       'systemd-run',
       `--unit=${unit}`,

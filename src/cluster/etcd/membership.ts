@@ -4,7 +4,7 @@ import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { databaseDeadlineMs, LARGE_REQUEST, LARGE_REQUEST_FLAG } from './deadline.ts';
+import { databaseDeadlineMs } from './deadline.ts';
 import { etcdctl, parseJson, toHex } from './etcdctl.ts';
 
 const TIMEOUT = { timeoutMs: 20_000 };
@@ -88,15 +88,4 @@ export async function memberDeadlineMs(ctx: Context, machine: Machine): Promise<
     if (ctx.signal.aborted) throw error;
     return databaseDeadlineMs(0);
   }
-}
-
-/** Saves a verified snapshot on the machine, readable by root only. `path` is absolute. */
-export async function saveSnapshot(ctx: Context, machine: Machine, path: string): Promise<void> {
-  const directory = path.slice(0, path.lastIndexOf('/'));
-  await machine.exec(ctx, ['install', '-d', '-m', '0700', directory]);
-  // The snapshot gets its final name only after it is verified.
-  const unchecked = `${path}.unchecked`;
-  await machine.exec(ctx, etcdctl(LARGE_REQUEST_FLAG, 'snapshot', 'save', unchecked), LARGE_REQUEST);
-  await machine.exec(ctx, ['etcdutl', 'snapshot', 'status', unchecked], LARGE_REQUEST);
-  await machine.exec(ctx, ['mv', unchecked, path]);
 }

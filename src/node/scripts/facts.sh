@@ -100,6 +100,8 @@ backup_disk() {
 
 # shellcheck disable=SC2086 # a list
 [ -n "$paths" ] && find $paths -xdev -type f -printf 'stat\t%m\t%T@\t%p\n'
+# Without checksums: they may have gigabytes.
+for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 'stat\t%m\t%T@\t%p\n'; done
 # One awk marks the lines of several programs.
 {
   echo @disk

@@ -21,8 +21,6 @@ const ALLOWED: Readonly<Record<string, number>> = {
   // What students type on the machines of a lab.
   'lab/exercises/etcd-member.ts': 1,
   'lab/exercises/restore-etcd.ts': 1,
-  // The data of a stand-in that has never started.
-  'change/recovery/stand-ins.ts': 1,
   // Directories of this host that quorate has made for its own work, and in which it mounts nothing.
   'artifacts/build/debian-programs.ts': 1,
   'artifacts/build/go-toolchain.ts': 1,
