@@ -2,7 +2,8 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
-import { waitFor } from '../../core/wait.ts';
+import { scaled } from '../../core/time-factor.ts';
+import { sleep, waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { databaseDeadlineMs } from './deadline.ts';
 import { etcdctl, parseJson, toHex } from './etcdctl.ts';
@@ -12,6 +13,9 @@ const TIMEOUT = { timeoutMs: 20_000 };
 /** etcd admits a member only after five seconds of connections to all voters (server.go, HealthInterval). */
 const ADMISSION_DEADLINE_MS = 60_000;
 const NOT_CONNECTED_YET = /unhealthy cluster/;
+/** etcd also refuses a removal for five seconds after a member has reconnected. */
+const REMOVE_ATTEMPTS = 8;
+const REMOVE_PAUSE_MS = 2_000;
 
 /**
  * Adds a member without a vote. Returns the value for its --initial-cluster. Throws COMMAND_FAILED with etcd's
@@ -45,9 +49,13 @@ export async function promoteLearner(ctx: Context, via: Machine, id: string): Pr
 
 /** Throws ETCD_QUORUM_AT_RISK with etcd's message when it refuses. */
 export async function removeMember(ctx: Context, via: Machine, id: string): Promise<void> {
-  const result = await via.exec(ctx, etcdctl('member', 'remove', id), { ...TIMEOUT, allowFailure: true });
-  if (result.exitCode === 0 || /member not found/i.test(result.stderr)) return;
-  throw new QuorateError('ETCD_QUORUM_AT_RISK', `etcd did not remove ${id}: ${lastLine(result.stderr)}`);
+  for (let attempt = 1; ; attempt++) {
+    const result = await via.exec(ctx, etcdctl('member', 'remove', id), { ...TIMEOUT, allowFailure: true });
+    if (result.exitCode === 0 || /member not found/i.test(result.stderr)) return;
+    if (!NOT_CONNECTED_YET.test(result.stderr) || attempt >= scaled(REMOVE_ATTEMPTS))
+      throw new QuorateError('ETCD_QUORUM_AT_RISK', `etcd did not remove ${id}: ${lastLine(result.stderr)}`);
+    await sleep(REMOVE_PAUSE_MS, ctx);
+  }
 }
 
 /** Transfers leadership, so that stopping the old leader causes no election. Only the leader accepts this request. */

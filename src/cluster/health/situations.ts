@@ -103,7 +103,7 @@ export function situationsOf(
 }
 
 /** After a boot, a member with data gets this long to start before it counts as lost. */
-const START_MS = 45_000;
+const START_MS = 120_000;
 
 /** A member that is down while its machine is up, or whose data differs from the others. */
 const lostMembers: SituationRule = (spec, observed) =>

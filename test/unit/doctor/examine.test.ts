@@ -64,8 +64,9 @@ describe.each(['w1', 'cp2'])('%s gets another address', (name) => {
 });
 
 describe('a member with data that does not respond', () => {
-  const down = withMemberDown('cp2');
-  const units = healthy.machines.cp2?.facts?.units ?? {};
+  const longAgo = { active: true, enabled: true, activeSinceMs: healthy.takenAtMs - 3_600_000, state: 'active' };
+  const units = { ...healthy.machines.cp2?.facts?.units, 'kubelet.service': longAgo };
+  const down = withFacts(withMemberDown('cp2'), 'cp2', { units });
 
   it('is replaced if nothing explains it', () => {
     expect(advice(down)).toEqual(['etcd-member-lost: quorate etcd member replace cp2']);
