@@ -100,7 +100,8 @@ function mayRestart(view: QuorumView, { machine, outageAccepted = false }: Quoru
 }
 
 function mayRemove(view: QuorumView, machine: string): QuorumDecision {
-  const now = tally(view);
+  // Its node is drained before its member leaves, and the member votes until then.
+  const now = tally({ ...view, plannedDown: view.plannedDown.filter((name) => name !== machine) });
   const needed = quorum(now.voters);
   if (!isVoter(view, machine) && !view.learners.includes(machine)) {
     return decide(true, now.voters, now.up.length, `${machine} is not an etcd member; ${summary(now, now.up.length)}`);

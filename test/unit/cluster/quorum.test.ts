@@ -133,6 +133,13 @@ describe('mayDisrupt', () => {
       false,
       'cp1 is the only voter: removing it would destroy the cluster',
     ],
+    [
+      'from two to one, after its drain',
+      { ...view('UU'), plannedDown: ['cp2'] },
+      remove('cp2'),
+      true,
+      '2 voters, 1 after removing cp2; 1 voter, tolerance left 0',
+    ],
     ['from two to one', view('UU'), remove('cp1'), true, '2 voters, 1 after removing cp1; 1 voter, tolerance left 0'],
     [
       'remove while one restarts',

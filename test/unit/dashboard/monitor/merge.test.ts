@@ -86,7 +86,9 @@ describe('a full inspection merged with later probes', () => {
   });
 
   it('shows a member that is down on a machine that is up', () => {
-    const picture = pictureOf(looks({ machines: { ...looks().machines, cp2: sample({ member: 'down' }) } }));
+    const later = { ...whole, takenAtMs: whole.takenAtMs + 600_000, kube: undefined };
+    const seen = looks({ nowMs: later.takenAtMs, machines: { ...looks().machines, cp2: sample({ member: 'down' }) } });
+    const picture = composePicture(spec, merge(spec, later, seen));
     expect(roles(picture)).toMatchObject({ cp2: 'down' });
     expect(picture.situations).toMatchObject([{ command: 'quorate etcd member replace cp2' }]);
   });
