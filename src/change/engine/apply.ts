@@ -28,6 +28,8 @@ export interface ApplyResult {
 
 /** Connections break while a machine boots or an API server restarts. */
 const CONNECT_RETRIES = 2;
+/** Load balancers cut the connections of API servers that are slow after their start, again and again. */
+const API_RETRIES = 12;
 const RETRY_PAUSE_MS = 1_000;
 
 /** Throws the first failure once steps on other machines have ended. Calling it again resumes the run. */
@@ -136,7 +138,9 @@ async function retryConnection<T>(ctx: Context, run: () => Promise<T>): Promise<
     try {
       return await run();
     } catch (error) {
-      if (attempt >= CONNECT_RETRIES || toQuorateError(error).family !== 'connect') throw error;
+      const { code, family } = toQuorateError(error);
+      const retries = code === 'API_UNREACHABLE' ? API_RETRIES : CONNECT_RETRIES;
+      if (family !== 'connect' || attempt >= retries) throw error;
       ctx.emit('note', { text: `retrying: ${messageOf(error)}` });
       await sleep(RETRY_PAUSE_MS, ctx);
     }

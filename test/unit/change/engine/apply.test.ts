@@ -93,6 +93,16 @@ describe('applying phases', () => {
     expect(commands).toBe(1);
   });
 
+  it('outlasts API servers that drop several connections after their start', async () => {
+    let requests = 0;
+    const slow = step('a', 'request', () => {
+      requests += 1;
+      if (requests <= 3) throw new QuorateError('API_UNREACHABLE', 'socket hang up');
+    });
+    await applyPhases(silentContext(), tools, observed, [phase('p', () => [slow])]);
+    expect(requests).toBe(4);
+  });
+
   it('stops between phases when the run is aborted', async () => {
     const controller = new AbortController();
     const ctx = { ...silentContext(), signal: controller.signal };
