@@ -54,8 +54,10 @@ it('splits without an up; status and recover say so, and up changes nothing', as
   expect(await cluster.must('status')).toContain('etcd members disagree about who is in the cluster');
   for (const words of [['up'], ['etcd', 'member', 'replace', 'cp2'], ['etcd', 'snapshot', 'save']])
     expect((await cluster.run(...words)).stderr, words.join(' ')).toContain('code: ETCD_SPLIT');
+  // Otherwise the second history stays below the mount point, and returns when the disk is missing again.
+  await cluster.must('recover', 'split', '--discard', 'cp1');
   await rebootCp1();
-  await cluster.must('health', '--wait', '10m');
+  expect((await firstAdvice(cluster)).command).toBe('quorate up');
 });
 
 it('is safe after one up, and loses no acknowledged write', async () => {

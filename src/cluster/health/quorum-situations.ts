@@ -15,7 +15,7 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
   const does =
     empty === undefined
       ? 'stops the side that you name and moves its data aside; both sides may have writes that the other lacks, so compare them first'
-      : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is just not mounted, mount it and reboot instead`;
+      : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is just not mounted, mount it afterwards`;
   const command = `quorate recover split --discard ${empty?.join(',') ?? 'MACHINES'}`;
   return [{ id: 'etcd-split', title: splitTitle(sides), found: sides.map(describeSide), does, command }];
 };
