@@ -1,17 +1,17 @@
 // The first release builds a cluster and saves a backup. This version takes both over while a client writes.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Document } from 'yaml';
-import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun, ROOT } from '../support/cli.ts';
+import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { LIMITS } from '../support/limits.ts';
 import { underLoad } from '../support/load.ts';
 import { etcdOwner, secretFiles } from '../support/other-users.ts';
+import { checkOutRelease } from '../support/release.ts';
 import { notPassed, securityCheck } from '../support/security.ts';
 import { variant } from '../support/variant.ts';
 
@@ -48,12 +48,7 @@ async function upUnderLoad(name: string, file: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  checkout = await mkdtemp(join(tmpdir(), 'quorate-first-release-'));
-  await execa('git', ['archive', FIRST_RELEASE], { cwd: ROOT, buffer: { stdout: false } }).pipe('tar', [
-    '-xC',
-    checkout,
-  ]);
-  await execa('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: checkout });
+  checkout = await checkOutRelease(FIRST_RELEASE);
   await mustRun(['artifacts', 'pull', '--kubernetes-version', RELEASED_VERSION]);
   await mustRun(['down', '--yes', '-f', asReleased]);
   await released('up', '--yes');

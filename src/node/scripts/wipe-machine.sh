@@ -3,7 +3,7 @@
 # data. Packages of the distribution and backups stay. Safe to run again, also on a machine that was only partly set up.
 # Arguments: the cluster's name, `foreign` where another cluster's data may go, and the directory of backups.
 # Exits with 46, and names the other cluster, when the machine belongs to it; then nothing has changed.
-# Exits with 47, and says why, when deleting is not safe; then the cluster's programs may be stopped, but its data stays.
+# Exits with 47, and says why, when deleting is not safe; the cluster's services may be stopped, but its data stays.
 set -u
 backups=$3
 # Docker and others have containers in namespaces of their own, in the same containerd.
