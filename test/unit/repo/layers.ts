@@ -13,6 +13,7 @@ export const LAYERS = [
   'machines',
   'cluster',
   'backup-archive',
+  'assess',
   'change',
   'doctor',
   'security',

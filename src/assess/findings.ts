@@ -1,0 +1,181 @@
+// The result of the model, which is also the output of `quorate assess -o json`.
+// Every string may hold names from the cluster: whoever shows it must escape it.
+
+import type { Kind, Recording } from './recording.ts';
+
+/** From best to worst. `unknown` never counts as fine. */
+export const OUTCOMES = ['keeps-serving', 'unknown', 'returns', 'stays-down'] as const;
+export type Outcome = (typeof OUTCOMES)[number];
+
+export interface ObjectName {
+  kind: string;
+  namespace?: string;
+  name: string;
+}
+
+export interface Failure {
+  kind: 'node' | 'zone' | 'drain' | 'cold-start' | 'combination';
+  /** The node or zone. */
+  name: string;
+}
+
+/** Seconds after the failure. */
+export interface Duration {
+  min: number;
+  max: number;
+}
+
+/** What a failure does to one thing. */
+export interface Impact {
+  /** A Service, a workload that no Service selects, or kind `Cluster` with the name `API`, `Endpoint` or `Nodes`. */
+  subject: ObjectName;
+  /** Set if the cluster itself needs the subject. */
+  role?: 'api' | 'dns' | 'pod-network' | 'webhook';
+  /** `keeps-serving` is listed only if replicas do not return, or a drain is blocked. */
+  outcome: Outcome;
+  /** For `returns`: how long it is down. */
+  seconds?: Duration;
+  /** A stable code for the cause, such as `single-replica`, `local-volume` or `no-room`. */
+  cause: string;
+  /** A clause without a full stop, such as `both pods are there`. It never names the lost node. */
+  why: string;
+  /** The drain never ends. */
+  blocksDrain?: boolean;
+  /** The Ingresses and routes in front of it. */
+  routes?: (ObjectName & { hosts?: string[] })[];
+  /** The annotation's value. An accepted impact is listed, and not counted. */
+  accepted?: string;
+  /** IDs in `fixes`. All are needed. */
+  fixes: string[];
+}
+
+/** One failure, or several of one kind with equal impacts. */
+export interface Scenario {
+  kind: Failure['kind'];
+  /** The nodes or zones, each of which fails alone. For a combination: the nodes that fail together. */
+  names: string[];
+  /** The worst outcome that is not accepted. */
+  outcome: Outcome;
+  api: Outcome;
+  /** Worst first. What is not listed keeps serving. */
+  impacts: Impact[];
+}
+
+export interface Fix {
+  id: string;
+  /** An imperative sentence without a full stop. */
+  title: string;
+  /** For `kubectl patch KIND NAME -n NAMESPACE --type TYPE -p BODY`. */
+  patch?: { target: ObjectName; type: 'merge' | 'strategic' | 'json'; body: unknown };
+  /** An argument list, where there is a command and no patch. */
+  command?: string[];
+  /** Set if the model applied the fix and simulated the failures again, and the outage was gone. */
+  simulated?: boolean;
+  /** The number of single failures with an outage or a blocked drain that it helps against. */
+  failures: number;
+}
+
+/** A weakness that needs no failure, such as a certificate that expires. */
+export interface Risk {
+  code: string;
+  severity: 'critical' | 'warning';
+  subject?: ObjectName;
+  message: string;
+  accepted?: string;
+  fixes: string[];
+}
+
+export interface Unknown {
+  code: string;
+  /** What could not be seen, and what is therefore not known. */
+  message: string;
+  kind?: Kind;
+  /** The missing permission. */
+  permission?: string;
+}
+
+export interface NotModelled {
+  code: string;
+  message: string;
+  /** Up to ten objects that it applies to. Empty if it applies to every cluster. */
+  examples: ObjectName[];
+}
+
+export interface ControlPlane {
+  distribution: 'quorate' | 'kubeadm' | 'kubespray' | 'k3s' | 'rke2' | 'k0s' | 'talos' | 'managed' | 'unknown';
+  /** `outside`: on machines that are no nodes, such as a provider's. */
+  location: 'nodes' | 'outside' | 'unknown';
+  /** Machines that run an API server. */
+  apiServers: string[];
+  /** Machines that run an etcd voter. Empty if they are not known. */
+  etcdMembers: string[];
+}
+
+export interface NodeSummary {
+  name: string;
+  zone?: string;
+  ready: boolean;
+  controlPlane: boolean;
+  pods: number;
+}
+
+/** Counts of failures. Each failure is in at most one of `outages`, `blocked` and `unknown`. */
+export interface Tally {
+  total: number;
+  /** Something stops that is not accepted. */
+  outages: number;
+  /** Of `outages`: something does not return by itself. */
+  staysDown: number;
+  /** Drains that stop nothing and never end. */
+  blocked: number;
+  unknown: number;
+}
+
+export interface Findings {
+  version: 1;
+  recordedAt: string;
+  name?: string;
+  /** `at-risk`: an outage, a blocked drain or a critical risk. `unknown`: none of these, but something was not seen. */
+  verdict: 'survives' | 'unknown' | 'at-risk';
+  /** Losses of one node or one zone, and the combination if one was asked for. */
+  losses: Tally;
+  drains: Tally;
+  controlPlane: ControlPlane;
+  nodes: NodeSummary[];
+  /** Worst first. */
+  scenarios: Scenario[];
+  risks: Risk[];
+  /** The most helpful first: show the first three. */
+  fixes: Fix[];
+  unknowns: Unknown[];
+  notModelled: NotModelled[];
+}
+
+export interface Options {
+  /** Reports only these namespaces, and what the whole cluster needs. All pods still take room. */
+  namespaces?: string[];
+}
+
+/** Nodes and zones that fail together. */
+export interface Loss {
+  nodes?: string[];
+  zones?: string[];
+}
+
+/** What a loss does to one Service. */
+export interface Prediction extends Pick<Impact, 'outcome' | 'seconds' | 'cause' | 'why'> {
+  /** If it loses some endpoints: for how long a share of new connections still goes to them. */
+  degradedSeconds?: Duration;
+}
+
+/** The entry points, which `model/index.ts` exports. An unknown node, zone or Service is a usage error. */
+export interface Model {
+  /** The loss of each node and each zone, the drain of each node, and a cold start. */
+  assess(recording: Recording, options?: Options): Findings;
+  /** The findings have one scenario. */
+  assessLoss(recording: Recording, loss: Loss, options?: Options): Findings;
+  /** One scenario for each node, in their order. Each node is drained alone. */
+  assessDrains(recording: Recording, nodes: string[], options?: Options): Scenario[];
+  /** For a power cut that lasts. `service` is `namespace/name`. */
+  predictService(recording: Recording, loss: Loss, service: string): Prediction;
+}

@@ -1,0 +1,312 @@
+// A recorded cluster: all that the model may know. It holds no Secret, no environment value and no free annotation.
+// Nested fields keep the names of the Kubernetes API. A field that has its default value may be left out.
+
+export const RECORDING_VERSION = 1;
+
+/** On a workload, pod, Service or Namespace: its outages are accepted. The value says why. */
+export const ACCEPT_ANNOTATION = 'quorate/accept-outage';
+
+export type Labels = Record<string, string>;
+
+export interface NotSeen {
+  seen: false;
+  why: 'forbidden' | 'failed' | 'not-recorded';
+  /** The missing permission, such as `list poddisruptionbudgets.policy`, or the error. */
+  detail?: string;
+}
+
+/** A kind that the cluster does not serve is seen and empty. `namespaces` is set if only these could be listed. */
+export type Listed<T> = { seen: true; items: T[]; namespaces?: string[] } | NotSeen;
+
+export interface Requirement {
+  key: string;
+  operator: string;
+  values?: string[];
+}
+
+export interface LabelSelector {
+  matchLabels?: Labels;
+  matchExpressions?: Requirement[];
+}
+
+export interface NodeSelectorTerm {
+  matchExpressions?: Requirement[];
+  matchFields?: Requirement[];
+}
+
+export interface Taint {
+  key: string;
+  value?: string;
+  effect: string;
+}
+
+export interface Toleration {
+  key?: string;
+  operator?: string;
+  value?: string;
+  effect?: string;
+  tolerationSeconds?: number;
+}
+
+/** `cpu` in thousandths of a CPU; all others in their base unit, such as bytes. */
+export type Resources = Record<string, number>;
+
+export interface Named {
+  namespace: string;
+  name: string;
+  /** The value of ACCEPT_ANNOTATION. */
+  accepted?: string;
+}
+
+export interface RecordedNode {
+  name: string;
+  labels: Labels;
+  ready: boolean;
+  unschedulable?: boolean;
+  taints?: Taint[];
+  /** With `pods`. */
+  allocatable: Resources;
+  /** Of every type: IP addresses and host names. */
+  addresses: string[];
+  kubeletVersion?: string;
+  osImage?: string;
+  /** The scheme of `spec.providerID`, such as `aws`. */
+  provider?: string;
+  /** Only the keys of the annotations. */
+  annotationKeys?: string[];
+}
+
+export interface PodAffinityTerm {
+  labelSelector?: LabelSelector;
+  topologyKey: string;
+  namespaces?: string[];
+  namespaceSelector?: LabelSelector;
+  matchLabelKeys?: string[];
+  mismatchLabelKeys?: string[];
+}
+
+export interface SpreadConstraint {
+  maxSkew: number;
+  topologyKey: string;
+  whenUnsatisfiable: string;
+  labelSelector?: LabelSelector;
+  minDomains?: number;
+  nodeAffinityPolicy?: string;
+  nodeTaintsPolicy?: string;
+  matchLabelKeys?: string[];
+}
+
+export interface HostPort {
+  port: number;
+  protocol?: string;
+  hostIP?: string;
+}
+
+/** Pods that have succeeded or failed are left out. */
+export interface RecordedPod extends Named {
+  labels: Labels;
+  node?: string;
+  ready: boolean;
+  terminating?: boolean;
+  /** The direct controller, such as a ReplicaSet. `Node` for the mirror of a static pod. */
+  owner?: { kind: string; name: string };
+  /** As the scheduler counts them: with init containers, sidecars, pod-level resources and overhead. */
+  requests?: Resources;
+  /** Of the containers, without init containers. */
+  images?: string[];
+  priority?: number;
+  /** Left out for `default-scheduler`. */
+  schedulerName?: string;
+  hostNetwork?: boolean;
+  hostPorts?: HostPort[];
+  nodeSelector?: Labels;
+  /** These three hold only what is required during scheduling. */
+  nodeAffinity?: NodeSelectorTerm[];
+  podAffinity?: PodAffinityTerm[];
+  podAntiAffinity?: PodAffinityTerm[];
+  spread?: SpreadConstraint[];
+  tolerations?: Toleration[];
+  /** Names of PersistentVolumeClaims, without those of ephemeral volumes. */
+  claims?: string[];
+  /** What else decides placement. The model names these and does not simulate them. */
+  uses?: ('resourceClaims' | 'schedulingGates' | 'ephemeralVolume' | 'inlineDisk' | 'podGroup')[];
+  /** Seconds from its start to the condition Ready. Left out if a container has restarted. */
+  startSeconds?: number;
+  /** The largest `initialDelaySeconds` of its readiness and startup probes. */
+  probeDelaySeconds?: number;
+  /** The host in KUBERNETES_SERVICE_HOST, if the pod sets that variable itself. */
+  apiHost?: string;
+  /** Only for etcd, kube-apiserver, kube-controller-manager and kube-scheduler. See `flagValue`. */
+  flags?: Record<string, string>;
+}
+
+/** A Deployment, StatefulSet, DaemonSet, or a ReplicaSet that has replicas. */
+export interface RecordedWorkload extends Named {
+  replicas?: number;
+  owner?: { kind: string; name: string };
+  selector?: LabelSelector;
+  /** `spec.nodeName` of its pod template. */
+  nodeName?: string;
+  podManagementPolicy?: string;
+}
+
+export interface RecordedService extends Named {
+  /** Left out for ClusterIP. */
+  type?: string;
+  labels?: Labels;
+  selector?: Labels;
+  /** Its external IPs, and the addresses and host names of its load balancer. */
+  external?: string[];
+  publishNotReadyAddresses?: boolean;
+  internalTrafficPolicy?: string;
+  externalTrafficPolicy?: string;
+}
+
+/** Needed only for Services without a selector, such as `default/kubernetes`. */
+export interface RecordedEndpointSlice {
+  namespace: string;
+  service: string;
+  endpoints: { address: string; ready: boolean; node?: string }[];
+}
+
+/** An Ingress, or a route of the Gateway API. */
+export interface RecordedRoute extends Named {
+  kind: string;
+  hosts?: string[];
+  /** Services, as `namespace/name`. */
+  backends: string[];
+  /** For an Ingress: the addresses and host names in its status. */
+  addresses?: string[];
+  /** For an Ingress: its class. */
+  className?: string;
+  /** For a route: its Gateways, as `namespace/name`. */
+  gateways?: string[];
+}
+
+export interface RecordedClaim extends Named {
+  volume?: string;
+}
+
+export interface RecordedVolume {
+  name: string;
+  /** The key of its source in the spec: `local`, `hostPath`, `csi`, `nfs`… */
+  source: string;
+  driver?: string;
+  accessModes: string[];
+  /** Only zone and region labels. */
+  labels?: Labels;
+  nodeAffinity?: NodeSelectorTerm[];
+}
+
+export interface RecordedBudget extends Named {
+  selector?: LabelSelector;
+  minAvailable?: number | string;
+  maxUnavailable?: number | string;
+  unhealthyPodEvictionPolicy?: string;
+}
+
+/** One webhook of a configuration. */
+export interface RecordedWebhook {
+  kind: 'MutatingWebhookConfiguration' | 'ValidatingWebhookConfiguration';
+  configuration: string;
+  name: string;
+  failurePolicy: string;
+  /** As `namespace/name`. Left out if it is called by URL. */
+  service?: string;
+  rules: { operations?: string[]; apiGroups?: string[]; resources?: string[]; scope?: string }[];
+  namespaceSelector?: LabelSelector;
+  objectSelector?: LabelSelector;
+  hasMatchConditions?: boolean;
+}
+
+export interface RecordedCronJob extends Named {
+  images: string[];
+  suspend?: boolean;
+  lastSuccessfulTime?: string;
+}
+
+/** What the known ConfigMaps say. One that does not exist is left out. */
+export interface RecordedConfigMap extends Named {
+  /** The host of the API server that it names: from kubeadm-config, cluster-info, kube-proxy, cilium-config… */
+  apiHost?: string;
+  /** For kubeadm-config: the hosts of external etcd. */
+  etcdHosts?: string[];
+  /** For kubeadm-config: `extraArgs` by component, such as `kube-apiserver`. See `flagValue`. */
+  extraArgs?: Record<string, Record<string, string>>;
+}
+
+export interface Kinds {
+  nodes: RecordedNode;
+  pods: RecordedPod;
+  namespaces: { name: string; labels: Labels; accepted?: string };
+  deployments: RecordedWorkload;
+  replicaSets: RecordedWorkload;
+  statefulSets: RecordedWorkload;
+  daemonSets: RecordedWorkload;
+  cronJobs: RecordedCronJob;
+  services: RecordedService;
+  endpointSlices: RecordedEndpointSlice;
+  ingresses: RecordedRoute;
+  routes: RecordedRoute;
+  claims: RecordedClaim;
+  volumes: RecordedVolume;
+  csiDrivers: { name: string; attachRequired: boolean };
+  budgets: RecordedBudget;
+  webhooks: RecordedWebhook;
+  configMaps: RecordedConfigMap;
+}
+
+export type Kind = keyof Kinds;
+
+export interface RecordedCertificate {
+  /** Such as `API server at 10.0.0.1:6443`, or a file's path. */
+  name: string;
+  node?: string;
+  notAfter: string;
+  /** From a TLS handshake, cluster.yaml's machines or the kubeconfig. */
+  source: 'handshake' | 'machine' | 'kubeconfig';
+}
+
+/** What is known from outside the API's objects. A missing field is unknown. */
+export interface Evidence {
+  certificates?: RecordedCertificate[];
+  /** The real members. `node` is the machine's name, even if it has no Node. */
+  etcdMembers?: { name: string; node?: string; zone?: string; learner?: boolean; healthy?: boolean }[];
+  /** From cluster.yaml. `nodes` can hold the virtual IP; it is left out for an external load balancer. */
+  endpoint?: { host: string; nodes?: string[]; failoverSeconds?: number };
+  /** By node: the host in its kubelet's kubeconfig. */
+  kubeletApiHosts?: Record<string, string>;
+  /** The addresses that host names resolve to on the operator's host. */
+  resolved?: Record<string, string[]>;
+  backup?: { scheduled: boolean; newest?: string };
+}
+
+export interface Recording {
+  version: typeof RECORDING_VERSION;
+  /** The model's clock, in ISO 8601. */
+  recordedAt: string;
+  /** The kubeconfig's context, or the name in cluster.yaml. */
+  name?: string;
+  /** The API server's `gitVersion`. */
+  serverVersion?: string;
+  /** The host of the kubeconfig's server. */
+  apiHost?: string;
+  /** A kind that is missing counts as not recorded. */
+  objects: { [K in Kind]?: Listed<Kinds[K]> };
+  evidence?: Evidence;
+}
+
+/** Stands for the value of a flag that is not recorded. */
+export const HIDDEN_VALUE = '*';
+
+const PLAIN_VALUE = /^(true|false|\d{1,9}(\.\d+)?|(\d+(\.\d+)?(ms|s|m|h))+)$/;
+const SECRET_FLAG = /token$|password|secret$/;
+const KEPT_FLAGS =
+  /^(name|initial-cluster|etcd-servers|advertise-address|authorization-mode|(en|dis)able-admission-plugins|feature-gates|runtime-config|service-cluster-ip-range|cluster-cidr|service-account-issuer|api-audiences|tls-min-version|controllers|oidc-(issuer-url|username-claim|groups-claim))$/;
+
+/** What a recording may hold of a flag's value. Others are hidden, not hashed: a short secret can be guessed from its hash. */
+export function flagValue(flag: string, value: string): string {
+  if (SECRET_FLAG.test(flag)) return HIDDEN_VALUE;
+  if (PLAIN_VALUE.test(value)) return value;
+  return KEPT_FLAGS.test(flag) ? value.replace(/\/\/[^/@,]*@/g, '//') : HIDDEN_VALUE;
+}
