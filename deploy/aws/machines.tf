@@ -30,15 +30,8 @@ locals {
     })
   ]
   control_planes = { for machine in local.machines : machine.name => machine if machine.role == "control-plane" }
-
-  # Where etcd keeps its data, and the service that must not start without it.
-  etcd = var.rke2 ? {
-    directory = "/var/lib/rancher/rke2/server/db"
-    service   = "rke2-server.service"
-    } : {
-    directory = "/var/lib/etcd"
-    service   = "kubelet.service"
-  }
+  workers        = { for machine in local.machines : machine.name => machine if machine.role == "worker" }
+  instances      = merge(aws_instance.control_plane, aws_instance.machine)
 }
 
 resource "aws_key_pair" "this" {
@@ -47,26 +40,21 @@ resource "aws_key_pair" "this" {
   tags       = var.tags
 }
 
+# Workers.
 resource "aws_instance" "machine" {
   #checkov:skip=CKV_AWS_126:quorate's monitoring reads each machine every ten seconds.
-  #checkov:skip=CKV2_AWS_41:Only control planes call AWS, and only with cloud_integration.
-  for_each             = { for machine in local.machines : machine.name => machine }
-  ami                  = local.image
-  instance_type        = each.value.role == "control-plane" ? var.control_plane_type : var.worker_type
-  key_name             = aws_key_pair.this.key_name
-  subnet_id            = aws_subnet.private[each.value.subnet].id
-  private_ip           = each.value.address
-  ebs_optimized        = true
-  iam_instance_profile = var.cloud_integration && each.value.role == "control-plane" ? aws_iam_instance_profile.cloud[0].name : null
-  # A lower count, or an argument that replaces machines, would otherwise end several members of etcd at once.
-  disable_api_termination = var.deletion_protection && each.value.role == "control-plane"
-  vpc_security_group_ids = [
-    for group in distinct(["machine", each.value.role]) : aws_security_group.this[group].id if contains(keys(local.groups), group)
-  ]
-  user_data = each.value.role != "control-plane" ? null : templatefile("${path.module}/templates/etcd-disk.yaml.tftpl", merge(local.etcd, {
-    volume = replace(aws_ebs_volume.etcd[each.key].id, "-", "")
-  }))
-  tags = merge(var.tags, local.cluster_tag, { Name = "${var.name}-${each.key}" })
+  #checkov:skip=CKV2_AWS_41:Machines get a role only if they call AWS.
+  for_each               = local.workers
+  ami                    = local.image
+  instance_type          = var.worker_type
+  key_name               = aws_key_pair.this.key_name
+  subnet_id              = aws_subnet.private[each.value.subnet].id
+  private_ip             = each.value.address
+  ebs_optimized          = true
+  iam_instance_profile   = local.worker_profile
+  vpc_security_group_ids = [aws_security_group.this["machine"].id]
+  user_data              = local.worker_user_data[each.key]
+  tags                   = merge(var.tags, local.cluster_tag, { Name = "${var.name}-${each.key}" })
 
   # Pods that do not use their machine's network cannot read the metadata service.
   metadata_options {
@@ -77,7 +65,7 @@ resource "aws_instance" "machine" {
 
   root_block_device {
     volume_type = "gp3"
-    volume_size = each.value.role == "control-plane" ? var.control_plane_disk_size : var.worker_disk_size
+    volume_size = var.worker_disk_size
     encrypted   = true
     kms_key_id  = var.kms_key_arn
     tags        = merge(var.tags, { Name = "${var.name}-${each.key}" })
@@ -88,17 +76,71 @@ resource "aws_instance" "machine" {
     ignore_changes = [ami, instance_type, key_name, root_block_device[0].kms_key_id, user_data]
   }
 
-  # Created last and deleted first. If AWS refuses to delete a control plane, everything that it needs is still there.
+  # The network works before a machine boots.
   depends_on = [
     aws_ec2_subnet_cidr_reservation.machines,
-    aws_lb_listener.this,
-    aws_lb_target_group_attachment.this,
     aws_route.private,
     aws_route_table_association.private,
+    aws_route_table_association.public,
     aws_vpc_endpoint.s3,
-    aws_vpc_security_group_egress_rule.balanced,
     aws_vpc_security_group_egress_rule.internet,
     aws_vpc_security_group_ingress_rule.connection,
+  ]
+}
+
+resource "aws_instance" "control_plane" {
+  #checkov:skip=CKV_AWS_126:quorate's monitoring reads each machine every ten seconds.
+  #checkov:skip=CKV2_AWS_41:Machines get a role only if they call AWS.
+  for_each               = local.control_planes
+  ami                    = local.image
+  instance_type          = var.control_plane_type
+  key_name               = aws_key_pair.this.key_name
+  subnet_id              = aws_subnet.private[each.value.subnet].id
+  private_ip             = each.value.address
+  ebs_optimized          = true
+  iam_instance_profile   = local.control_plane_profile
+  vpc_security_group_ids = [aws_security_group.this["machine"].id, aws_security_group.this["control-plane"].id]
+  user_data              = local.control_plane_user_data[each.key]
+  tags                   = merge(var.tags, local.cluster_tag, { Name = "${var.name}-${each.key}" })
+  # A lower count, or an argument that replaces machines, would otherwise end several etcd members at once.
+  disable_api_termination = var.deletion_protection
+
+  # Pods that do not use their machine's network cannot read the metadata service.
+  metadata_options {
+    http_endpoint               = "enabled"
+    http_tokens                 = "required"
+    http_put_response_hop_limit = 1
+  }
+
+  root_block_device {
+    volume_type = "gp3"
+    volume_size = var.control_plane_disk_size
+    encrypted   = true
+    kms_key_id  = var.kms_key_arn
+    tags        = merge(var.tags, { Name = "${var.name}-${each.key}" })
+  }
+
+  lifecycle {
+    # Each of these would stop or replace all machines at once. Machines that are replaced get the new value.
+    ignore_changes = [ami, instance_type, key_name, root_block_device[0].kms_key_id, user_data]
+  }
+
+  # Created last and deleted first: if AWS refuses to delete a control plane, Terraform deletes nothing else.
+  # A test checks that this list reaches every resource of the module.
+  depends_on = [
+    aws_default_security_group.this,
+    aws_eip.bastion,
+    aws_iam_role_policy.cloud,
+    aws_iam_role_policy_attachment.ebs,
+    aws_iam_user_policy.backups,
+    aws_instance.machine,
+    aws_lb_listener.this,
+    aws_lb_target_group_attachment.this,
+    aws_route53_record.api,
+    aws_s3_bucket_lifecycle_configuration.backups,
+    aws_s3_bucket_policy.backups,
+    aws_s3_bucket_server_side_encryption_configuration.backups,
+    aws_vpc_security_group_egress_rule.balanced,
     aws_vpc_security_group_ingress_rule.door,
   ]
 }
@@ -126,7 +168,7 @@ resource "aws_volume_attachment" "etcd" {
   for_each    = local.control_planes
   device_name = "/dev/sdf"
   volume_id   = aws_ebs_volume.etcd[each.key].id
-  instance_id = aws_instance.machine[each.key].id
+  instance_id = aws_instance.control_plane[each.key].id
   # Terraform would take the disk from a running etcd before it deletes the instance. AWS detaches it afterwards.
   skip_destroy = true
 }

@@ -5,9 +5,9 @@ locals {
       name        = machine.name
       role        = machine.role
       zone        = aws_subnet.private[machine.subnet].availability_zone
-      address     = aws_instance.machine[machine.name].private_ip
-      ssh         = { host = aws_instance.machine[machine.name].private_ip, user = var.ssh_user }
-      provider_id = "aws:///${aws_subnet.private[machine.subnet].availability_zone}/${aws_instance.machine[machine.name].id}"
+      address     = local.instances[machine.name].private_ip
+      ssh         = { host = local.instances[machine.name].private_ip, user = var.ssh_user }
+      provider_id = "aws:///${aws_subnet.private[machine.subnet].availability_zone}/${local.instances[machine.name].id}"
     }]
     backups = var.backups ? { bucket = aws_s3_bucket.backups[0].bucket, region = data.aws_region.current.region } : null
   }

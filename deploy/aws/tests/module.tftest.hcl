@@ -82,11 +82,11 @@ run "protected_machines" {
   command = plan
 
   assert {
-    condition     = alltrue([for name, machine in aws_instance.machine : machine.disable_api_termination == startswith(name, "cp")])
+    condition     = alltrue([for name, machine in merge(aws_instance.control_plane, aws_instance.machine) : (machine.disable_api_termination == true) == startswith(name, "cp")])
     error_message = "AWS must refuse to delete control planes."
   }
   assert {
-    condition     = alltrue([for machine in aws_instance.machine : machine.metadata_options[0].http_tokens == "required" && machine.root_block_device[0].encrypted])
+    condition     = alltrue([for machine in merge(aws_instance.control_plane, aws_instance.machine) : machine.metadata_options[0].http_tokens == "required" && machine.root_block_device[0].encrypted])
     error_message = "All machines must need tokens for metadata, and have encrypted disks."
   }
 }
@@ -118,7 +118,7 @@ run "all_options" {
     error_message = "The endpoint must be the name of the record."
   }
   assert {
-    condition     = [for name, machine in aws_instance.machine : name if machine.iam_instance_profile == "prod-control-plane"] == ["cp1", "cp2", "cp3", "cp4", "cp5"]
+    condition     = [for name, machine in merge(aws_instance.control_plane, aws_instance.machine) : name if machine.iam_instance_profile == "prod-control-plane"] == ["cp1", "cp2", "cp3", "cp4", "cp5"]
     error_message = "Only control planes may call AWS."
   }
   assert {

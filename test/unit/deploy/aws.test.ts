@@ -9,6 +9,7 @@ import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
 import schema from '../../aws/provider/schema.json' with { type: 'json' };
 import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
 import { ROOT } from '../repo/sources.ts';
+import { dependenciesOf, resourcesOf } from './dependencies.ts';
 import { readHcl, readModule } from './hcl.ts';
 import { wrongArguments, wrongReferences } from './provider-check.ts';
 import { entriesOf, referencePage } from './reference.ts';
@@ -81,6 +82,12 @@ describe('the AWS module', () => {
       Array.from({ length: last - first + 1 }, (_, index) => first + index),
     );
     expect(opened.sort()).toEqual(expected.sort());
+  });
+
+  it('deletes nothing before the protected control planes', () => {
+    const later = dependenciesOf(files, 'aws_instance.control_plane');
+    // With skip_destroy, Terraform only forgets an attachment.
+    expect([...resourcesOf(files).keys()].filter((name) => !later.has(name))).toEqual(['aws_volume_attachment.etcd']);
   });
 
   it('lets only control planes reach etcd', () => {
