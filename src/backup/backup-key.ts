@@ -36,14 +36,16 @@ export async function uncopiedKey(spec: ClusterSpec, { machines }: Observed): Pr
 /** Contains no secret. */
 export interface KeyReport {
   readonly cluster: string;
-  /** Control planes keep the recipients of the first `up` unless cluster.yaml lists some. */
+  /**
+   * Where the recipients come from. Control planes keep those of the first `up` unless cluster.yaml lists recipients.
+   */
   readonly source: 'cluster.yaml' | 'control planes';
   /** Public keys, and whether their identities are on this host. */
   readonly recipients: readonly { readonly recipient: string; readonly isHere: boolean }[];
-  /** The cluster's identities on this host, or where they would be. */
+  /** The file with the cluster's identities on this host. It may not exist. */
   readonly identityPath: string;
   readonly identities: number;
-  /** Backup labels carry a passphrase-protected identity. Absent when no control plane answered. */
+  /** Backup labels carry a passphrase-protected identity. Absent if no control plane is reachable. */
   readonly isLocked?: boolean;
   readonly unreachable: readonly string[];
 }
@@ -88,7 +90,7 @@ async function askMachines(ctx: Context, fleet: Fleet) {
 }
 
 export interface BackupKeyOptions extends DriverOptions {
-  /** Locks the identity, which then travels with every backup. Without it the identity stays on this host. */
+  /** Encrypts the identity, which is then stored with every backup. Without a passphrase it stays on this host. */
   readonly passphrase?: string;
 }
 
@@ -99,10 +101,10 @@ export interface BackupKeyReport {
   /** Everyone who can decrypt new backups. */
   readonly recipients: readonly string[];
   readonly identityPath: string;
-  /** Control planes have the locked identity, and add it to every label from now on. */
+  /** Control planes have the passphrase-protected identity, and add it to every new backup label. */
   readonly isLocked: boolean;
   readonly machines: readonly string[];
-  /** Control planes that did not answer; the next `up` informs them. */
+  /** Unreachable control planes; the next `up` updates them. */
   readonly skipped: readonly string[];
 }
 
@@ -125,7 +127,8 @@ export async function setBackupKey(
     if (machines.length === 0) throw new QuorateError('MACHINE_UNREACHABLE', `${names.join(', ')}: no answer`);
     const { recipient, recipients } = await alone({ fleet, observed }, async (locked) => {
       const key = await chooseKey(locked, fleet, machines);
-      // The locked identity goes first: a backup made in between is still encrypted to the old recipients.
+      // Write the passphrase-protected identity first: a backup made in between is still encrypted to the old
+      // recipients.
       const identity = passphrase === undefined ? undefined : await lockIdentity(key.identity, passphrase);
       const files = [
         ...(identity === undefined ? [] : [rootFile(lockedIdentityPath(spec), `${identity.trim()}\n`)]),
@@ -145,7 +148,7 @@ export async function setBackupKey(
   });
 }
 
-/** This host's identity that is among the recipients; else a new one, as a further recipient. */
+/** Picks this host's identity if it is a recipient; otherwise creates an identity and adds it as a recipient. */
 async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[]) {
   const { name, etcd } = fleet.spec;
   const seal = cipherNameOf(fleet.spec);

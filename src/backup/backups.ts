@@ -24,14 +24,14 @@ import { type FoundBackup, findBackup, type OpenBackupOptions, withOpenBackup } 
 
 export interface BackupOptions extends DriverOptions, OpenBackupOptions {}
 
-/** Throws ABORTED only; places that do not answer are in the list. */
+/** Throws only ABORTED: unreachable locations are reported in the result. */
 export function listBackups(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<ArchiveList> {
   return listArchives(ctx, openFleet(ctx, spec, options));
 }
 
 export interface BackupStatus {
   readonly name: string;
-  /** Machines, s3, or a path of this host. */
+  /** Where the backup is stored: machine names, `s3`, or a path on this host. */
   readonly places: readonly string[];
   /** From the label, or from the archive if it has none. */
   readonly facts: ArchiveLabel | ArchiveMeta;
@@ -90,7 +90,7 @@ export interface VerifyReport {
 }
 
 /**
- * Decrypts backups completely, one after the other; without `wanted` all of them. A damaged backup is a result. Throws
+ * Fully decrypts backups one at a time; all backups if `wanted` is absent. Damage is reported, not thrown. Throws
  * ARCHIVE_NOT_FOUND, USAGE, HOST_TOOL_MISSING, ABORTED.
  */
 export async function verifyBackups(

@@ -42,15 +42,15 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
 
 export type OpenBackup = Omit<OpenArchive, 'close'>;
 
-/** What the user gives to decrypt a backup. */
+/** The keys and sources for decrypting a backup. */
 export interface OpenBackupOptions extends KeyFiles {
   /** Tried before downloading the binaries. */
   readonly bundle?: BundleOpener;
 }
 
 /**
- * Runs `work` on the open backup; nothing of it is left afterwards. `cluster` is the cluster that it must belong to.
- * Throws what openArchive throws, ARTIFACT_UNAVAILABLE, and USAGE for a key file without a key.
+ * Runs `work` on the decrypted backup, then deletes the decrypted files. The backup must belong to `cluster`. Throws
+ * openArchive's errors, ARTIFACT_UNAVAILABLE, and USAGE for a key file without a key.
  */
 export async function withOpenBackup<T>(
   ctx: Context,

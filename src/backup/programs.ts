@@ -13,8 +13,8 @@ import type { ClusterSpec } from '../spec/types.ts';
 export type BackupPrograms = Readonly<Record<'etcd' | 'etcdctl' | 'etcdutl' | 'kube-apiserver', string>>;
 
 /**
- * The only binary that opening a backup needs. The cluster's own is taken if it is cached and of the backup's minor
- * version. Throws ARTIFACT_UNAVAILABLE.
+ * The only binary that opening a backup needs. The cluster's etcdutl is used if it is cached and matches the backup's
+ * minor version. Throws ARTIFACT_UNAVAILABLE.
  */
 export async function etcdutlFor(
   ctx: Context,

@@ -38,12 +38,12 @@ export interface RehearsalReport {
   readonly takenAt: string;
   /** Recovery point: the age of the snapshot. Later changes would be lost. */
   readonly recoveryPointMs: number;
-  /** Recovery time: from the opened archive to an API server that is ready; absent when it never was. */
+  /** Recovery time: from the decrypted archive to a ready API server. Absent if the API server never became ready. */
   readonly restoreMs?: number;
   readonly snapshotBytes: number;
   readonly kubernetesVersion: string;
   readonly conditions: readonly CheckedCondition[];
-  /** Control planes that have the result, for `status`. */
+  /** Control planes that stored the result, which `status` shows. */
   readonly recordedOn: readonly string[];
   readonly durationMs: number;
 }
@@ -122,7 +122,7 @@ interface CheckResult {
   readonly restoreMs?: number;
 }
 
-/** Stops the programs and removes their directory in the end; the next rehearsal does so after a crash. */
+/** Always stops the processes and removes their directory; after a crash, the next rehearsal does that. */
 async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupPrograms): Promise<CheckResult> {
   const startMs = Date.now();
   const { meta } = backup;
@@ -139,7 +139,7 @@ async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupProgr
       running.push(await startEtcd(ctx, cluster, meta.snapshotBytes));
       return `etcd ${meta.etcdVersion} answers at revision ${meta.revision}`;
     });
-    // Before an API server writes to it.
+    // Check the data before an API server writes to etcd.
     const objects = await checkContent(ctx, checks, cluster, backup);
     let restoreMs: number | undefined;
     await checks.require('api-server', 'an API server starts on the restored data', async () => {
@@ -179,7 +179,7 @@ async function checkContent(
   return content?.objects ?? meta.objects;
 }
 
-/** Returns the evidence. Throws when they differ, and for an empty etcd, which would pass every comparison. */
+/** Returns the evidence. Throws if the counts differ, and for an empty etcd, which would pass every comparison. */
 export function compareCounts(wanted: Content['objects'], found: Content['objects']): string {
   const different = differences(wanted, found);
   if (different.length > 0) throw new Error(different.join('; '));
@@ -192,7 +192,7 @@ function compaction({ compactRevision }: HashKV): string {
   return Number(compactRevision) < 0 ? 'never compacted' : `compacted to revision ${compactRevision}`;
 }
 
-/** Returns the evidence when both are the same. Throws when they differ, and Skip when they cannot be compared. */
+/** Returns the evidence if the hashes match. Throws if they differ, and throws Skip if they cannot be compared. */
 export function compareHashKV(wanted: HashKV, found: HashKV): string {
   if (wanted.compactRevision !== found.compactRevision) {
     throw new Skip(`etcd was compacted in between (cluster: ${compaction(wanted)}; snapshot: ${compaction(found)})`);
@@ -243,7 +243,7 @@ const HOST_FAULT = /no space left on device|cannot allocate memory|too many open
 /** A check that cannot be made, which is not a failure. */
 class Skip extends Error {}
 
-/** Runs checks one after the other. What a check returns is the evidence, what it throws the failure. */
+/** Runs checks in order. A check returns its evidence, or throws to fail. */
 export class Checks {
   readonly results: CheckedCondition[] = [];
   readonly #ctx: Context;
@@ -276,7 +276,10 @@ export class Checks {
       throwIfAborted(this.#ctx);
       if (hasCode(error, 'DISK_FULL', 'COMMAND_NOT_FOUND') || HOST_FAULT.test(messageOf(error))) {
         const hint = 'free disk space and memory on this host, or rehearse on another one';
-        throw new QuorateError('HOST_UNFIT', `this host cannot rehearse: ${messageOf(error)}`, { hint, cause: error });
+        throw new QuorateError('HOST_UNFIT', `cannot rehearse on this host: ${messageOf(error)}`, {
+          hint,
+          cause: error,
+        });
       }
       return error instanceof Skip ? add('skipped', error.message) : add('failed', messageOf(error));
     }

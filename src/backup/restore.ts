@@ -37,7 +37,7 @@ export interface RestoreReport extends ChangeReport {
   readonly takenAt: string;
   /** From the start of the command until the endpoint answered. */
   readonly apiReadyMs: number;
-  /** Of the backup. */
+  /** The etcd revision of the backup. */
   readonly revision: number;
   /** The revision at which the cluster continues: `revision` plus `bump`. */
   readonly restoredRevision: number;
@@ -47,7 +47,7 @@ export interface RestoreReport extends ChangeReport {
 }
 
 /**
- * An interrupted run begins again with the same call. Throws what withOpenBackup throws, ARCHIVE_VERSION and
+ * An interrupted run starts over when called again. Throws what withOpenBackup throws, ARCHIVE_VERSION and
  * MACHINE_UNREACHABLE before it changes anything; then RESTORE_UNPROVED, and changeCluster's errors.
  */
 export async function restoreBackup(
@@ -100,7 +100,7 @@ export async function restoreBackup(
   });
 }
 
-/** What etcd and the API say now describes the state that is replaced. */
+/** Drops the etcd and API observations: they describe the state that the restore replaces. */
 function withoutEtcd({ etcd: _etcd, kubeError: _error, ...observed }: Observed): Observed {
   return observed;
 }

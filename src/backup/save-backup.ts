@@ -14,18 +14,18 @@ import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
 import { fetchBackup } from './backups.ts';
 
 export interface SaveOptions extends DriverOptions {
-  /** The control plane that makes it; default: the first healthy one. */
+  /** The control plane that makes the backup; default: the first healthy control plane. */
   readonly machine?: string;
   /** A directory of this host for a copy. */
   readonly outputDir?: string;
-  /** Default: what the unit itself may take, and a minute. */
+  /** Default: the backup unit's timeout plus one minute. */
   readonly deadlineMs?: Timeout;
 }
 
 export interface SaveReport {
   readonly cluster: string;
   readonly machine: string;
-  /** Its file name. */
+  /** The backup's file name. */
   readonly archive: string;
   /** When its snapshot was taken, ISO 8601. */
   readonly takenAt: string;
@@ -61,7 +61,7 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
 
 async function chooseMachine(ctx: Context, fleet: Fleet, wanted: string | undefined): Promise<Machine> {
   const observed = await observe(ctx, fleet, { parts: ['etcd'] });
-  // A backup of the wrong side would become the newest one.
+  // If etcd is split, a backup of the wrong side would become the newest backup.
   refuseSplit(observed);
   if (wanted === undefined) {
     const [name] = healthyMachines(fleet.spec, observed);

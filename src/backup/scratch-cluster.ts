@@ -115,7 +115,7 @@ export async function restoreSnapshot(ctx: Context, scratch: ScratchCluster, sna
   await runCommand(ctx, argv, LARGE_REQUEST);
 }
 
-/** Returns once it answers. Throws COMMAND_FAILED with the end of its log. */
+/** Returns once etcd responds. Throws COMMAND_FAILED with the end of its log. */
 export async function startEtcd(ctx: Context, scratch: ScratchCluster, snapshotBytes: number): Promise<Background> {
   const secure = (prefix: string) => [
     `--${prefix}cert-file=${pki(scratch, 'etcd.crt')}`,
@@ -133,11 +133,11 @@ export async function startEtcd(ctx: Context, scratch: ScratchCluster, snapshotB
     ...secure('peer-'),
     `--quota-backend-bytes=${QUOTA_BYTES}`,
     '--log-level=warn',
-    // Nothing here has to survive.
+    // The data is temporary, so fsync is not needed.
     '--unsafe-no-fsync',
   ];
   const etcd = await startBackground(ctx, join(scratch.directory, 'run'), 'etcd', argv, MEMORY);
-  // It reads its whole database first.
+  // etcd reads its whole database before it serves.
   const deadlineMs = READY_DEADLINE_MS + databaseDeadlineMs(snapshotBytes);
   return untilReady(ctx, etcd, { condition: "the rehearsal's etcd answers", deadlineMs }, async () => {
     // With a short deadline, an etcd that has failed is noticed between two attempts.
@@ -146,7 +146,7 @@ export async function startEtcd(ctx: Context, scratch: ScratchCluster, snapshotB
   });
 }
 
-/** argv of etcdctl, up to its command. */
+/** The etcdctl command line, without the subcommand. */
 export function etcdctlOf(scratch: ScratchCluster): readonly string[] {
   return [
     scratch.programs.etcdctl,
@@ -229,7 +229,7 @@ async function apiServerFlags(scratch: ScratchCluster, { files }: OpenBackup): P
   ];
 }
 
-/** Stops waiting when the program has ended, and stops a program that does not become ready. */
+/** Stops waiting if the process exits, and kills a process that does not become ready. */
 async function untilReady(
   ctx: Context,
   program: Background,
@@ -251,7 +251,7 @@ async function untilReady(
 
 /** A page of large objects that are decrypted, on a slow disk. */
 const REQUEST_TIMEOUT_MS = 300_000;
-/** An object can have a mebibyte, and the API server holds a page of them several times. */
+/** An object can be 1 MiB, and the API server keeps several copies of a page in memory. */
 const PAGE = 100;
 /** The server reads and decrypts objects, and sends only their names. */
 const NAMES_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';

@@ -23,7 +23,10 @@ import { ENCRYPTION_CONFIG_PATH } from '../pki/names.ts';
 import { API_SERVER_PORT } from '../spec/ports.ts';
 import { controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
 
-/** The controller-manager publishes once it leads again; a lease that was not released expires after 15 s. */
+/**
+ * The controller-manager publishes the CA bundle once it is the leader again; a lease that was not released expires
+ * after 15 s.
+ */
 const PUBLISH_DEADLINE_MS = 180_000;
 /** A DaemonSet replaces its pods node by node. */
 const ROLLOUT_DEADLINE_MS = 900_000;

@@ -55,7 +55,10 @@ function refuseExpiredAuthorities({ machines, takenAtMs }: Observed): void {
   }
 }
 
-/** Whether a certificate of a control plane or member has expired. Then nothing may answer, and nothing is awaited. */
+/**
+ * Whether a certificate of a control plane or member has expired. If so, the cluster may be down, and the renewal does
+ * not wait for health.
+ */
 export function hasExpired(spec: ClusterSpec, observed: Observed): boolean {
   return renewingMachines(spec).some((machine) => {
     const certificates = observed.machines[machine.name]?.facts?.certificates ?? {};
@@ -137,7 +140,7 @@ function chosenLeaves(
     const hasJoined = facts.files[KUBELET_CONF_PATH] !== undefined && facts.certificates[leaf.path] !== undefined;
     if (machine.role === 'worker' && !hasJoined) return false;
     if (names !== undefined && !names.includes(leaf.name)) return false;
-    // Kubelets renew their own, with a key that never leaves the machine. quorate does it only when that has failed.
+    // Kubelets renew their own certificates, so the key never leaves the machine. quorate steps in only if that failed.
     if (leaf.kind === 'kubelet' && names === undefined && days >= RENEW_BELOW_DAYS) return false;
     return withinDays === undefined || days < withinDays;
   });

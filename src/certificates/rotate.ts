@@ -116,7 +116,9 @@ function requireSameKind(spec: ClusterSpec, observed: Observed, kind: RotationKi
   });
 }
 
-/** The phases of a stage. Between writing the keys and the end, the usual phases change everything that uses them. */
+/**
+ * The phases of a stage: write the keys, run the usual phases to update everything that uses them, record the stage.
+ */
 function stagePlan(
   spec: ClusterSpec,
   state: RotationState,
@@ -177,7 +179,7 @@ async function oldWorkloads(ctx: Context, fleet: Fleet): Promise<BehindWorkloads
   }
 }
 
-/** Before the new CA signs certificates: workloads that loaded only the old one may reject them. */
+/** Warns before the new CA signs certificates: workloads that loaded only the old CA may reject them. */
 async function warnOfOldWorkloads(ctx: Context, fleet: Fleet): Promise<void> {
   const { workloads, pods } = (await oldWorkloads(ctx, fleet)) ?? { workloads: [], pods: [] };
   const names = [...workloads.map(keyOf), ...pods];

@@ -57,7 +57,7 @@ export async function rotationMaterial(
   return { before, after };
 }
 
-/** Shared files in use, or their copies in a rotation; each from the first machine that has it. */
+/** Reads the shared files in use, or their rotation copies, each from the first machine that has the file. */
 async function readAll(
   ctx: Context,
   fleet: Fleet,

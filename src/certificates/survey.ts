@@ -23,7 +23,7 @@ import { servingPorts } from '../pki/serving.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { isNode } from '../spec/types.ts';
 
-/** Each machine costs this host a process. */
+/** Limits parallelism: each machine needs one process on this host. */
 const MACHINES_AT_ONCE = 16;
 
 async function surveyCertificates(ctx: Context, spec: ClusterSpec, options: DriverOptions): Promise<CertificateSurvey> {
@@ -98,7 +98,7 @@ export interface CertificateList {
   readonly cluster: string;
   readonly certificates: readonly CertificateRow[];
   readonly missing: readonly MissingCertificate[];
-  /** Ports whose program makes its certificate in memory. */
+  /** Ports whose component generates its certificate in memory. */
   readonly inMemory: readonly (ServedPort & { readonly machine: string })[];
   readonly silent: CertificateSurvey['silent'];
 }

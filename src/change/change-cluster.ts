@@ -87,7 +87,7 @@ export interface ChangeReport {
 /** Skips the API, because an API server that is down takes half a minute to time out. */
 export const MACHINES_ONLY: ObserveOptions = { parts: [] };
 
-/** Runs `work` with the lock of the cluster and a journal, and returns what it returns. Throws LOCKED. */
+/** Runs `work` with the lock of the cluster and a journal, and returns its result. Throws LOCKED. */
 export function changeCluster<T>(
   ctx: Context,
   spec: ClusterSpec,
@@ -179,7 +179,7 @@ function refuseUnreadable(observed: Observed): void {
   throw new QuorateError('API_UNREACHABLE', text);
 }
 
-/** Refuses before the first step what the gate would refuse in the middle of the run. */
+/** Fails before the first step if the quorum gate would refuse a step in the middle of the run. */
 async function refuseEarly(
   ctx: Context,
   { fleet, observed }: OpenCluster,

@@ -30,7 +30,7 @@ export interface Step<T = unknown> {
   /** Imperative, for the plan: `write the etcd manifest`. */
   readonly title: string;
   readonly why: string;
-  /** Its parts, when it does several things that are rolled back together. */
+  /** The step's sub-actions, if it has several that are rolled back together. */
   readonly details?: readonly string[];
   readonly disruption?: Disruption;
   /** The step deletes pods, so the API must admit their replacements. */
@@ -45,7 +45,7 @@ export interface Step<T = unknown> {
 export interface Phase<T = unknown> {
   readonly id: string;
   readonly title: string;
-  /** What to observe for it, beside the machines. */
+  /** What must be observed for this phase, in addition to the machines. */
   readonly needs?: readonly ObservedPart[];
   /** The machine that the phase removes. It may come back with another address. */
   readonly retires?: string;

@@ -23,7 +23,9 @@ export interface Toolbox {
   /** Returns a few seconds sooner than `kube`, for steps that retry requests to a starting API server. */
   startingKube(ctx: Context): Promise<KubeClient>;
   observe(ctx: Context, parts?: readonly ObservedPart[]): Promise<Observed>;
-  /** Asks the quorum gate again, for a step that has waited since. `what` names the action in errors. */
+  /**
+   * Checks the quorum gate again, for a step that has waited since the first check. `what` names the action in errors.
+   */
   checkQuorumGate(ctx: Context, what: string, disruption: Disruption): Promise<void>;
   probe(ctx: Context, address: string): Promise<ApiProbe>;
 }

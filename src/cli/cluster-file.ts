@@ -10,7 +10,7 @@ const DEMO_NAME = 'demo';
 
 /** Where a command looks for its cluster. */
 interface FileOptions extends Pick<GlobalOptions, 'file' | 'cluster'> {
-  /** The demo with one machine for everything. */
+  /** Use the single-machine demo. */
   readonly single?: boolean;
 }
 

@@ -116,7 +116,7 @@ function fill(command: Command, frame: Frame, module: CommandModule): Command {
   if (definition.passesOptionsOn) passOnAfterOptions(command);
   for (const argument of definition.arguments ?? []) command.addArgument(argument);
   for (const option of definition.options ?? []) command.addOption(option);
-  // Their order can matter to the other program.
+  // Keep the arguments in order: the order can matter to the other program.
   if (definition.isPassThrough && definition.options !== undefined)
     command.parseOptions = (words) => ({ operands: [], unknown: [...words] });
   return addHelp(command, definition).action((...parameters: unknown[]) =>

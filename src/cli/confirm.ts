@@ -6,7 +6,7 @@ import type { Io } from './io.ts';
 export interface ConfirmOptions {
   /** true: `--yes` was given. */
   readonly yes: boolean;
-  /** With -o json there is no one to answer. */
+  /** True with -o json, where nobody can answer a prompt. */
   readonly isUnattended: boolean;
   readonly signal: AbortSignal;
 }
@@ -20,7 +20,7 @@ export interface Briefing {
 }
 
 export interface Audience {
-  /** false with --yes, and with -o json. */
+  /** Whether a prompt follows: false with --yes or -o json. */
   readonly isAsked: boolean;
   show(text: (theme: Theme) => string): void;
   warn(text: string): void;

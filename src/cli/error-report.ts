@@ -34,7 +34,9 @@ export function reportError(io: Io, thrown: unknown, options: ErrorReportOptions
   return error.exitCode;
 }
 
-/** -o json shows no events, so the document has the warnings. `warnings` is taken: Status has it for conditions. */
+/**
+ * Warnings for the JSON document, since -o json shows no events. Not named `warnings`: Status already has that field.
+ */
 export function warningEvents(warnings: readonly string[] = []): object {
   return warnings.length === 0 ? {} : { warningEvents: warnings };
 }

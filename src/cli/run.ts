@@ -7,7 +7,7 @@ import { buildProgram } from './program.ts';
 import { calledCommands, refuseUnknownWords, usageError } from './usage.ts';
 import { requireNode } from './version.ts';
 
-/** Commander throws these after it has shown help or the version. */
+/** Commander throws these error codes after it has shown help or the version. */
 const SHOWN = ['commander.helpDisplayed', 'commander.version'];
 
 /** Runs one command line, without node and script, and returns the exit code. Never throws. */

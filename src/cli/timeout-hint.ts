@@ -41,7 +41,7 @@ export function watchTimeouts(): TimeoutWatch {
   };
 }
 
-/** Names the flag, because sudo drops variables. undefined at the largest factor. */
+/** Suggests the flag rather than the environment variable, which sudo drops. Undefined at the largest time factor. */
 function timeoutAdvice(argv: readonly string[], env: NodeJS.ProcessEnv): string | undefined {
   if (timeFactor() === MAX_TIME_FACTOR) return undefined;
   const larger = Math.min(Math.ceil(timeFactor() * STEP), MAX_TIME_FACTOR);

@@ -18,8 +18,8 @@ export interface UpgradeTarget {
 }
 
 /**
- * Of all `releases`, the newest of each minor version, and those that quorate is tested with or that have been
- * installed from here. `from`: what the cluster runs, if that is known.
+ * The newest release of each minor version, plus releases that quorate is tested with or that this host has installed.
+ * `from`: the cluster's version, if known.
  */
 export async function upgradeTargets(
   needs: ClusterNeeds,

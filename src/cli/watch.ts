@@ -20,7 +20,7 @@ const HOME = '\u001b[H';
 const CLEAR_LINE = '\u001b[K';
 const CLEAR_BELOW = '\u001b[J';
 const CTRL_C = '\u0003';
-/** Limits the news, so that a small window still has room for the cluster. */
+/** Most alerts shown, so that a small window still has room for the cluster status. */
 const SHOWN_ALERTS = 4;
 const SHOWN_ACTIVITIES = 4;
 

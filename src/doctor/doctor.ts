@@ -19,7 +19,7 @@ export interface DoctorReport {
   readonly checks: readonly (HostResult & Partial<Pick<MachineResult, 'machines'>>)[];
 }
 
-/** For measuring the disks of etcd. */
+/** How long etcd disk latency is measured. */
 const DISK_MS = 1_500;
 
 /** For tests. */

@@ -1,4 +1,4 @@
-// What is wrong with a cluster, including what `doctor` and `plan` know. `status` and `recover` both show it.
+// Diagnoses a cluster, including the checks of `doctor` and `plan`. Both `status` and `recover` show the result.
 import { refuseImpossibleChanges } from '../change/engine/guard.ts';
 import { type Situation, situationsOf } from '../cluster/health/situations.ts';
 import { observe } from '../cluster/observe/observe.ts';

@@ -12,7 +12,7 @@ import { type MachineResult, machineProblems } from './machines/index.ts';
 import { isNewMachine, seenMachines } from './machines/types.ts';
 import { NOT_INSPECTED } from './machines/unchecked.ts';
 
-/** Too slow for a preflight, and only a warning. */
+/** Checks that preflight skips: they are slow, and can only warn. */
 const LEFT_TO_DOCTOR = ['disk-latency'];
 
 /** Error codes of failed checks; HOST_UNFIT for others. */
@@ -46,7 +46,7 @@ export async function preflight(
   for (const { machine, look, isNew } of seenMachines({ spec, observed }))
     if (isNew && look === undefined && machine.driver !== 'local')
       ctx.emit('warning', { text: `ports, firewall and kernel of ${machine.name} are not checked: ${NOT_INSPECTED}` });
-  // The first `up` warned about machines that have joined.
+  // Warn only about new machines: the first `up` already warned about joined machines.
   const newcomers = seen.flatMap(({ name, facts }) => (facts !== undefined && isNewMachine(facts) ? [name] : []));
   for (const { evidence, fix } of problems.filter(({ machines }) => machines.some((name) => newcomers.includes(name))))
     ctx.emit('warning', { text: `${evidence}; ${fix}` });

@@ -60,7 +60,7 @@ function warnOf(ctx: Context, failures: readonly unknown[]): void {
   for (const failure of failures) ctx.emit('warning', { text: `faults not healed: ${messageOf(failure)}` });
 }
 
-/** Requires a reachable cluster. */
+/** Timeout for the cleanup, which needs a reachable cluster. */
 const CLEAN_UP_MS = 60_000;
 
 /**
@@ -77,7 +77,7 @@ export async function cleanUp(alone: Context, fleet: Fleet, parts: Pick<DrillPar
   }
 }
 
-/** Before machines are returned to their owner. Faults that cannot be healed stay in the journal, with a warning. */
+/** Heals faults before machines leave the cluster. Faults that cannot be healed stay in the journal, with a warning. */
 export async function healBeforeLeaving(ctx: Context, fleet: Fleet, options: PartsOptions = {}): Promise<void> {
   const store = openFaultJournal(fleet.spec.name);
   try {
@@ -88,7 +88,7 @@ export async function healBeforeLeaving(ctx: Context, fleet: Fleet, options: Par
   }
 }
 
-/** After a machine was destroyed, with all that a drill had done to it. Never throws. */
+/** Removes a destroyed machine from the fault journal: its faults are gone with it. Never throws. */
 export async function forgetMachine(ctx: Context, cluster: string, machine: string): Promise<void> {
   try {
     await forgetTargets(cluster, [machine]);

@@ -8,7 +8,7 @@ import type { ClusterSpec } from '../spec/types.ts';
 /** Facts from the start of a lab that its texts and goals need. */
 export type Notes = Readonly<Record<string, string>>;
 
-/** For texts: names and addresses differ between hosts. */
+/** What an exercise's texts are rendered from: names and addresses differ between hosts. */
 export interface Scene {
   readonly spec: ClusterSpec;
   readonly notes: Notes;
@@ -40,9 +40,9 @@ export interface SolutionStep {
   readonly does: string;
   /** Names of machines. */
   readonly on: readonly string[];
-  /** For a login shell. */
+  /** The commands, for a login shell. */
   readonly run: string;
-  /** A variable for the steps that follow: the last line of the output. */
+  /** The name of a variable that passes the last line of the output to later steps. */
   readonly gives?: string;
 }
 
@@ -52,7 +52,7 @@ export interface Exercise {
   readonly title: string;
   /** The time that an exam would give. */
   readonly minutes: number;
-  /** machines: ready for kubeadm. cluster: a healthy one of three control planes. */
+  /** The starting point. machines: ready for kubeadm. cluster: a healthy cluster with three control planes. */
   readonly begins: 'machines' | 'cluster';
   /** Breaks the cluster, or prepares what the task needs. */
   readonly setUp: (workshop: Workshop) => Promise<Notes>;

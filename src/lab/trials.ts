@@ -36,8 +36,8 @@ const END_DEADLINE_MS = 120_000;
 const WHOLE_DEADLINE_MS = 600_000;
 
 /**
- * Whether writes succeed again while the outage lasts. Ends the outage in any case. `write` is told since when that is,
- * in milliseconds since the Unix epoch.
+ * Whether writes succeed again while the outage lasts. Always ends the outage. `write` gets the start of the outage, in
+ * milliseconds since the Unix epoch.
  */
 export async function outlast(
   ctx: Context,
@@ -52,7 +52,7 @@ export async function outlast(
   };
   try {
     await outage.begin(ctx);
-    // Not earlier: a component that has failed may have renewed its lease just before.
+    // Take the time only now: the failed component may have renewed its lease just before the outage.
     const sinceMs = Date.now();
     await waitFor(ctx, options, async () => {
       const result = await write(sinceMs);
@@ -73,7 +73,7 @@ export async function outlast(
 /** Runs the outages in turn, and stops at the first that clients notice. The cluster recovers after each. */
 async function outlastAll(inspection: Inspection, outages: readonly Outage[]): Promise<ConditionResult> {
   const { ctx, fleet } = inspection;
-  // The machine that has the file may be the one that fails.
+  // Read the kubeconfig first: the machine that has it may be the one that fails.
   const kubeconfig = await readOperatorKubeconfig(ctx, fleet);
   let last = ok('');
   for (const outage of outages) {

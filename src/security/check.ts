@@ -59,7 +59,7 @@ export interface SecurityReport {
 export interface SecurityChoice {
   /** Only these machines, and no control of the whole cluster. */
   readonly machines?: readonly string[];
-  /** 1, 1.2, 1.2.16 */
+  /** Section numbers, such as 1, 1.2 or 1.2.16. */
   readonly sections?: readonly string[];
 }
 

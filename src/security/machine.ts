@@ -54,7 +54,7 @@ export interface SecurityFacts {
   readonly firewall?: string;
 }
 
-/** A slash at the end means everything below. */
+/** A trailing slash means everything below that directory. */
 const PATHS = [
   `${KUBERNETES_DIR}/`,
   '/etc/cni/net.d/',

@@ -106,7 +106,7 @@ export function compareData({ meta }: RestoreSource): Phase {
             const text = `the restored data differs from the backup: ${differences.join('; ')}`;
             throw new QuorateError('RESTORE_UNPROVED', text, { data: { differences } });
           }
-          // From now on API servers write to this data, so another restore keeps it.
+          // From now on API servers write to this data, so a later restore must keep a copy of it.
           for (const machine of machines) await machine.exec(ctx, ['rm', '-f', UNPROVED_MARK]);
           const hash = `${found.contentHash.slice(0, 12)}…`;
           ctx.emit('note', { text: `${found.keys} keys with content hash ${hash}, as in the backup` });

@@ -17,10 +17,10 @@ import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types
 /** What is restored. */
 export interface RestoreSource {
   readonly meta: ArchiveMeta;
-  /** On this host. */
+  /** The snapshot's path on this host. */
   readonly snapshotPath: string;
   readonly material: SharedMaterial;
-  /** Names the new etcd cluster, which then rejects members of the old one. */
+  /** The new etcd cluster token, so that the restored cluster rejects members of the old cluster. */
   readonly etcdToken: string;
 }
 
@@ -30,7 +30,7 @@ export const RESTORE_DEADLINE_MS = 20 * 60_000;
 /** Enough for more than a week at 1500 writes a second (etcd.io, "Disaster recovery", Restoring with revision bump). */
 export const REVISION_BUMP = 1_000_000_000;
 
-/** What steps here return. */
+/** The result of the fencing steps. */
 interface Seen {
   readonly seenRevision: number;
 }
@@ -118,7 +118,7 @@ function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec,
   ];
 }
 
-/** The kubelet then joins again. */
+/** Resets the kubelet's identity, so that it joins again. */
 const FORGET_SCRIPT = `systemctl stop kubelet
 rm -f ${KUBELET_CONF_PATH} ${BOOTSTRAP_KUBELET_CONF_PATH} ${certificatePath('ca')} /var/lib/kubelet/pki/kubelet-*
 test -d ${KUBERNETES_DIR}`;

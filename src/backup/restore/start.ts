@@ -1,5 +1,5 @@
 // The last part of a restore: starts the API servers, restarts everything on nodes that has seen the old state, and
-// checks that nothing of it is left.
+// checks that none of the old state is left.
 import { managedFilesStep } from '../../change/files/managed-files.ts';
 import { groupInput, startGroup } from '../../change/files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
@@ -131,13 +131,15 @@ async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promi
     await deleteNode(kube, name);
     ctx.emit('note', { text: `removed the node ${name}, which is in the backup and not in cluster.yaml` });
   }
-  // With the old record, changed addresses and roles would be refused.
+  // Update the record: the restored record would make quorate refuse changed addresses and roles.
   await applyObject(kube, recordObject(finishedRecord(fleet.spec, record, retired)));
 }
 
 /** Kubelets look for orphaned pods every two seconds, and give each its grace period (30 s by default). */
 const PODS_DEADLINE_MS = 240_000;
-/** API servers drop the entries of others after 15 s (k8s.io/kubernetes pkg/controlplane/reconcilers). */
+/**
+ * API servers drop stale endpoints of other API servers after 15 s (k8s.io/kubernetes pkg/controlplane/reconcilers).
+ */
 const ENDPOINTS_DEADLINE_MS = 90_000;
 
 export function proveRestore(source: RestoreSource): Phase {

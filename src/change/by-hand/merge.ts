@@ -57,7 +57,7 @@ export function mergeChanges(
   const groups = [...groupBy(winners, ({ path }) => formatPath(path)).values()];
   const merged = groups.map((group) => mergeGroup(spec, names, group, text));
   const wanted = merged.flatMap(({ settings }) => settings).filter((one) => !isWritten(text, one));
-  // Whole maps first, so that they do not replace single keys.
+  // Apply whole maps first, so that they do not overwrite single keys.
   const isPart = ({ path }: Placed) => wanted.some((other) => isBelow(formatPath(path), formatPath(other.path)));
   const checked = refuseWrong([...wanted.filter((one) => !isPart(one)), ...wanted.filter(isPart)], text);
   const known = problemsOf(text).map(({ message }) => message);

@@ -215,7 +215,7 @@ function kubeletFlags(written: string, current: string, minor: number): Translat
     const field = flagAsField(name, values, 'KubeletConfiguration', minor);
     if ('reason' in field)
       return { settings: [], rest: [{ lines: flagLines('+', name, values), reason: field.reason }] };
-    // Key by key, so that the keys that cluster.yaml has stay.
+    // Merge maps key by key, to keep the keys that cluster.yaml already has.
     const entries = isMap(field.value) ? Object.entries(field.value) : [];
     const path = ['kubelet', ...field.path];
     const own = entries.map(([key, value]) => ({ path: [...path, key], value }));

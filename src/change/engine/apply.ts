@@ -28,7 +28,7 @@ export interface ApplyResult {
 
 /** Connections break while a machine boots or an API server restarts. */
 const CONNECT_RETRIES = 2;
-/** Load balancers cut the connections of API servers that are slow after their start, again and again. */
+/** Load balancers repeatedly drop connections to API servers that are slow after starting. */
 const API_RETRIES = 12;
 const RETRY_PAUSE_MS = 1_000;
 
@@ -43,14 +43,14 @@ export async function applyPhases(
   const done: ApplyResult['phases'][number][] = [];
   const results: unknown[] = [];
   let observed = initial;
-  /** What `observed` holds; undefined once a phase has changed something. */
+  /** The parts that `observed` contains; undefined once a phase has changed something. */
   let parts: readonly ObservedPart[] | undefined = ['etcd', 'kube'];
   const isNew = clusterView(fleet.spec, initial).life === 'new';
   for (const phase of phases) {
     if (phase.isForLiving && isNew) continue;
     throwIfAborted(ctx);
     const needed = phase.needs ?? [];
-    // A part that was not observed looks like one that is down.
+    // Observe missing parts first: an unobserved part would look as if it were down.
     if (!needed.every((part) => parts?.includes(part)) || parts === undefined) {
       observed = await observe(ctx, fleet, { parts: needed });
       parts = needed;
@@ -120,7 +120,7 @@ async function runStep<T>(ctx: Context, phase: Phase, step: Step, run: () => Pro
   const { id, title, machine } = step;
   const about = { phase: phase.id, step: id, title, machine };
   ctx.emit('step.started', about);
-  // After the event, so that steps in a row do not overlap in the journal.
+  // Start timing after the event, so that consecutive steps do not overlap in the journal.
   const start = Date.now();
   try {
     const result = await retryConnection(ctx, run);

@@ -8,7 +8,7 @@ import type { FieldChange } from './guard.ts';
 
 const FIELD = 'spec.networking';
 
-/** Only flannel can be changed to Cilium, and back until the last node has changed. */
+/** The only migration is from flannel to Cilium. It can be reversed until the last node has migrated. */
 export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const { kube } = observed;
   if (kube?.record === undefined) return [];

@@ -70,14 +70,14 @@ export function refuseForeign(spec: ClusterSpec, observed: Observed, command = '
   });
 }
 
-/** A plan must not trust what stand-ins say of lost machines (ADR 0013). Throws QUORUM_RECOVERY_UNFINISHED. */
+/** A plan must not mistake stand-ins for the lost members (ADR 0013). Throws QUORUM_RECOVERY_UNFINISHED. */
 export function refuseUnfinishedRecovery(observed: Observed): void {
   const holder = standInHolder(observed);
   if (holder === undefined) return;
   throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins for lost etcd members`);
 }
 
-/** The unmounted disk may hold intact data, and mounting it would hide a new member's. Throws MACHINE_UNFIT. */
+/** The unmounted disk may hold intact data, and mounting it would hide a new member's data. Throws MACHINE_UNFIT. */
 function refuseUnmounted(spec: ClusterSpec, { machines }: Observed): void {
   const names = etcdMachines(spec).flatMap(({ name }) => (machines[name]?.facts?.isEtcdDiskAway ? name : []));
   if (names.length === 0) return;
@@ -139,7 +139,7 @@ function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   ];
 }
 
-/** Machines keep binaries and images of the right version, whether or not they are FIPS builds. */
+/** Refuses a FIPS change: machines would keep their binaries and images, because the versions stay the same. */
 function fipsChange(spec: ClusterSpec, { kube }: Observed): FieldChange[] {
   const [was, is] = [kube?.record?.fips === true, spec.fips === true];
   if (kube?.record === undefined || was === is) return [];

@@ -117,7 +117,7 @@ async function keep(
   await Promise.all(
     names.map(async (name) => {
       try {
-        // After a reboot the machine has no lock, and no other holder either.
+        // A reboot clears the machine's lock. That is not a takeover: only another holder aborts the run.
         const { exitCode } = await run(own, fleet, name, BEAT_MS, 'beat', id);
         if (exitCode === TAKEN)
           lost.abort(new QuorateError('LOCKED', `${name}: another operator has taken over the cluster`));

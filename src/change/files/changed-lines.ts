@@ -41,7 +41,7 @@ export async function explainFiles(
 const BY_HAND = 'changed by hand, and reverted:';
 const BY_QUORATE = 'changed by cluster.yaml or this version of quorate:';
 
-/** `undone`: the lines that would undo all changes by hand. A line that only moves is not lost. */
+/** `undone`: the diff lines that would revert all manual changes. A line that only moves does not count as lost. */
 function sortLines(all: readonly string[], undone: readonly string[]) {
   const opposite = (line: string) => (line.startsWith('-') ? '+' : '-') + line.slice(1);
   const isByHand = (line: string) => undone.includes(line) || undone.includes(opposite(line));
@@ -94,7 +94,7 @@ export function changedLines(before: string | undefined, after: string | undefin
     } else if (j >= now.length || (i < old.length && at(i + 1, j) >= at(i, j + 1))) lines.push(`- ${old[i++]?.trim()}`);
     else lines.push(`+ ${now[j++]?.trim()}`);
   }
-  // The digest of a manifest always changes too.
+  // Hide the manifest's digest line, which changes with every edit.
   return lines.filter((line) => line.length > 2 && !line.includes(POD_DIGEST_ANNOTATION));
 }
 
@@ -106,7 +106,7 @@ const NAMED_SECRET =
 const HARMLESS = /^["']?(\/[\w./-]*|\d+\w{0,2}|true|false)["',]*$/;
 const LONG_WORD = /[A-Za-z0-9+/_-]{40,}={0,2}/g;
 
-/** Flags, file names and ciphers do not look like this. */
+/** True for a word that looks like a random secret, unlike flags, file names and cipher names. */
 function looksRandom(word: string): boolean {
   return /^[0-9a-f]+$/.test(word) || [/[a-z]/, /[A-Z]/, /\d/].every((kind) => kind.test(word));
 }

@@ -27,7 +27,7 @@ export interface ManagedFiles {
   /** Files managed elsewhere that the units read only when they start or reload. */
   readonly watches?: readonly WatchedFile[];
   readonly drift?: readonly Drift[];
-  /** What the machine still has and should not have. */
+  /** Obsolete files and units to remove from the machine. */
   readonly retired?: Retired;
 }
 

@@ -54,8 +54,8 @@ export function groupOf(component: Component, input: GroupInput): ManagedFiles {
 }
 
 /**
- * Files that the machine has and should not have. Only where a unit file or drop-in shows that quorate has set the
- * component up: the machine's owner may run an NGINX too.
+ * Obsolete files on the machine. They count only if a unit file or drop-in shows that quorate set up the component: the
+ * machine's owner may run their own NGINX.
  */
 function leftovers(
   component: Component,
@@ -67,7 +67,7 @@ function leftovers(
   const isUnit = (path: string) => path.startsWith(`${UNITS_DIR}/`);
   if (left.length === 0 || !present.some(isUnit)) return undefined;
   const data = wanted.length === 0 ? (component.data ?? []) : [];
-  // Unit files go last: until then an interrupted removal is continued.
+  // Remove unit files last: while they exist, a later run resumes an interrupted removal.
   const paths = [...left.filter((path) => !isUnit(path)), ...data, ...left.filter(isUnit)];
   return { units: component.units ?? [], paths };
 }

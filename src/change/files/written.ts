@@ -7,7 +7,7 @@ import { WRITTEN_DIR } from '../../node/paths.ts';
 
 export const copyPath = (path: string): string => `${WRITTEN_DIR}${path}`;
 
-/** The file that a path is the copy of. */
+/** Maps the path of a copy to the path of the original file. */
 export const writtenPath = (path: string): string | undefined =>
   path.startsWith(`${WRITTEN_DIR}/`) ? path.slice(WRITTEN_DIR.length) : undefined;
 

@@ -99,9 +99,7 @@ export async function awaitStopped(ctx: Context, remote: Machine, program: strin
   );
 }
 
-/**
- * Kills a program that has no clients. Its kubelet may restart it once before it notices that the manifest is gone.
- */
+/** Kills a component that has no clients. The kubelet may restart it once before noticing that the manifest is gone. */
 export async function endNow(ctx: Context, remote: Machine, program: string): Promise<void> {
   const condition = `${program} on ${remote.name} is gone`;
   await waitFor(ctx, { condition, deadlineMs: STOP_DEADLINE_MS, intervalMs: 200 }, async () => {

@@ -19,7 +19,7 @@ import { isRunning } from './processes.ts';
 const GOOD_DEADLINE_MS = 180_000;
 /** A component that crashes is up for moments in between. */
 const SUCCESSES = 3;
-/** The kubelet restarts a component after 10, 20 and 40 s. */
+/** Restarts after which a component counts as crash-looping. The kubelet restarts it after 10, 20 and 40 s. */
 const HOPELESS_RESTARTS = 3;
 /** systemd restarts a kubelet after a second, and it may have to wait for containerd. */
 const HOPELESS_KUBELET_RESTARTS = 10;

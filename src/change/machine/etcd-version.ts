@@ -21,7 +21,7 @@ const TIMEOUT = { timeoutMs: 20_000 };
 
 type Status = EndpointStatus['Status'];
 
-/** True when a member has another minor version than this one. */
+/** True if an etcd member runs a different minor version than the given version. */
 export function isOtherEtcd({ etcd }: Observed, version: string): boolean {
   return (etcd?.members ?? []).some(
     ({ status }) => status !== undefined && minorOf(status.version) !== minorOf(version),
@@ -51,7 +51,7 @@ export async function admitEtcdVersion(ctx: Context, machines: readonly Machine[
       // The cluster version does not advance while a member is older or unreachable.
       const isHeld = !isComplete || statuses.some((status) => minorOf(status.version) <= wanted);
       if (isBack && (isHeld || isGoingBack)) return true;
-      // Refused until the cluster has gone to the new version.
+      // etcd refuses this command until its cluster version has reached the new version.
       if (!isGoingBack) await machine.exec(ctx, etcdctl('downgrade', 'enable', majorMinor(version)), attempt);
       return 'the etcd downgrade is in progress';
     });

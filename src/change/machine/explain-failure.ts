@@ -40,7 +40,7 @@ export async function explainFailure(
       if (changed.length > 0) lines.push(`changed in ${path}:`, ...changed.map((line) => `  ${hideSecrets(line)}`));
     }
   } catch {
-    // The machine may not answer. The caller knows why it failed.
+    // The machine may be unreachable. The caller already has the original error.
   }
   return lines.map((line) => ctx.redactor.redact(line));
 }

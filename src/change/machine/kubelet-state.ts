@@ -15,7 +15,7 @@ interface Manager {
   readonly policy: string;
   /** The policy that assigns nothing. */
   readonly none: string;
-  /** With another policy, the file depends on these too. */
+  /** Kubelet fields that the state file also depends on, unless the policy is `none`. */
   readonly fields: readonly string[];
 }
 
@@ -36,7 +36,7 @@ const MANAGERS: readonly Manager[] = [
 
 export const STATE_FILES: readonly string[] = MANAGERS.map(({ file }) => file);
 
-/** Fields that running pods cannot follow (admission, cgroups, IDs, logs), with their upstream defaults. */
+/** Fields whose changes do not apply to running pods (admission, cgroups, IDs, logs), with their upstream defaults. */
 const NEED_A_DRAIN: Readonly<Record<string, unknown>> = {
   topologyManagerPolicy: 'none',
   topologyManagerScope: 'container',

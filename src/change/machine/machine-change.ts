@@ -1,5 +1,5 @@
-// What differs on a running machine, as one change. Its parts belong together: a kubelet of one
-// version is not tested with the configuration of another. Pure.
+// What differs on a running machine, as one change. The components change together: a kubelet of one version is not
+// tested with the configuration of another. Pure.
 import type { BinaryArtifact } from '../../artifacts/types.ts';
 import { ROLLED } from '../../node/catalogue.ts';
 import type { Component } from '../../node/component.ts';

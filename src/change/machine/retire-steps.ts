@@ -49,7 +49,7 @@ export function retireSteps(spec: ClusterSpec, observed: Observed, machine: Mach
       disruption: { machine: name, kind: 'remove' },
     },
   );
-  // Without an answer from etcd, the gate refuses this step, and nothing else may come before it.
+  // If etcd is unreachable, the quorum gate refuses the removal, so no other step may run before it.
   const isBlind = carriesEtcd(spec, machine) && observed.etcd === undefined && view.life !== 'new';
   if (isBlind) return [leave];
   return [
@@ -106,7 +106,7 @@ export function refuseLastCopy(spec: ClusterSpec, observed: Observed, machine: M
 async function drain(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const kube = await tools.kube(ctx);
   await cordonNode(kube, name, CORDON_MARK);
-  // The owner has removed the machine from cluster.yaml, so pods without a controller end too.
+  // The owner has removed the machine from cluster.yaml, so pods without a controller are deleted too.
   await drainNode(ctx, kube, name, { deadlineMs: DRAIN_DEADLINE_MS, force: true });
 }
 
@@ -123,7 +123,7 @@ export async function stopApi(ctx: Context, tools: Toolbox, name: string): Promi
   await sleep(CLOSING_MS, ctx);
 }
 
-/** One answer is enough: a busy API server may miss a check. */
+/** One successful probe is enough: a busy API server may miss a probe. */
 async function isServing(ctx: Context, tools: Toolbox, address: string): Promise<boolean> {
   for (let look = 1; look <= SERVING_LOOKS; look++) {
     if (look > 1) await sleep(CLOSING_MS, ctx);

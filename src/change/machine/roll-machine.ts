@@ -235,14 +235,14 @@ async function rollBack(
 ): Promise<void> {
   const { machine } = input;
   const { name } = machine;
-  // The next run continues or rolls back what this one leaves.
+  // After an interruption, the next run resumes or rolls back the change.
   if (ctx.signal.aborted || hasCode(cause, 'MACHINE_UNREACHABLE')) throw cause;
   const reason = firstLine(messageOf(cause));
   ctx.emit('warning', { text: `${name} is unhealthy after the change; rolling back: ${reason}` });
   const remote = tools.fleet.machine(name);
   try {
     await allowEtcdVersion(ctx, tools, input, former);
-    // The old kubelet does not start with the state of the new one.
+    // The old kubelet does not start with the new kubelet's state files.
     await removeKubeletState(ctx, remote, stale);
     await restoreRollbackState(ctx, remote);
     await waitUntilHealthy(ctx, tools, former);

@@ -19,8 +19,8 @@ const FOREIGN = 46;
 const UNSAFE = 47;
 
 /**
- * What the operator keeps in /var/lib/quorate (core/paths.ts). A machine of the cluster can be the host that quorate
- * runs on.
+ * The operator's own directories in /var/lib/quorate (core/paths.ts), kept because quorate may run on a cluster
+ * machine.
  */
 export const OPERATORS_OWN = ['keys', 'clusters', 'images', 'runs', 'work', 'host-sysctls', 'host-sysctls.json'];
 

@@ -18,7 +18,7 @@ import { plainSnapshotSteps } from '../steps/plain-snapshots.ts';
 import { recordSteps } from '../steps/record.ts';
 import { networkSteps } from '../steps/software.ts';
 
-/** Removes what had to stay until now: traces of machines that have left, and labels and taints that were dropped. */
+/** Final cleanup: removes traces of machines that have left, and labels and taints dropped from cluster.yaml. */
 export const finishChange: Phase = {
   id: 'finish-change',
   title: 'Finish the change',
@@ -41,7 +41,7 @@ export const finishChange: Phase = {
   },
 };
 
-/** Firewalls and load balancers without the machines that have left. */
+/** Removes the machines that have left from firewalls and load balancers. */
 function closeSteps(spec: ClusterSpec, seen: Observed, machine: MachineSpec): Step[] {
   const gone = retiring(seen);
   const observed = { ...seen, leaving: seen.leaving.filter((other) => !gone.includes(other)) };
@@ -50,7 +50,9 @@ function closeSteps(spec: ClusterSpec, seen: Observed, machine: MachineSpec): St
   return [...networkSteps(input), ...balancerSteps(spec, observed, machine, SERIAL_LANE)];
 }
 
-/** Earlier versions kept no copies of what they wrote. A killed run may have left old ones. */
+/**
+ * Updates the copies of managed files: older quorate versions kept none, and a killed run may have left stale copies.
+ */
 function copySteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const input = groupInput(spec, observed, machine);
   if (input === undefined || observed.machines[machine.name]?.facts === undefined) return [];
@@ -75,7 +77,7 @@ function unmarkSteps(observed: Observed, machine: MachineSpec): Step[] {
   const old = findByName(observed.kube?.record?.machines, machine.name);
   const node = findByName(observed.kube?.nodes, machine.name);
   if (old === undefined || node === undefined) return [];
-  // form-cluster has removed these.
+  // The form-cluster phase has already removed these marks.
   const gone = unwantedMarks(machine);
   const [keptLabels, keptTaints] = [
     [...Object.keys(nodeLabels(machine)), ...gone.labels],

@@ -49,7 +49,10 @@ function lacksRecord(spec: ClusterSpec, observed: Observed): boolean {
   return observed.kube === undefined ? !clusterView(spec, observed).hasFormed : observed.kube.record === undefined;
 }
 
-/** Once marked, an empty disk on this machine counts as data loss. Runs after the record, which proves etcd serves. */
+/**
+ * Marks machines as formed, so that an empty etcd disk later counts as data loss. Runs after the cluster record is
+ * written, which proves that etcd serves.
+ */
 function formedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;
   if (facts === undefined) return [];

@@ -112,7 +112,7 @@ async function admit(ctx: Context, tools: Toolbox, via: Machine, input: GroupInp
 
 async function catchUp(ctx: Context, via: Machine, machine: MachineSpec): Promise<void> {
   const condition = `the etcd member on ${machine.name} has caught up and is promoted`;
-  // It receives a snapshot of the whole database first.
+  // The learner first receives a snapshot of the whole database.
   const deadlineMs = START_DEADLINE_MS + (await memberDeadlineMs(ctx, via));
   await waitFor(ctx, { condition, deadlineMs, intervalMs: 500 }, async () => {
     const { members } = await readEtcd(ctx, [via]);
@@ -144,7 +144,7 @@ async function dismiss(ctx: Context, tools: Toolbox, via: Machine, { machine }: 
 async function startPlane(ctx: Context, tools: Toolbox, input: GroupInput): Promise<void> {
   const { machine } = input;
   const host = tools.fleet.machine(machine.name);
-  // Its member already runs, with the manifest that it joined with.
+  // The machine's etcd member already runs, with the manifest that it joined with.
   const group = startGroup(input, [kubelet]);
   const files = group.files.filter(({ path }) => path !== ETCD_MANIFEST);
   const work = groupWork(input.facts, { ...group, files });

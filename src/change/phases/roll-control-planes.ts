@@ -56,8 +56,8 @@ function inOrder(spec: ClusterSpec, observed: Observed, machines: readonly Machi
 }
 
 /**
- * Running load balancers come before new ones. keepalived only talks to the peers in its file; one that hears none
- * takes the virtual IP from its holder. In a cluster that is down, another phase starts them.
+ * Running load balancers come before new ones. keepalived only talks to the peers in its file; an instance that hears
+ * no peer takes the virtual IP from its holder. In a cluster that is down, another phase starts them.
  */
 function balancersInOrder(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
   const isLiving = clusterView(spec, observed).life === 'living';
@@ -86,7 +86,7 @@ export function isRolled(input: GroupInput): boolean {
   return input.machine.role === 'control-plane' && stage === 'running' && machineChange(input) !== undefined;
 }
 
-/** Undoes what an interrupted run has left, unless a change of the same machine does. */
+/** Cleans up after an interrupted run, unless a planned change of the same machine will do so. */
 function leftoverSteps(spec: ClusterSpec, observed: Observed, changes: readonly Step[]): Step[] {
   const isChanged = (name: string) => changes.some(({ machine }) => machine === name);
   const balancers = loadBalancers(spec).map(({ name }) => observed.machines[name]?.facts?.backends ?? {});

@@ -40,7 +40,7 @@ function stepsOf(spec: ClusterSpec, observed: Observed, machine: MachineSpec, la
   if (input === undefined || node === undefined || !hasJoined(observed, machine)) return [];
   const change = machineChange(input);
   if (change !== undefined) return [rollStep(input, change, lane)];
-  // A later phase finishes the change of its pod network first.
+  // Skip a worker whose pod network migration is unfinished: a later phase completes the migration first.
   const isHeld = input.facts.files[HOLD_CONFLIST_PATH] !== undefined;
   if (node.cordonedFor !== CORDON_MARK || isHeld) return [];
   return [

@@ -26,11 +26,11 @@ export const startControlPlane: Phase = {
   },
 };
 
-/** A new cluster must not take the address and workers of one that is only unreachable. */
+/** A new cluster must not take over the endpoint and workers of an existing cluster that is merely unreachable. */
 function refuseUnknown(spec: ClusterSpec, observed: Observed): void {
   const { life, unseen } = clusterView(spec, observed);
   if (life !== 'unknown') return;
-  // Machines without power have been started by an earlier phase.
+  // An earlier phase has started the machines that were powered off.
   const silent = unseen.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
   if (silent.length === 0) return;
   const names = silent.map(({ name }) => name).join(', ');
@@ -69,7 +69,10 @@ function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {
   return loadBalancers(spec).filter(({ role }) => role !== 'control-plane');
 }
 
-/** In a running cluster, rollControlPlanes starts it: the existing load balancers must learn of it first. */
+/**
+ * In a running cluster, rollControlPlanes starts new load balancers, because the existing ones must learn of them
+ * first.
+ */
 function newBalancerSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   if (clusterView(spec, observed).life === 'living') return [];
   return isBalancing(spec, observed, machine) ? [] : balancerSteps(spec, observed, machine);
@@ -79,7 +82,7 @@ function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
   const input = groupInput(spec, observed, machine);
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'start') return [];
   return [
-    // Before the kubelet, because then etcd and the API servers use all cores.
+    // Start load balancers before the kubelet: afterwards etcd and the API servers use all cores.
     ...newBalancerSteps(spec, observed, machine),
     ...startSteps(input),
   ];

@@ -78,16 +78,20 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
   const survivors = machines.filter((machine) => !lost.includes(machine));
   const empty = survivors.filter((machine) => !hasData(machine));
   if (empty.length > 0) {
-    throw new QuorateError('USAGE', `${names(empty).join(', ')}: has no etcd data and is not named as lost`, {
+    throw new QuorateError('USAGE', `${names(empty).join(', ')}: has no etcd data and is not listed in --lost`, {
       hint: 'add it to --lost if its data is permanently lost',
     });
   }
   await refuseAnswering(ctx, fleet, names(lost.filter(hasData)));
   const startable = names(lost.filter(hasData));
   if (machines.filter(hasData).length >= quorum.needed && startable.length > 0) {
-    throw new QuorateError('ETCD_QUORUM_AT_RISK', `${startable.join(', ')}: named as lost, but has its data`, {
-      hint: `start the member instead: quorate up; if its data is damaged, stop it first: quorate machine stop ${startable.join(' ')}`,
-    });
+    throw new QuorateError(
+      'ETCD_QUORUM_AT_RISK',
+      `${startable.join(', ')}: listed in --lost, but still has its etcd data`,
+      {
+        hint: `start the member instead: quorate up; if its data is damaged, stop it first: quorate machine stop ${startable.join(' ')}`,
+      },
+    );
   }
   const isUnfinished = standInHolder(observed) !== undefined;
   if (!isUnfinished && (hasLeader || survivors.length >= quorum.needed)) {
@@ -98,12 +102,12 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
   return { survivor, survivors, lost };
 }
 
-/** A member that answers may have the better data. Throws ETCD_QUORUM_AT_RISK. */
+/** Refuses if a member named as lost still responds: it may have newer data. Throws ETCD_QUORUM_AT_RISK. */
 async function refuseAnswering(ctx: Context, fleet: Fleet, lost: readonly string[]): Promise<void> {
   const seen = await Promise.all(lost.map((name) => readSurvivor(ctx, fleet.machine(name))));
   const alive = seen.filter(({ members }) => members.length > 0).map(({ machine }) => machine);
   if (alive.length === 0) return;
-  throw new QuorateError('ETCD_QUORUM_AT_RISK', `${alive.join(', ')}: named as lost, but its etcd member answers`, {
+  throw new QuorateError('ETCD_QUORUM_AT_RISK', `${alive.join(', ')}: listed in --lost, but its etcd member responds`, {
     hint: 'remove it from --lost; to discard its data anyway, stop the machine first',
   });
 }

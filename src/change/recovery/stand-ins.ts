@@ -126,7 +126,7 @@ async function startStandIns(
   await remote.exec(ctx, ['sh', '-c', TURN_SCRIPT, 'turn', survivor.address, String(ETCD_PEER_PORT), ...turned]);
   for (const standIn of standIns) {
     const unit = unitOf(standIn);
-    // An interrupted run may have started it.
+    // An interrupted run may already have started the stand-in.
     const { exitCode } = await remote.exec(ctx, ['systemctl', 'is-active', '--quiet', unit], { allowFailure: true });
     if (exitCode === 0) continue;
     await remote.exec(ctx, deleteCommand(`${STAND_IN_DATA_DIR}/${standIn.member.name}`));
@@ -147,7 +147,10 @@ function unitOf({ member }: StandIn): string {
   return `quorate-stand-in-${member.name}.service`;
 }
 
-/** The lost member's identity with ports of this machine. Without data it copies everything from the survivor. */
+/**
+ * The lost member's identity with ports of this machine. Starting empty, the stand-in copies everything from the
+ * survivor.
+ */
 function flagsOf(
   { address }: MachineSpec,
   members: readonly SurvivingMember[],

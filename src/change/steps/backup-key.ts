@@ -40,7 +40,7 @@ export function backupKeySteps(spec: ClusterSpec, observed: Observed): Step[] {
 
 interface Source {
   readonly path: string;
-  /** The control plane whose copy counts. */
+  /** The control plane whose copy is authoritative. */
   readonly holder: string | undefined;
 }
 

@@ -13,7 +13,7 @@ export function exporterSteps(input: GroupInput): Step[] {
 
 function installSteps({ spec, observed, machine, facts }: GroupInput): Step[] {
   const [program] = missingExporter(spec, facts);
-  // The image of new local machines contains it.
+  // The image of a new local machine already contains the exporter.
   if (program === undefined || observed.machines[machine.name]?.state === 'absent') return [];
   return [
     {

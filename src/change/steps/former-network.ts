@@ -81,7 +81,7 @@ function machineSteps(spec: ClusterSpec, { machines }: Observed): Step[] {
   ];
 }
 
-/** Without the port of the former network. */
+/** Rewrites the firewalls to close the former network's port. */
 function firewallSteps(spec: ClusterSpec, observed: Observed): readonly Step[] {
   return spec.machines.flatMap((machine) => {
     const input = groupInput(spec, observed, machine);

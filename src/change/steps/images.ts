@@ -71,7 +71,7 @@ async function label(ctx: Context, machine: Machine, value: string, references: 
   await machine.exec(ctx, ['sh', '-c', script, 'label', ...references]);
 }
 
-/** Another step may have loaded some since the observation. */
+/** Another step may have loaded some images since the observation. */
 async function loadImages(
   ctx: Context,
   tools: Pick<Toolbox, 'artifacts'>,

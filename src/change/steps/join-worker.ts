@@ -52,7 +52,7 @@ function identitySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFa
       why: isNew ? 'the node has not joined yet' : `the certificate ${expiredWords(days)}`,
       run: async (ctx, tools) => {
         await writeIdentity(ctx, tools, spec, machine);
-        // The kubelet reads the file only when it starts, and cannot renew an expired certificate.
+        // The kubelet reads its kubeconfig only when it starts, and cannot renew an expired certificate.
         if (!isNew)
           await tools.fleet.machine(machine.name).exec(ctx, ['systemctl', 'restart', 'kubelet'], { timeoutMs: 60_000 });
       },

@@ -31,7 +31,8 @@ export function balancerSteps(
   const { type } = spec.loadBalancer;
   const about = type === 'external' ? ownServer : { id: 'load-balancer', what: `${type} and keepalived configuration` };
   return [
-    // First the virtual IP moves away. Another type of load balancer would listen on the same address.
+    // Remove unused components first, keepalived before the rest so that the virtual IP moves away. HAProxy and NGINX
+    // would otherwise listen on the same address.
     ...[...BALANCERS].reverse().flatMap((component) => (runs(component) ? [] : componentSteps(input, [component]))),
     ...authoritySteps(spec, observed, machine, input.facts),
     ...componentSteps(input, BALANCERS.filter(runs), about),
@@ -70,6 +71,6 @@ async function writeAuthority(ctx: Context, tools: Toolbox, name: string, seen: 
   if (createHash('sha256').update(content).digest('hex') === seen) return;
   const machine = tools.fleet.machine(name);
   await machine.writeFiles(ctx, [{ path: AUTHORITY_PATH, content, mode: 0o644 }]);
-  // HAProxy reads it when it starts or reloads; where it does not run yet, this does nothing.
+  // HAProxy reads the CA certificate only on start or reload. This is a no-op if HAProxy is not running yet.
   if (seen !== undefined) await machine.exec(ctx, ['systemctl', 'try-reload-or-restart', 'haproxy.service']);
 }

@@ -6,8 +6,8 @@ import type { Step } from '../step.ts';
 const SOCKETS = [controllerManagerMetrics, schedulerMetrics] as const;
 
 /**
- * Starts the sockets, or removes them. Only after the static pods have changed: programs of earlier versions listen on
- * all addresses.
+ * Starts or removes the metrics sockets. Runs after the static pods have changed, because components set up by earlier
+ * versions listen on all addresses.
  */
 export function metricsSocketSteps(input: GroupInput, lane: string = input.machine.name): Step[] {
   const runs = ({ runsOn }: Component) => runsOn.has(input.whole, input.machine);

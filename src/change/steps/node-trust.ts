@@ -19,7 +19,7 @@ export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: M
   const facts = observed.machines[machine.name]?.facts;
   const authority = caOf(spec, observed);
   if (!isNode(machine) || facts === undefined || authority === undefined) return [];
-  // A node gets all of this when it joins.
+  // Skip nodes that have not joined: they get these files when they join.
   if (facts.files[KUBELET_CONF_PATH] === undefined) return [];
   const leaves = kubeletCertificates(machine).filter(({ path }) => {
     const found = facts.certificates[path];

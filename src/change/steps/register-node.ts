@@ -38,8 +38,8 @@ export function registerSteps({ kube, machines }: Observed, { name }: MachineSpe
 }
 
 /**
- * A kubelet registers only when it starts. The new node has another subnet, which the pod network's agent learns when
- * it starts. Until then no pod may get an address.
+ * Restarts the kubelet, which registers only at startup. The new Node gets another pod subnet, which the network agent
+ * also reads only at startup. No pod may get an address before that.
  */
 async function register(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const machine = tools.fleet.machine(name);

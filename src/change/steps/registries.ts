@@ -5,7 +5,9 @@ import { isNode } from '../../spec/types.ts';
 import { componentSteps, type GroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 
-/** Without the operator's files, machines keep what they have. Throws CREDENTIALS_UNREADABLE when one lacks a file. */
+/**
+ * Without the operator's files, machines keep what they have. Throws CREDENTIALS_UNREADABLE if a machine lacks a file.
+ */
 export function registrySteps(input: GroupInput): readonly Step[] {
   const { observed, machine, spec, facts } = input;
   const access = observed.registryAccess;

@@ -26,7 +26,7 @@ interface FoundRotation {
   readonly state: RotationState;
   /** A machine that has all of its files. */
   readonly holder: string;
-  /** The state file comes last. */
+  /** The rotation's files, with the state file last. */
   readonly paths: readonly string[];
   readonly files: MachineFacts['files'];
 }

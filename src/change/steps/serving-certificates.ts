@@ -51,7 +51,7 @@ async function approveAll(
       ? await approveOpen(ctx, tools.fleet.machine(judge.name), kube, requests)
       : '';
     const nodes = requests.map(({ spec }) => spec.username?.replace('system:node:', ''));
-    // A kubelet that restarted has made a second request, so an approved one is no proof.
+    // A restarted kubelet sends a second CSR, so an approved CSR does not prove that the kubelet has its certificate.
     const served = await Promise.all(missing.map((name) => nodes.includes(name) && hasCertificate(ctx, tools, name)));
     missing = missing.filter((_name, index) => !served[index]);
     return missing.length === 0 ? true : refusal || `not yet: ${missing.join(', ')}`;
@@ -71,8 +71,8 @@ function isOpen({ status }: V1CertificateSigningRequest): boolean {
 }
 
 /**
- * The control planes' script decides, and quorate approves: kubectl takes seconds on a machine that is starting.
- * Returns why a request was not approved.
+ * The control planes' script validates the CSRs, and quorate approves them, because kubectl takes seconds on a booting
+ * machine. Returns why a CSR was not approved.
  */
 async function approveOpen(
   ctx: Context,

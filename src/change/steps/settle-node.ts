@@ -68,7 +68,7 @@ async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Pro
     });
   const pods = node === undefined ? [] : await guests(kube, machine, node.taints);
   if (node === undefined || pods.length === 0) return mark();
-  // The taint would evict them at once. Evictions respect disruption budgets.
+  // Evict the pods first: the taint would delete them at once, whereas evictions respect PodDisruptionBudgets.
   ctx.emit('note', { text: `${machine.name}: ${endingLines(pods).join('; ')}` });
   if (node.schedulable) await cordonNode(kube, machine.name, CORDON_MARK);
   const taints = newTaints(machine, node.taints);
@@ -117,8 +117,8 @@ function tolerates({ key, operator, value, effect, tolerationSeconds }: V1Tolera
 }
 
 /**
- * The pods of a node that these taints would end, those of DaemonSets included: an eviction moves the others first.
- * Throws KUBE_FAILED, API_UNREACHABLE.
+ * The node's pods that these taints would delete, including DaemonSet pods; the other pods are evicted first. Throws
+ * KUBE_FAILED, API_UNREACHABLE.
  */
 export async function podsEndedBy(kube: KubeClient, node: string, taints: readonly Taint[]): Promise<readonly V1Pod[]> {
   if (!taints.some(({ effect }) => effect === 'NoExecute')) return [];

@@ -43,9 +43,9 @@ export function networkSteps(input: GroupInput, lane?: string): readonly Step[] 
   return componentSteps(input, [network, podNetwork], undefined, lane);
 }
 
-/** True when a node or an etcd member runs there, which a change of its programs would stop. */
+/** True if the machine runs a kubelet or an etcd member, which replacing its binaries would disrupt. */
 export function runsAlready(facts: MachineFacts): boolean {
-  // `activating`: it crashes, and systemd will start whatever is installed next.
+  // `activating`: the unit is crash-looping, and systemd will start whichever binary is installed next.
   const states = ['kubelet.service', 'etcd.service'].map((unit) => facts.units[unit]?.state ?? '');
   return states.some((state) => ['active', 'reloading', 'activating'].includes(state));
 }
@@ -133,7 +133,7 @@ export async function removeBinary(
   await writeStamp(ctx, machine, stamp);
 }
 
-/** Another step of the same phase may have installed some since the observation. */
+/** Another step of the same phase may have installed some binaries since the observation. */
 async function readStamp(
   ctx: Context,
   machine: Machine,

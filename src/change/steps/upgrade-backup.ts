@@ -28,7 +28,7 @@ export function upgradeBackupSteps(spec: ClusterSpec, observed: Observed): Step[
       const name = earlier ?? (await backUp(ctx, fleet, makers));
       ctx.emit('note', { text: `the backup from before ${to} is ${name}` });
     } catch (error) {
-      // The rollback may repair whatever makes backups fail.
+      // A failed backup must not block a rollback, which may repair the cause.
       if (to !== previousOf(record) || !hasCode(error, 'BACKUP_FAILED')) throw error;
       ctx.emit('warning', { text: `rolling back without a new backup: ${messageOf(error)}` });
     }
@@ -47,7 +47,7 @@ async function firstSince(ctx: Context, fleet: Fleet, since: string | undefined)
 async function backUp(ctx: Context, fleet: Fleet, makers: readonly string[]): Promise<string> {
   const before = await listArchives(ctx, fleet);
   const known = new Set(before.archives.map(({ name }) => name));
-  // In places that could not be listed, an old backup looks like a new one.
+  // If a location could not be listed earlier, its old backups would look new.
   const unlisted = before.problems.map(({ place }) => place);
   const failures: string[] = [];
   for (const maker of makers) {

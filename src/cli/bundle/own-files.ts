@@ -18,7 +18,7 @@ const HERE = {
   root: fileURLToPath(new URL('../../', import.meta.url)),
 };
 
-/** Beside the built program, as package.json lists them for npm. */
+/** Files shipped beside the built program, as package.json lists them for npm. */
 const BESIDE = ['quorate', 'package.json', 'LICENSE', 'README.md', 'schema/cluster.schema.json'];
 /** The first path where the launcher looks for Node.js. */
 const NODE_PATH = 'bin/node';

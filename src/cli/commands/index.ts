@@ -80,7 +80,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
       commands: [
         {
           name: 'quorum',
-          summary: 'recover a permanently lost quorum from a surviving member',
+          summary: 'rebuild a lost etcd quorum from a surviving member',
           load: () => import('./recover/quorum.ts'),
         },
         {

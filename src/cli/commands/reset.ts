@@ -28,7 +28,7 @@ export const command: CommandDefinition = {
 };
 
 export interface ResetOptions extends ChangeOptions {
-  /** Machines whose data of another cluster may be deleted. */
+  /** Machines from which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
 }
 

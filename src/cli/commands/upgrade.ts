@@ -54,12 +54,12 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
   };
   const confirm: ChangeOptions['confirm'] = async (plan) => {
     await options.confirm?.(plan);
-    // Before the first change, so that `quorate up` continues an upgrade that was killed.
+    // Write the version before the first change, so that `quorate up` resumes a killed upgrade.
     await writeVersion();
   };
   const verb = isRollback ? 'upgrade --rollback' : 'upgrade';
   const report = await up(ctx, await specWithVersion(spec, version), { ...options, confirm }, verb);
-  // Without a change nothing was confirmed, but the file may still name another version.
+  // An empty plan skips the confirmation callback, but cluster.yaml may still name another version.
   await writeVersion();
   return report;
 }

@@ -11,7 +11,7 @@ import type { Candidate } from '../completion/candidates.ts';
 /** Short, because users press Tab again when nothing appears. */
 const PATIENCE_MS = 3000;
 
-/** Every cluster has them (kubernetes.io, "Using RBAC Authorization"). */
+/** The built-in roles of every cluster (kubernetes.io, "Using RBAC Authorization"). */
 const ROLES: readonly Candidate[] = [
   { word: 'view', help: 'read most objects, but no Secrets' },
   { word: 'edit', help: 'also change workloads, and read Secrets' },

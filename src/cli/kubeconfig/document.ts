@@ -12,7 +12,7 @@ export const SECTIONS = ['clusters', 'users', 'contexts'] as const;
 type Section = (typeof SECTIONS)[number];
 
 const RENEWED = /^(?:certificate-authority|client-certificate|client-key)-data$/;
-/** Other ways to trust a server or to log in. Fields such as namespace and proxy-url stay. */
+/** Fields that conflict with quorate's CA and credentials. Other fields, such as namespace and proxy-url, are kept. */
 const CONTRADICTING =
   /^(?:certificate-authority|insecure-skip-tls-verify|client-certificate|client-key|token|tokenFile|username|password|exec|auth-provider)$/;
 

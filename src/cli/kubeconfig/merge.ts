@@ -52,7 +52,7 @@ export async function mergeKubeconfig(path: string, text: string): Promise<Merge
 /** Removes the cluster with its users' contexts. Returns false when it was not in the file. */
 export async function removeFromKubeconfig(path: string, clusterName: string): Promise<boolean> {
   const name = contextName(clusterName);
-  // A file without the cluster need not be a kubeconfig.
+  // A file that does not mention the cluster is not parsed, so it need not be a valid kubeconfig.
   const bytes = await readFile(path).catch(() => Buffer.alloc(0));
   if (!decodeText(bytes).text.includes(name)) return false;
   const isOurs = (entry: string) => entry === name || entry.endsWith(`@${name}`);

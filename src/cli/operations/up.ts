@@ -17,7 +17,7 @@ export interface UpReport extends ChangeReport {
 }
 
 export interface UpOptions extends ChangeOptions {
-  /** Machines whose data of another cluster may be deleted. */
+  /** Machines from which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
   /** For benchmarks, whose machines are not real. */
   readonly stock?: typeof stockCache;

@@ -31,7 +31,7 @@ export function makePrettyRenderer(out: OutStream, theme: Theme, debug: boolean)
       if (line !== undefined) region.print(line);
       const isBusy = view.phases.size + view.artifacts.size + view.conditions.size > 0 || view.drill !== undefined;
       if (!isBusy) return stop();
-      // Not for every event: they come in bursts.
+      // Redraw on a timer, not on every event: events come in bursts.
       timer ??= setInterval(draw, REDRAW_MS).unref();
     },
     print: (text) => region.print(text),

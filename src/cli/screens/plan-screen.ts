@@ -38,7 +38,7 @@ export function planWarnings({ phases }: Pick<PlanReport, 'phases'>): readonly s
   return [...revertedText(steps), ...new Set(steps.flatMap(({ warnings = [] }) => warnings))];
 }
 
-/** At most one text: the files that people have changed by hand. */
+/** The warning about manually changed files that the plan overwrites, if there are any. */
 function revertedText(steps: readonly PlanStep[]): readonly string[] {
   const machines = new Map<string, string[]>();
   for (const { machine = '', reverts = [] } of steps)
@@ -103,7 +103,7 @@ function detailsOf(group: readonly PlanStep[]): readonly string[] {
   ];
 }
 
-/** Without the parentheses, if the machines differ in them. */
+/** The group's title. Text in parentheses is dropped if it differs between machines. */
 function titleOf(group: readonly PlanStep[]): string {
   const titles = new Set(group.map(({ title }) => title));
   const [title = ''] = titles;

@@ -17,7 +17,7 @@ export function composePicture(spec: ClusterSpec, observed: Observed, alerts?: r
   };
 }
 
-/** Values that change all the time. The curves show them more often. */
+/** Values that change constantly. They do not count as a change; the charts show them. */
 const RESTLESS = [
   'takenAtMs',
   'renewedAgoMs',
@@ -28,7 +28,7 @@ const RESTLESS = [
   'detail',
 ] as const satisfies readonly string[];
 
-/** Changes only when something has happened, not merely as time passes. */
+/** A fingerprint of the picture that changes only when something has happened, not merely as time passes. */
 export function essence(picture: Picture): string {
   return JSON.stringify(picture, (key, value) => ((RESTLESS as readonly string[]).includes(key) ? undefined : value));
 }

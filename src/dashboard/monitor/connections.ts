@@ -21,7 +21,7 @@ export interface Connections {
 }
 
 export interface ConnectionWatch {
-  /** Also keeps the reader running for another 30 s. */
+  /** The current connections. Each call keeps the reader running for another 30 s. */
   look(): Connections;
   close(): void;
 }

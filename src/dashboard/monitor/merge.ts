@@ -117,8 +117,8 @@ interface Leader {
 }
 
 /**
- * The member that says it leads. A leader that was cut off still says so for a second, so a new one wins over the
- * former. undefined: no member was asked.
+ * The member that reports itself as leader. A partitioned leader still does so for a second, so a new leader takes
+ * precedence. Undefined if no member was probed.
  */
 function leaderNow(
   whole: ClusterView,

@@ -134,7 +134,7 @@ class Watcher {
     this.#isStale ||= isNew;
   }
 
-  /** Waits for the other machines, to make one picture. */
+  /** Delays the update briefly, to batch the responses of all machines into one picture. */
   #showSoon(): void {
     this.#showing ??= setTimeout(() => {
       this.#showing = undefined;

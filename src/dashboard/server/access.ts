@@ -90,7 +90,7 @@ export const REPORT_POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** Routes can set their own. */
+/** Default security headers; routes can override them. */
 export const secureHeaders: MiddlewareHandler = async (c, next) => {
   await next();
   const defaults = {

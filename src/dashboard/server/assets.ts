@@ -21,7 +21,7 @@ const TYPES: Readonly<Record<string, string>> = {
 /** Beside the bundled program (scripts/build.mjs). */
 const BUNDLED = fileURLToPath(new URL('./dashboard/', import.meta.url));
 
-/** By name. */
+/** The page's files by name. */
 export async function readAssets(directory = BUNDLED): Promise<ReadonlyMap<string, Asset>> {
   const entries = Object.entries(TYPES).map(async ([name, type]): Promise<[string, Asset]> => {
     const content = await readFile(join(directory, name));

@@ -20,9 +20,9 @@ export interface ListenOptions {
 }
 
 export interface Dashboard {
-  /** With the token. */
+  /** The URL, including the token. */
   readonly url: string;
-  /** One for each address of this host if it listens on all of them. */
+  /** One URL per address of this host, if the dashboard listens on all addresses. */
   readonly urls: readonly string[];
   readonly token: string;
   /** Also ends open event streams. */

@@ -22,7 +22,7 @@ export interface DashboardOptions {
 }
 
 export interface OpenDashboard {
-  /** With the token. */
+  /** The URLs, including the token. */
   readonly urls: readonly string[];
   /** Opens a browser on this host. Failures are warnings. */
   openBrowser(): Promise<void>;

@@ -24,7 +24,7 @@ export interface DrillRun {
 
 /** GET /api/drills */
 export interface DrillsDocument {
-  /** Has to be typed to start a drill. */
+  /** The cluster's name, which the user must type to start a drill. */
   readonly cluster: string;
   readonly catalogue: readonly DrillEntry[];
   /** The newest first. */

@@ -47,7 +47,7 @@ export function storedRecords(ctx: Context, spec: ClusterSpec, startDrill?: Reco
 async function readDrillRun(id: string, cluster: string): Promise<DrillRun> {
   const { manifest, directory } = await findRun(id, cluster);
   const { startedAt, endedAt, scenarios, operator } = manifest;
-  // Its process was killed.
+  // The run's process was killed.
   const isOrphan = manifest.outcome === 'running' && !(await isProcessAlive(operator));
   const text = await readFile(join(directory, RUN_FILES.json), 'utf8').catch(() => undefined);
   const verdict = text === undefined ? undefined : (JSON.parse(text) as Partial<DrillReport>).verdict;

@@ -3,6 +3,6 @@ import { App } from './app.tsx';
 import './styles/index.css';
 
 const root = document.getElementById('app');
-// The text that is shown until the script runs.
+// Remove the placeholder text that is shown until the script runs.
 root?.replaceChildren();
 if (root) render(<App />, root);

@@ -26,7 +26,7 @@ import { type HostCheck, type HostFinding, type HostQuestion, isLocal, skipped, 
 export { type Host, thisHost } from './host.ts';
 export { type HostCheck, type HostFinding, type HostQuestion, type HostState, installCommand } from './types.ts';
 
-/** In the order of `doctor`. */
+/** In the order in which `doctor` shows them. */
 export const HOST_CHECKS: readonly HostCheck[] = [
   rootCheck,
   capabilitiesCheck,

@@ -92,7 +92,7 @@ async function hasFilesystem(host: Host, name: string): Promise<boolean> {
     .some((line) => line.trim().split(/\s+/).at(-1) === name);
 }
 
-/** The kubelet and runc need them. */
+/** The cgroup controllers that the kubelet and runc need. */
 const CONTROLLERS = ['cpu', 'cpuset', 'memory', 'pids'] as const;
 
 export const cgroupCheck: HostCheck = {
@@ -120,7 +120,7 @@ function judge(version: string, present: readonly string[]): HostFinding {
   );
 }
 
-/** Otherwise kubelets fail with "too many open files" after some minutes. */
+/** With low limits, kubelets fail with "too many open files" after some minutes. */
 export const sysctlCheck: HostCheck = {
   id: 'sysctls',
   title: 'kernel limits are high enough, or can be raised',

@@ -218,7 +218,7 @@ export interface HostNetwork {
   /** 10.0.0.0/24, or `default`. */
   readonly destination: string;
   readonly device: string;
-  /** This host's address there. */
+  /** This host's address on that network. */
   readonly source?: string;
 }
 

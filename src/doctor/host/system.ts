@@ -123,7 +123,10 @@ async function findTools({ host }: HostQuestion, tools: readonly HostTool[]): Pr
 /** An earlier time means that the clock was never set. */
 const CODE_EXISTS_SINCE = Date.UTC(2026, 0, 1);
 
-/** Certificates are valid from this host's present time on. `machine-clock` compares other machines with it. */
+/**
+ * Certificate validity starts at this host's current time. `machine-clock` compares the machines' clocks with this
+ * host's.
+ */
 export const clockCheck: HostCheck = {
   id: 'clock',
   title: "this host's clock is synchronised",

@@ -29,7 +29,7 @@ export interface HostCheck {
   readonly id: string;
   /** What should be true. */
   readonly title: string;
-  /** Only for local machines. */
+  /** The check applies only to local machines. */
   readonly onlyLocal?: boolean;
   run(ctx: Context, question: HostQuestion): Promise<HostFinding>;
 }

@@ -94,10 +94,10 @@ export function attemptsByMachine(question: MachineQuestion): ReadonlyMap<string
       const peer = seen.get(to);
       // `machine-address` reports an address that no interface has.
       if (peer === undefined || (peer.facts.interface === '' && peer.facts.addresses.length > 0)) continue;
-      // Machines that have joined accept a new one only at the API.
+      // Joined machines accept connections from a new machine only on the API port.
       if (isNew && !peer.isNew && port !== API_SERVER_PORT) continue;
       const { tried, silent } = attempts.get(to) ?? { tried: 0, silent: [] };
-      // Until a program listens there, the host refuses.
+      // A refused connection is fine: the port is reachable, but nothing listens yet.
       const isSilent = ![undefined, 'refused'].includes(look.silences[target]);
       attempts.set(to, {
         tried: tried + 1,

@@ -19,7 +19,7 @@ import { uncheckedMachines } from './unchecked.ts';
 
 export { inspectionRequests } from './connections.ts';
 
-/** In the order of `doctor`. */
+/** In the order in which `doctor` shows them. */
 export const MACHINE_CHECKS: readonly MachineCheck[] = [
   identityCheck,
   addressCheck,

@@ -38,7 +38,7 @@ export const portsCheck: MachineCheck = {
   title: "the cluster's ports are free on every machine",
   find: (question) =>
     seenMachines(question).flatMap(({ machine: { name }, facts, look, isNew }) =>
-      // Machines that have joined use the ports. `machine-foreign` reports other clusters.
+      // Only new machines: joined machines use these ports themselves, and `machine-foreign` reports other clusters.
       Object.entries((isNew && !facts.foreign && look?.listeners) || {}).map(([port, owner]) => ({
         machine: name,
         // Without these ports, the cluster only lacks metrics.

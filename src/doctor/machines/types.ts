@@ -11,7 +11,7 @@ export interface MachineProblem {
   readonly machine: string;
   /** failed: `quorate up` refuses the machine. */
   readonly state: 'warning' | 'failed';
-  /** Follows the machine's name. */
+  /** The problem, printed after the machine's name. */
   readonly what: string;
   /** A command or a change to cluster.yaml. */
   readonly fix: string;
@@ -29,7 +29,7 @@ export interface SeenMachine {
   readonly machine: MachineSpec;
   readonly facts: NonNullable<ObservedMachine['facts']>;
   readonly look?: HostInspection;
-  /** It has not joined yet, so problems can be fixed before quorate writes to it. */
+  /** The machine has not joined yet, so problems can be fixed before quorate writes to it. */
   readonly isNew: boolean;
 }
 

@@ -80,7 +80,7 @@ function checkValues({ header, operations }: History): CheckResult {
   return judge('values', `${many(writes, 'write')}, each with a unique value`, problems, { writes });
 }
 
-/** Timers may be later than this in half of all seconds: garbage collection and the kernel cause some. */
+/** The limit for the median timer lag per second. Garbage collection and the kernel always cause some lag. */
 const MAX_LAG_MS = 10;
 const MAX_LATE_SHARE = 0.5;
 /** A client's timeout: a longer timer lag hides any outage. expectations.ts handles shorter lags. */

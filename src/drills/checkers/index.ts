@@ -15,7 +15,7 @@ interface Checker {
   readonly run: (history: History) => CheckResult;
 }
 
-// None relies on `clock`: late timers can hide an anomaly, but not invent one.
+// No checker relies on `clock`: late timers can hide an anomaly, but not invent one.
 const CHECKERS: readonly Checker[] = [
   { check: 'lost-writes', assumes: ['recording'], run: checkLostWrites },
   { check: 'replicas', assumes: ['recording'], run: checkReplicas },

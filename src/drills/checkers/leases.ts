@@ -107,7 +107,7 @@ function wentBack(former: Seen, lease: Seen, { skewMs, steppedAt }: Clocks): rea
   if (lease.transitions < former.transitions) {
     return told(`transitions of ${record.subject} fell from ${former.transitions} to ${lease.transitions}`);
   }
-  // Another holder has another clock.
+  // A new holder uses a different clock, so its timestamps are not comparable.
   if (lease.holder !== former.holder || record.t >= steppedAt) return [];
   const backMs = former.renewMs - lease.renewMs;
   return backMs > skewMs ? told(`renewal of ${record.subject} went back by ${backMs.toFixed(0)} ms`) : [];

@@ -19,7 +19,7 @@ interface SetOutcome {
   readonly unread: number;
 }
 
-/** Looks at sets only: a register shows just its last value, so `registers` judges those. */
+/** Checks only sets: a register shows just its last value, so the `registers` checker covers registers. */
 export function checkLostWrites(history: History): CheckResult {
   const adds = history.operations.filter(({ name }) => name === 'add');
   const sets = groupBy(adds, ({ key = '' }) => key);

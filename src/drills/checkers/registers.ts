@@ -11,7 +11,7 @@ interface Register {
   readonly key: string;
   /** null: the register did not exist. */
   readonly initial: string | null;
-  /** By value. */
+  /** The writes by value. */
   readonly writes: Map<string, OperationRecord>;
   /** Only the reads that got a response. */
   readonly reads: OperationRecord[];

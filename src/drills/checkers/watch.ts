@@ -126,8 +126,8 @@ function closedAtEnd(streams: readonly Stream[], history: History): string | und
 }
 
 /**
- * A stream that delivers nothing more misses nothing in the middle, and would pass. One that ended owes only writes
- * after the last failed one: before that, it may have found no server to open it again.
+ * Detects a stream that stopped delivering, which has no gaps and would otherwise pass. A closed stream must deliver
+ * only writes after the last failed write: before that, it may have found no server to reconnect to.
  */
 function silence(stream: Stream, history: History, { acknowledged }: Written): readonly Anomaly[] {
   const { records, from, upTo, owes } = stream;
@@ -186,7 +186,7 @@ function wrongValue(put: WatchRecord, { byRevision, possible }: Written): readon
   if (write !== undefined && (write.key !== key || write.value !== value)) {
     return anomaly(`but that revision belongs to ${quoted(write.value)} of ${write.key}`, [operationLine(write)]);
   }
-  // Without a value: a set without elements. Keys without a write meanwhile hold an older value.
+  // An event without a value is an empty set. A key that was not written during the drill holds an older value.
   const values = possible.get(key);
   return value === undefined || values === undefined || values.has(value) ? [] : anomaly('which no client wrote', []);
 }

@@ -6,8 +6,8 @@ import type { Fault, FaultOptions } from './fault.ts';
 import { askMachines } from './script-fault.ts';
 
 /**
- * For faults that hit whole hosts. `fate`: `restarted`. `isHit`: whether the fault makes the host unusable with these
- * options.
+ * For faults that hit a whole host. `fate`: what happens to the host, such as `restarted`. `isHit`: whether the fault
+ * makes the host unusable with these options.
  */
 export function unlessOwnHost(
   fate: string,

@@ -4,8 +4,8 @@ import { type Fault, onEach } from './fault.ts';
 import { processSignal } from './process.ts';
 
 /**
- * Options: as processSignal. The agent is killed in the end, so that a new one has to find out what has changed. The
- * pod and its policies go with the namespace of drills.
+ * Options: as processSignal. The agent is finally killed, so that its replacement must detect the change. The pod and
+ * its policies are deleted with the drill namespace.
  */
 export const policyChange: Fault = {
   ...processSignal,

@@ -1,5 +1,5 @@
-// Faults inside a machine: a script in ../scripts/ injects and heals them. If quorate does not come back, a timer
-// on the machine heals.
+// Faults inside a machine: a script in ../scripts/ injects and heals them. If quorate dies, a watchdog timer on the
+// machine heals the fault.
 import type { Toolbox } from '../../change/toolbox.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -19,7 +19,7 @@ import packets from '../scripts/lib/packets.sh';
 import { type ActiveFault, type Fault, type FaultOptions, onEach } from './fault.ts';
 
 const LIBRARY = { component, device, fault: faultLibrary, load, member, operator, packets };
-/** Survives a reboot, as some faults do. */
+/** This directory survives a reboot, because some faults do. */
 const FAULTS_DIR = '/var/lib/quorate/drills';
 const SCRIPT_TIMEOUT_MS = 120_000;
 

@@ -41,12 +41,12 @@ const HEADER = z.object({
   version: z.literal(HISTORY_VERSION),
   run: z.string(),
   scenario: z.string(),
-  /** From 1. */
+  /** The repetition number, starting at 1. */
   repetition: z.number(),
   seed: z.number(),
   cluster: z.string(),
   profile: z.enum(['default', 'fast']),
-  /** When it started, since the Unix epoch. */
+  /** When the history started, in milliseconds since the Unix epoch. */
   originMs: z.number(),
   /** What registers held at the start; others did not exist. */
   registers: z.record(z.string(), z.string()),
@@ -171,7 +171,7 @@ const COST = z.object({
   t: TIME,
   /** Fraction of one core since the last record. */
   cpu: z.number(),
-  /** How late timers were at worst since then: times can be wrong by this much. */
+  /** The worst timer lag since the last record: timestamps can be off by this much. */
   lagMs: z.number(),
   rssBytes: z.number(),
   /** Idle time of all CPUs of this host, 0 to 1. */

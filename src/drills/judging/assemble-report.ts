@@ -50,7 +50,10 @@ export async function judgeAll(
   return reports;
 }
 
-/** Scenarios take turns, so this is the last entry with the highest number. An entry with an error has ended. */
+/**
+ * The repetition that began last. Scenarios take turns, so it is the last entry with the highest number. An entry with
+ * an error has ended.
+ */
 function begunLast({ scenarios }: RunManifest): StoredRepetition | undefined {
   const all = scenarios.flatMap(({ repetitions }) => repetitions);
   const highest = Math.max(0, ...all.map(({ repetition }) => repetition));

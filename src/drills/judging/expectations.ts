@@ -39,7 +39,10 @@ export function judgeExpectation(history: History, expectation: Expectation): Ex
 /** Limits assume at most this probe interval; light probes may have a longer one. */
 const USUAL_INTERVAL_MS = 1_000;
 
-/** Whether an outage beyond the limit could have gone unnoticed. Probes see no more than their interval allows. */
+/**
+ * Whether an outage beyond the limit could have gone unnoticed. Probes cannot detect outages shorter than their
+ * interval.
+ */
 function isBlindFor(history: History, metric: MetricQuery, { atMost }: Limits, measured: number): boolean {
   if (metric.name !== 'outage' || atMost === undefined || measured > atMost) return false;
   if (longestPossibleOutage(history, metric) > atMost) return true;

@@ -31,16 +31,16 @@ export interface Anomaly {
 }
 
 /**
- * `targets`: machines that the faults hit; `others`: the rest. For a series of each machine, named with a star, the
- * worst of them counts, or their sum.
+ * `targets`: machines that the faults hit; `others`: the rest. A star in a series name selects one series per machine;
+ * the metric is their worst value or their sum.
  */
 type Side = 'targets' | 'others';
 
 /** Something to measure in a history. Times count from the start of the last injection, unless said otherwise. */
 export type MetricQuery =
   /**
-   * The longest time without an answer: from the last success before a failure to the first of three in a row, or one
-   * long wait. fault: outages that began before the first healing; return: the others.
+   * The longest time without a response: from the last success before a failure to the first of three consecutive
+   * successes, or one slow request. `fault`: outages that began before the first healing. `return`: later outages.
    */
   | { readonly name: 'outage'; readonly series: string; readonly on?: Side; readonly during?: 'fault' | 'return' }
   /** The shortest time that an operation took during the fault; refused ones do not count. */
@@ -49,13 +49,13 @@ export type MetricQuery =
   | { readonly name: 'acknowledged'; readonly series: string; readonly graceMs?: number }
   /** Operations that failed after the steady state. */
   | { readonly name: 'failed'; readonly series: string }
-  /** From the healing to the first of three successes in a row; ended: to the last success of all. */
+  /** back: from the healing to the first of three consecutive successes. ended: to the last success. */
   | { readonly name: 'back' | 'ended'; readonly series: string; readonly from: 'healing' | 'healed' }
-  /** From the last healing, or else from the injection. */
+  /** Time until the cluster is healthy, from the last healing, or from the injection if there was no healing. */
   | { readonly name: 'healthy' }
   /**
-   * Until another etcd member leads; another machine holds the virtual IP; a load balancer removed the API server of a
-   * target; its node is NotReady; as many pods as before are ready on other nodes.
+   * Time until: another etcd member leads; another machine holds the virtual IP; a load balancer removes the target's
+   * API server; the target's node is NotReady; as many pods as before are ready on other nodes.
    */
   | { readonly name: 'leader' | 'vip' | 'backend' | 'node' | 'pods' }
   | { readonly name: 'holder'; readonly lease: Elected; readonly on?: Side }

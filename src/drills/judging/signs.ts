@@ -68,8 +68,8 @@ export function changesOf(history: History, what: 'etcd-leader' | 'lease' | 'vip
 }
 
 /**
- * A term in which something was applied had one leader (Raft), so an election that the same member wins counts. Terms
- * before the first are ignored: a member that starts replays its log.
+ * Counts elections by Raft term: a term with applied entries had exactly one leader, so a re-election counts too. Terms
+ * before the first are ignored, because a starting member replays its log.
  */
 function electionsIn(terms: readonly number[]): number {
   const [first = 0] = terms;

@@ -13,7 +13,7 @@ export function probingEnd({ marks, operations }: History): number {
   return mark?.t ?? operations.reduce((latest, { complete }) => Math.max(latest, complete), 0);
 }
 
-/** Without operations that began after the end of probing. */
+/** Groups operations by series, omitting those that began after probing ended. */
 export function operationsBySeries(history: History): ReadonlyMap<string, readonly OperationRecord[]> {
   const end = probingEnd(history);
   const bySeries = new Map<string, OperationRecord[]>();
@@ -26,7 +26,7 @@ export function operationsBySeries(history: History): ReadonlyMap<string, readon
   return bySeries;
 }
 
-/** A stream has watch records, every other series operations. */
+/** The records of a series: watch records for a stream, operations for any other series. */
 export interface SeriesRecords {
   readonly operations: readonly OperationRecord[];
   readonly watch: readonly WatchRecord[];

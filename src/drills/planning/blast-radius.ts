@@ -127,7 +127,7 @@ function beyondOf(spec: ClusterSpec, scenario: Scenario, away: readonly string[]
   return voters > tolerated ? `${describeQuorum(all.length)}, and this scenario may take down ${voters}` : undefined;
 }
 
-/** Faults that choose from the same machines hit different ones, so they add up. */
+/** Adds up faults that choose from the same machines, because each fault hits different machines. */
 function together(hits: readonly Hit[]): readonly Hit[] {
   const sums = new Map<string, Hit>();
   for (const hit of hits) {

@@ -137,7 +137,7 @@ export function holdFaults(scenario: Scenario, holdMs: number): Scenario {
 
 export interface PlannedRepetition {
   readonly scenario: Scenario;
-  /** From 1. */
+  /** The repetition number, starting at 1. */
   readonly repetition: number;
   readonly seed: number;
 }

@@ -77,7 +77,7 @@ export function readMembers(body: string): Readonly<Record<string, string>> {
   return Object.fromEntries(members.map(({ ID, name }) => [toHex(ID), name ?? '']));
 }
 
-/** On every member's certificate (kubeadm). */
+/** Every member's certificate has this address (kubeadm). */
 const HOST = '127.0.0.1';
 
 /** The client certificate of kubeadm's health checks, from the first machine that has it. Throws ETCD_UNAVAILABLE. */

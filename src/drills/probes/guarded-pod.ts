@@ -166,7 +166,7 @@ export function guardedSeries(spec: ClusterSpec, pod: GuardedPod): Series[] {
   ];
 }
 
-/** Succeeds exactly when nothing answers. */
+/** Inverts a client: an operation succeeds only if there is no response. */
 function contrary(client: Client): Client {
   return {
     close: () => client.close(),

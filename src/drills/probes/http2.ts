@@ -76,7 +76,7 @@ function begin(
     if (body !== undefined) stream.end(body);
     return stream;
   } catch {
-    // It was just closed, and its event has not arrived yet.
+    // The session was just closed, and its `close` event has not arrived yet.
     return undefined;
   }
 }
@@ -95,7 +95,7 @@ function askOn(session: ClientHttp2Session, question: Question, deadlineMs: numb
       resolve(reply);
     };
     const lose = (error: string) => {
-      // Streams with a response close, too.
+      // `close` also fires for streams that already got a response.
       if (isSettled) return;
       settle({ kind: 'none', wasSent: true, error });
       stream.close(http2.constants.NGHTTP2_CANCEL);
@@ -140,7 +140,7 @@ export function keptConnection(authority: string, dial: Dial, patience: WaitLimi
   const isUsable = () => kept !== undefined && !kept.session.closed && !kept.session.destroyed;
   const connect = async (deadlineMs: number): Promise<void> => {
     const socket = await dial(deadlineMs);
-    // Requests without a connection each dial one, and the first one serves them all (Go's net/http).
+    // Without a connection, each request dials; the first connection to open serves them all, as in Go's net/http.
     if (isClosed || isUsable()) destroyQuietly(socket);
     else kept = keep(authority, socket, patience);
   };

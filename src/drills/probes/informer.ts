@@ -146,7 +146,7 @@ export const WATCH_SERIES = 'watch';
 /** All that is written through the API: the registers, and the sets. */
 export const WATCHED_KEYS: readonly string[] = [...API_REGISTERS, `${SET_PREFIX}*`];
 
-/** Records what a watch of registers and sets delivers. Of a set, the value is the element that was added. */
+/** Records what a watch of registers and sets delivers. For a set, the value is the element that was added. */
 export function watchRecorder(recorder: Recorder): InformerHandler<ConfigMapBody> {
   const known = new Map<string, Set<string>>();
   const isSet = (name: string) => name.startsWith(SET_PREFIX);
@@ -160,7 +160,7 @@ export function watchRecorder(recorder: Recorder): InformerHandler<ConfigMapBody
     return fresh;
   };
   return {
-    // A list is no event, so its values are not recorded.
+    // A list is not an event, so its values are not recorded.
     listed: (items, revision) => {
       for (const item of items) if (isSet(item.metadata.name)) learn(item);
       write({ event: 'listed', revision });

@@ -12,7 +12,7 @@ import type { HistoryRecord, SeriesInfo } from '../history/history.ts';
 import type { FileRecorder, Recorder, RecordOrigin } from '../history/recorder.ts';
 import type { PreparedProbes, ProbeOptions, Probing } from './probes.ts';
 
-/** In this order. Each is answered by `done` or `failed`, `prepare` by `prepared`. */
+/** Requests to the probe process, in the order sent. The reply is `done` or `failed`, or `prepared` for `prepare`. */
 export type ProbeRequest =
   | { readonly ask: 'prepare'; readonly spec: ClusterSpec; readonly options: ProbeOptions }
   | { readonly ask: 'start'; readonly origin: RecordOrigin }
@@ -54,7 +54,8 @@ export async function startProbeProcess(ctx: Context, spec: ClusterSpec, options
   });
   const link = connect(child);
   const onAbort = () => void link.end();
-  // Once it is prepared, its owner stops it, so that pending operations are recorded.
+  // Only until the probes are prepared: afterwards the caller stops the process, so that pending operations are
+  // recorded.
   ctx.signal.addEventListener('abort', onAbort, { once: true });
   try {
     const prepared = await link.ask({ ask: 'prepare', spec, options });
@@ -76,7 +77,7 @@ async function begin(ctx: Context, link: Link, recorder: FileRecorder): Promise<
   let stopping: Promise<void> | undefined;
   return {
     stop: () => {
-      // Also after Ctrl-C.
+      // Stop the probes even after Ctrl-C.
       stopping ??= within(
         { signal: new AbortController().signal },
         ANSWER_DEADLINE_MS,

@@ -163,7 +163,7 @@ function makeParts(
 function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder): () => Promise<void> {
   const { series, watchLink, etcdLinks, ledger } = parts;
   let isOver = false;
-  // What connections report while they are closed is not what clients saw.
+  // Drop errors caused by closing the connections: clients did not see them.
   const recorder: Recorder = {
     ...target,
     write: (record) => {
@@ -184,7 +184,7 @@ function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder):
   const running = [
     startCost(recorder),
     ...[...etcdLinks].map(([name, link]) => followLeader(link, name, write)),
-    // Spread over their intervals: series that all start at once would measure each other.
+    // Stagger the series: if all started at once, they would delay each other.
     ...series.map((one, index) => startTicking(one, recorder, numbers, (one.info.intervalMs * index) / series.length)),
   ];
   return async () => {

@@ -113,7 +113,7 @@ export function followVip(ctx: Context, fleet: Fleet, write: WriteState): readon
         if (isListed && isThere !== undefined) write('vip', name, isThere ? 'yes' : 'no');
       },
       gone: (error) => {
-        // Local machines that cannot be reached do not run.
+        // An unreachable local machine is powered off, so it does not hold the virtual IP.
         if (fleet.provider !== undefined && hasCode(error, 'MACHINE_UNREACHABLE')) write('vip', name, 'no');
       },
     });

@@ -6,8 +6,8 @@ import type { Recorder } from '../history/recorder.ts';
 import { type Client, judge, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
 
 /**
- * Milliseconds between operations of a series; `stateMs`: between polls of etcd's leader and of load balancers. Twice
- * as many operations took a whole core of two that ran a cluster (measured), and so were a fault of their own.
+ * Milliseconds between operations of a series; `stateMs`: between polls of etcd's leader and of load balancers.
+ * Doubling the rate used one of the cluster's two cores (measured), which is itself a fault.
  */
 export const INTERVALS = {
   apiMs: 200,

@@ -47,8 +47,8 @@ export function workloadObjects(spec: ClusterSpec): readonly KubeObject[] {
 }
 
 /**
- * A pod on each machine that takes workloads, at least two. How soon pods leave a lost node is measured, so tolerations
- * stay the default.
+ * A pod on each machine that takes workloads, at least two. Keeps the default tolerations, because drills measure how
+ * soon pods leave a lost node.
  */
 function deployment(spec: ClusterSpec): KubeObject {
   const machines = workloadMachines(spec).length;

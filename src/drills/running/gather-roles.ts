@@ -21,8 +21,8 @@ const HEAL_DEADLINE_MS = 60_000;
 const LEASES = ['kube-controller-manager', 'kube-scheduler'] as const;
 
 /**
- * Moves them to the machine with the virtual IP, and returns the new roles. Throws WAIT_TIMED_OUT, and DRILL_NO_TARGET
- * if that machine is not a control plane.
+ * Moves all roles to the machine with the virtual IP, and returns the new roles. Throws WAIT_TIMED_OUT, and
+ * DRILL_NO_TARGET if that machine is not a control plane.
  */
 export async function gatherRoles(ctx: Context, tools: DrillTools, run: string, roles: RoleView): Promise<RoleView> {
   const { fleet } = tools;
@@ -40,9 +40,9 @@ export async function gatherRoles(ctx: Context, tools: DrillTools, run: string, 
 }
 
 /**
- * Freezes all other candidates and releases the lease for its holder. That is a fault like others: journalled, with a
- * watchdog, and healed in any case. The former holder is killed instead of resumed, because it would act as leader for
- * up to 10 s (client-go leaderelection.go, RenewDeadline).
+ * Freezes all other candidates and releases the lease on its holder's behalf. Like any fault, this is journalled, has a
+ * watchdog, and is always healed. The former holder is killed instead of resumed, because it would act as leader for up
+ * to 10 s (client-go leaderelection.go, RenewDeadline).
  */
 async function moveLease(
   ctx: Context,
@@ -80,7 +80,7 @@ async function moveLease(
       return holder === to || `${holder ?? 'nobody'} leads`;
     });
   } finally {
-    // Also after Ctrl-C.
+    // Heal even after Ctrl-C.
     await healFault({ ...ctx, signal: timeoutSignal(HEAL_DEADLINE_MS) }, tools, entry);
   }
 }

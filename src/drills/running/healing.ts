@@ -41,8 +41,8 @@ export interface Healing {
 }
 
 /**
- * Heals everything in the journal, the latest first, and machines without power before the rest: nothing else can be
- * undone on them. Also works after Ctrl-C, with a deadline of its own. Throws DRILL_JOURNAL_DAMAGED.
+ * Heals all journalled faults, newest first. Powered-off machines come before the rest, because no other fault can be
+ * healed on them. Also works after Ctrl-C, with its own deadline. Throws DRILL_JOURNAL_DAMAGED.
  */
 export async function healOutstanding(ctx: Context, tools: DrillTools): Promise<Healing> {
   const own: Context = { ...ctx, signal: timeoutSignal(HEAL_DEADLINE_MS) };

@@ -37,7 +37,7 @@ export interface Repetition {
   readonly scenario: Scenario;
   /** Id of the run. */
   readonly run: string;
-  /** From 1. */
+  /** The repetition number, starting at 1. */
   readonly repetition: number;
   readonly seed: number;
   readonly historyPath: string;
@@ -185,7 +185,10 @@ function mark(recorder: FileRecorder, word: 'steady' | 'healthy' | 'probing-ende
   recorder.write({ kind: 'mark', t: recorder.now(), mark: word });
 }
 
-/** Waits for the cluster, then reads all data back, even if the cluster did not recover (which is then thrown). */
+/**
+ * Waits for the cluster, then reads all data back, even if the cluster did not recover (that error is thrown
+ * afterwards).
+ */
 async function readEnd(ctx: Context, tools: DrillTools, recorder: FileRecorder, probing: Probing): Promise<void> {
   const { problem } = await awaitHealthy(ctx, tools.fleet, { condition: 'the cluster is healthy after the drill' });
   if (problem === undefined) mark(recorder, 'healthy');

@@ -96,8 +96,8 @@ export const apiOutage = (newConnections: Limit, reused: Limit, source: string):
 export const NEVER_AWAY: readonly Expectation[] = apiOutage(1_000, 1_000, 'quorate: one retry has to be enough');
 
 /**
- * Kubernetes' lease of 15 s and jittered retries make 13 to 24 s. A restarted leader may win again, under a new
- * identity; `others`: the new leader must run on another machine.
+ * Kubernetes' lease of 15 s and jittered retries give a failover of 13 to 24 s. A restarted leader may win again, under
+ * a new identity; `others`: the new leader must run on another machine.
  */
 export const newHolder = (lease: Elected, on?: 'others'): Expectation => ({
   title: on === undefined ? `another ${lease} leads` : `${lease} leads on another machine`,

@@ -152,7 +152,7 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     deadlineMs: 90_000,
     expects: [
       ...NO_WRITES,
-      // The others are back 87 s after the quorum was lost, or later.
+      // The other machines are back 87 s after the quorum was lost, or later.
       outageMeanwhile('api-write-new', 75_000, 'quorate: 15 s without power, then as long as if all came back at once'),
       healthy(150_000),
     ],

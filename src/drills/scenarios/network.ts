@@ -23,8 +23,9 @@ const drop = (target: Target, options: FaultCall['options'], forMs = 12_000) =>
 const isolate = (target: Target, forMs: number) => hit('network-drop', target, { peers: 'all' }, forMs);
 
 /**
- * Two machines may hold the virtual IP until the one that is cut off gives it up: within 4 s (measured with `fast`,
- * whose load balancers notice 2 s earlier; node/failover.ts). The other one announces it again within 2 s.
+ * Two machines may hold the virtual IP until the partitioned machine gives it up: within 4 s (measured with `fast`,
+ * whose load balancers notice 2 s earlier; node/failover.ts). The other machine announces the virtual IP again within 2
+ * s.
  */
 const CUT_OFF = [
   ...OTHERS_GO_ON,

@@ -22,8 +22,8 @@ export type ScenarioComponent =
 export type Elected = 'kube-scheduler' | 'kube-controller-manager' | 'cilium-operator';
 
 /**
- * Which machines a fault hits. Decided just before the injection, by the seed where there is a choice. A fault never
- * chooses a machine that an earlier fault of its scenario has.
+ * Which machines a fault hits. Decided just before the injection, using the seed for random choices. A fault never
+ * chooses a machine that an earlier fault of the scenario has hit.
  */
 export type Target =
   /** minority: as many as may fail. loadbalancer: the control planes, if there are no separate balancers. */

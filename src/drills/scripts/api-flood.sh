@@ -13,8 +13,8 @@ prepare() {
   done
 }
 
-# curl repeats a request for each number behind #, which it does not send. So it starts once for 200 requests, and loads
-# the API server and not the machine.
+# curl repeats the request for each number in the URL fragment, which it does not send. One curl process thus makes 200
+# requests, so the load hits the API server and not the machine.
 inject() {
   url="https://$ADDRESS:6443/api/v1/{pods,configmaps,events}?limit=500#[1-200]"
   credentials="--cacert /etc/kubernetes/pki/ca.crt --cert $FAULT_DIR/certificate --key $FAULT_DIR/key"

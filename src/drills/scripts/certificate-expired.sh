@@ -2,9 +2,9 @@
 # A component serves with expired certificates. $PAIRS: paths without .crt and .key.
 . lib/component.sh
 
-# Restarted, because components read their certificates again only some time later.
+# Restarts the component, which would otherwise reload its certificates only some time later.
 restart() {
-  # etcd reads copies of them.
+  # etcd reads copies of the certificates.
   if [ "$COMPONENT" = etcd ] && [ -x "$PREPARE_ETCD_PATH" ]; then "$PREPARE_ETCD_PATH" etcd etcd; fi
   signal TERM || true
 }
@@ -19,8 +19,8 @@ inject() {
   restart
 }
 
-# Only if the expired one is still there: it may have been renewed. The certificate last, because it shows whether there
-# is anything to heal.
+# Restores a certificate only if the expired one is still there: it may have been renewed. The certificate is restored
+# last, because it shows whether there is anything to heal.
 heal() {
   healed=
   for pair in $PAIRS; do

@@ -10,8 +10,8 @@ why_not() { [ -e "$ETCD_MANIFEST" ] || echo "etcd does not run as a static pod";
 # may go unnoticed, and in the log it can look like a torn last entry, which etcd silently drops.
 damage_db() { dd if=/dev/urandom of="$ETCD_DATA_DIR/member/snap/db" bs=8192 count=1 conv=notrunc 2>/dev/null; }
 
-# A member that was added later would start without data and vote again, so a file in place of the directory prevents
-# that.
+# Puts a file in place of the data directory, so that a member with `existing` cannot start empty and vote again.
+# quorate's own manifests already prevent that (ADR 0021); manifests written by kubeadm or by hand may not.
 delete_all() {
   delete_trees "$ETCD_DATA_DIR/member"
   if grep -q initial-cluster-state=existing "$FAULT_DIR/etcd.yaml"; then : >"$ETCD_DATA_DIR/member"; fi

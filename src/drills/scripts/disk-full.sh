@@ -55,8 +55,8 @@ prepare() {
   chown --reference="$ETCD_DATA_DIR" "$FAULT_DIR/new"
   chmod --reference="$ETCD_DATA_DIR" "$FAULT_DIR/new"
   umount "$FAULT_DIR/new"
-  # From here on the copy is the data, and etcd must never run with the original again. While the copy is not mounted,
-  # a file in the place of the directory keeps etcd from starting.
+  # From here on the copy is the data, and etcd must never run with the original again. While the copy is not mounted, a
+  # file in place of the directory keeps etcd from starting.
   mv "$ETCD_DATA_DIR/member" "$FAULT_DIR/before"
   : >"$ETCD_DATA_DIR/member"
   mount "$device" "$ETCD_DATA_DIR"

@@ -10,7 +10,7 @@ heal() {
   if [ -e "$FAULT_DIR/replaced" ]; then signal KILL; else signal CONT; fi || true
 }
 
-# Another component is about to take over from a frozen one, so healing has to kill that one.
+# Marks the frozen component to be killed on healing, because another instance is about to take over.
 replace() { touch "$FAULT_DIR/replaced"; }
 
 . lib/fault.sh

@@ -3,7 +3,7 @@
 
 inject() { ip addr del "$VIRTUAL_IP/32" dev "$(device_of "$ADDRESS")"; }
 
-# keepalived notices it.
+# Nothing to heal: keepalived notices that the address is gone.
 heal() { :; }
 
 . lib/fault.sh

@@ -15,7 +15,7 @@ import type { MachineSpec } from '../../spec/types.ts';
 /** A busy host needs many times the minute that kubeadm usually takes. */
 export const COMMAND_MS = 600_000;
 
-/** quorate's own files for everything that kubeadm expects. kubeadm writes the kubelet's configuration itself. */
+/** Installs quorate's own files for kubeadm's prerequisites. kubeadm writes the kubelet's configuration itself. */
 export async function prepareForKubeadm(
   ctx: Context,
   { spec, machine }: Fleet,

@@ -20,7 +20,7 @@ import type { SecurityFacts, SeenFile } from '../machine.ts';
 interface FileQuestion {
   readonly id: string;
   readonly cis: string;
-  /** Begins a title: `manifest of the API server`. */
+  /** The start of the control's title: `manifest of the API server`. */
   readonly what: string;
   readonly on: ControlPlace;
   readonly paths: RegExp;

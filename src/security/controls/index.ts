@@ -47,7 +47,7 @@ export const CONTROLS: readonly Control[] = [
   ...WORKLOAD_CONTROLS,
 ].sort(byNumber);
 
-/** True for 1, 1.2 and 1.2.16 of the control 1.2.16. */
+/** True if the control is in the section: control 1.2.16 is in 1, 1.2 and 1.2.16. */
 export function isIn(section: string, { cis }: Pick<Control, 'cis'>): boolean {
   return cis === section || cis.startsWith(`${section}.`);
 }

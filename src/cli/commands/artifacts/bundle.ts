@@ -60,7 +60,7 @@ export async function run(session: Session, { args: [dir], options }: Call<Flags
     await checkBundle(session.ctx, bundle);
     return bundleResult({ ...reportOf(dir, bundle.sums), signedBy: bundle.signedBy, problems: [] }, 'has not changed');
   }
-  // Before the downloads, which take minutes.
+  // Read the key first, to fail before the downloads, which take minutes.
   const key = options.signKey === undefined ? undefined : await readSigningKey(options.signKey);
   const { artifacts, kubernetesVersion, registries } = await select(session, { args: [[]], options });
   const cached = await pullArtifacts(session.ctx, withRehearsal(artifacts, kubernetesVersion), { registries });

@@ -13,7 +13,7 @@ export interface InventoryReport {
   readonly components: readonly InstalledComponent[];
 }
 
-/** `names`: of the components to show; empty for all. Throws MACHINE_NOT_FOUND, MACHINE_UNREACHABLE. */
+/** `names`: the components to show; empty for all. Throws MACHINE_NOT_FOUND, MACHINE_UNREACHABLE. */
 export async function showInventory(session: Session, name: string, names: readonly string[]): Promise<Result> {
   const spec = await session.spec();
   const machine = openFleet(session.ctx, spec).machine(name);

@@ -13,7 +13,7 @@ export const certs: CommandGroup = {
     {
       name: 'list',
       alias: 'ls',
-      summary: 'list the certificates of every machine, and what its ports present',
+      summary: 'list the certificates of every machine, on disk and as served',
       load: () => import('./list.ts'),
     },
     { name: 'check', summary: 'show problems with certificates, now or soon', load: () => import('./check.ts') },

@@ -43,7 +43,7 @@ export interface CompactReport {
   readonly durationMs: number;
 }
 
-/** Does not ask, because clients do not notice. Throws ETCD_UNAVAILABLE. */
+/** Needs no confirmation, because clients do not notice. Throws ETCD_UNAVAILABLE. */
 export function compact(
   ctx: Context,
   spec: ClusterSpec,

@@ -39,7 +39,9 @@ export interface DefragReport {
   readonly durationMs: number;
 }
 
-/** Defragments the members named, or all. Throws ETCD_MEMBER_NOT_FOUND, ETCD_UNAVAILABLE, and like changeCluster. */
+/**
+ * Defragments the members named, or all. Throws ETCD_MEMBER_NOT_FOUND, ETCD_UNAVAILABLE, and changeCluster's errors.
+ */
 export function defragment(
   ctx: Context,
   spec: ClusterSpec,

@@ -30,7 +30,7 @@ export interface LeaderReport {
   readonly durationMs: number;
 }
 
-/** Does not ask, because clients do not notice. Throws ETCD_MEMBER_NOT_FOUND, ETCD_UNAVAILABLE. */
+/** Needs no confirmation, because clients do not notice. Throws ETCD_MEMBER_NOT_FOUND, ETCD_UNAVAILABLE. */
 export function moveLeadership(
   ctx: Context,
   spec: ClusterSpec,

@@ -56,7 +56,7 @@ export function renderRecordings(nodes: readonly NodeRecording[], theme: Theme):
   );
 }
 
-/** Estimated, because the newest flows replace the oldest ones. */
+/** How far back a node's flows reach. An estimate, because new flows overwrite the oldest. */
 function reach({ recorded = 0, flowsPerSecond = 0, uptimeSeconds = 0 }: NodeRecording): string {
   if (recorded === 0) return '-';
   return age(1000 * Math.min(uptimeSeconds, flowsPerSecond === 0 ? uptimeSeconds : recorded / flowsPerSecond));

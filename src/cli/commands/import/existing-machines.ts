@@ -9,11 +9,11 @@ import type { ClusterSpec } from '../../../spec/types.ts';
 export interface ExistingMachines {
   /** false: no machine has a trace of a cluster. */
   readonly isBuilt: boolean;
-  /** It has a node or an etcd member, or is one of the cluster's load balancers. */
+  /** True if the machine has a node or an etcd member, or is one of the cluster's load balancers. */
   readonly has: (machine: string) => boolean;
   /** Machines with data of a cluster that another tool has built. */
   readonly foreign?: readonly string[];
-  /** quorate has set up the machine that is there now. */
+  /** True if quorate has set up the machine that currently has this name. */
   readonly isSetUp: (machine: string) => boolean;
 }
 

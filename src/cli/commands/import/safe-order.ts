@@ -10,7 +10,7 @@ import type { ExistingMachines } from './existing-machines.ts';
 export interface Again {
   /** The command that was typed. */
   readonly same: string;
-  /** -f FILE, if it is needed. */
+  /** `-f FILE`, if commands need it to find the cluster file. */
   readonly option: readonly string[];
 }
 
@@ -21,7 +21,7 @@ interface Destroyed extends Again {
   readonly exchanged: readonly string[];
 }
 
-/** Machines leave cluster.yaml. */
+/** The changes that remove machines from cluster.yaml. */
 export function leavingChanges(spec: ClusterSpec, names: readonly string[]): readonly TerraformChange[] {
   return spec.machines
     .filter(({ name }) => names.includes(name))

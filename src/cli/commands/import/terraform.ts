@@ -61,7 +61,7 @@ type Look = typeof inspectExistingMachines;
 interface Import {
   readonly session: Session;
   readonly file: string;
-  /** As it was typed. */
+  /** The Terraform source as the user typed it. */
   readonly source: string;
   readonly flags: Flags;
   readonly look: Look;
@@ -219,7 +219,7 @@ function refuseLocal({ machines }: ClusterSpec, { file, source }: Import): void 
   });
 }
 
-/** For hints. */
+/** The command line that repeats this import, for hints. */
 function again({ file, source, flags: { allow = [] } }: Import): Again {
   const option = fileOption(file);
   const allowed = allow.length === 0 ? [] : ['--allow', ...allow];

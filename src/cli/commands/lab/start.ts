@@ -49,7 +49,7 @@ async function resume(ctx: Context, exercise: Exercise): Promise<Lab | undefined
   return lab;
 }
 
-/** For the demo, and for what `quorate init` writes: such a cluster may not be built yet. */
+/** Reserved for the demo and for files from `quorate init`, whose clusters may not be built yet. */
 const FOR_CLUSTERS = '10.87.0.0/17';
 
 async function chooseSubnet(ctx: Context): Promise<string> {

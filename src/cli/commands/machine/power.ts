@@ -40,7 +40,7 @@ export function powerMachines(
   const provider = providerOf(fleet);
   const machines = names.length === 0 ? spec.machines : names.map((name) => machineNamed(fleet, name));
   const taken = machines.map(({ name }) => name);
-  // The power can fail at any time, also in the middle of an `up`.
+  // Like a real power failure, this may happen at any time, even during an `up`.
   const settings: ChangeSettings = { verb: `machine ${verb}`, isMinor: verb === 'kill' };
   return changeCluster(ctx, spec, settings, async () => {
     if (verb !== 'start' && machines.some(({ role }) => role !== 'worker')) {

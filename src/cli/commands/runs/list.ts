@@ -27,7 +27,7 @@ export const command: CommandDefinition = {
 
 function parseLines(text: string): number {
   if (/^[1-9]\d*$/.test(text)) return Number(text);
-  throw new QuorateError('USAGE', `"${text}" is not a number of lines`, { hint: 'write it as 20' });
+  throw new QuorateError('USAGE', `"${text}" is not a number of lines`, { hint: 'pass a whole number, such as 20' });
 }
 
 export async function run(session: Session, { options: { lines } }: Call<{ readonly lines: number }>): Promise<Result> {

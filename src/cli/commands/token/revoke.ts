@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
 };
 
 export interface RevokedTokens {
-  /** Their IDs. */
+  /** The IDs of the revoked tokens. */
   readonly revoked: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export async function revokeTokens(
 
 const TOKEN = /^([a-z0-9]{6})(?:\.([a-z0-9]{16}))?$/;
 
-/** The public part. What was typed may hold a secret, so no message repeats it. */
+/** The token's public ID. The input may contain the secret, so no message repeats it. */
 function idOf(ctx: Context, token: string): string {
   const [, id, secret] = TOKEN.exec(token) ?? [];
   if (secret !== undefined) ctx.redactor.add(secret);

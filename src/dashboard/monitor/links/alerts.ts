@@ -67,7 +67,7 @@ function byGravity(a: Alert, b: Alert): number {
   return rank(a) - rank(b) || a.activeAtMs - b.activeAtMs;
 }
 
-/** curl gives up after three seconds (alerts.ts); the machine itself answers at once. Milliseconds. */
+/** Response timeout, milliseconds. curl on the machine gives up after three seconds. */
 const PATIENCE_MS = 5_000;
 
 export interface AlertWatch {

@@ -45,7 +45,7 @@ export interface ApiSample {
 export interface ApiWatch {
   /** The newest responses. */
   look(): ApiSample;
-  /** Reads one lease; the leases take turns. Never throws. */
+  /** Reads one Lease per call, in rotation. Never throws. */
   askLease(): Promise<void>;
   /** All nodes, from the cache of an API server. Never throws. */
   askNodes(): Promise<void>;

@@ -10,7 +10,10 @@ import { BEAT, LOOK, type MachineSample, openSampler, parseSample } from './samp
 const PATIENCE_MS = 1_500;
 /** Longer timeout if the driver reports power: it then only detects hangs, and a busy host is slow. In ms. */
 const PATIENCE_WITH_POWER_MS = 4_000;
-/** A stream also ends on power-off, so a machine counts as hung only after this many "running" reports. */
+/**
+ * A stream also ends on power-off, so an unresponsive machine counts as hung only after this many polls report it as
+ * running.
+ */
 const SILENT_BEATS = 3;
 
 /** Polls the machines. */

@@ -8,7 +8,7 @@ export interface ChartProps {
   readonly faults: readonly ChartFaultSpan[];
   /** With its unit: `12 ms`. */
   readonly format: (value: number) => string;
-  /** The axis reaches at least this far, so that small changes look small. */
+  /** The smallest axis maximum, so that small changes look small. */
   readonly atLeast: number;
   /** Allowed distances between the lines of the axis. */
   readonly steps: number[] | undefined;

@@ -6,7 +6,7 @@ import type { Activity, Picture, Point, SeriesId, Update } from '../../monitor/p
 /** lost: it reconnects. ended: the server no longer knows this page. */
 export type LinkState = 'connecting' | 'live' | 'lost' | 'ended';
 
-/** Parts that have not changed stay the same objects. */
+/** The page's state. Unchanged parts keep their object identity. */
 export interface Live {
   readonly link: LinkState;
   /** Time of the last update, by the browser's clock. */

@@ -36,7 +36,7 @@ export function downWord({ state }: Pick<MachineRow, 'state'>): string | undefin
   return DOWN[state];
 }
 
-/** By zone. */
+/** The machines of a role, sorted by zone. */
 export function planesOf(status: Status, role: 'control-plane' | 'etcd'): readonly Plane[] {
   const isExternal = status.machines.some((machine) => machine.role === 'etcd');
   const rows = status.machines.filter((machine) => machine.role === role);

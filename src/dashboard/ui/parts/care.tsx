@@ -57,7 +57,7 @@ function Backups({ backups: { isKnown, lastSuccess, failures, running, schedule,
   );
 }
 
-/** With no reachable control plane, "none" would be wrong. */
+/** The text for an empty list. If no control plane is reachable, "none" would be wrong. */
 function nothingWord(isKnown: boolean, word: string): string {
   return isKnown ? word : 'unknown';
 }

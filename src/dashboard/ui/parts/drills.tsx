@@ -105,7 +105,7 @@ export function StartDrill({ entry: { name, title, radius }, cluster, close }: S
     const problem = await post({ scenario: name, confirm });
     if (problem !== undefined) return setError(problem);
     close();
-    // The effects of the drill are shown there.
+    // Scroll to the top, where the effects of the drill are shown.
     window.scrollTo({ top: 0 });
   };
   return (

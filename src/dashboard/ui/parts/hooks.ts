@@ -71,7 +71,7 @@ export function usePolled<T>(path: string, everyMs: number) {
   const isOver = loaded.data === null;
   useEffect(() => {
     if (!isSeen || isOver) return;
-    // Browsers pause this in hidden tabs only partly.
+    // Browsers only throttle timers in hidden tabs, so skip polling explicitly.
     const timer = setInterval(() => document.hidden || setTurn((before) => before + 1), everyMs);
     return () => clearInterval(timer);
   }, [isSeen, isOver, everyMs]);

@@ -10,7 +10,7 @@ export interface Box {
   readonly height: number;
 }
 
-/** Broken if one of its ends is down. */
+/** A line in the diagram, drawn as broken if either end is down. */
 export interface DiagramLink {
   readonly from: readonly [x: number, y: number];
   readonly to: readonly [x: number, y: number];
@@ -24,9 +24,9 @@ export interface PlacedPlane extends Box {
 
 export interface PlacedRows {
   readonly planes: readonly PlacedPlane[];
-  /** Around neighbours in the same zone. */
+  /** Frames around adjacent machines of the same zone. */
   readonly zones: readonly (Box & { readonly name: string })[];
-  /** From above to each machine. */
+  /** Lines from the box above to each machine. */
   readonly links: readonly DiagramLink[];
   /** Between etcd members. */
   readonly raft: readonly DiagramLink[];
@@ -55,7 +55,7 @@ interface Grid {
   readonly hasZones: boolean;
 }
 
-/** Below `top`, in rows of the same height. */
+/** Places the machines below `top`, in rows of equal height. */
 export function placePlanes(planes: readonly Plane[], width: number, top: number): PlacedRows {
   const grid = gridOf(planes, width, top);
   const placed = planes.map((plane, index) => placePlane(plane, index, grid));
@@ -76,7 +76,7 @@ function gridOf(planes: readonly Plane[], width: number, top: number): Grid {
   const fits = (room: number) => Math.max(1, Math.floor((room + gap) / (MIN_COLUMN + gap)));
   const rows = Math.ceil(planes.length / fits(width - 2 * margin));
   const perRow = Math.ceil(planes.length / rows);
-  // For the line to the second row.
+  // Leave room for the line that leads to the second row.
   const gutter = rows > 1 ? 18 : 0;
   const room = width - gutter - 2 * margin;
   const column = Math.min(MAX_COLUMN, (room - (perRow - 1) * gap) / perRow);

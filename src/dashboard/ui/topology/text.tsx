@@ -30,7 +30,7 @@ const FONTS = { name: `600 14px ${FAMILY}`, part: `13px ${FAMILY}`, word: `12px 
 export interface LabelProps {
   readonly x: number;
   readonly y: number;
-  /** Pixels. */
+  /** The available width in pixels. */
   readonly room: number;
   readonly kind: keyof typeof FONTS;
   readonly class?: string;
@@ -38,7 +38,7 @@ export interface LabelProps {
   readonly children: string;
 }
 
-/** The tooltip of the machine and the table have the whole text. */
+/** A shortened label. The machine's tooltip and the table show the full text. */
 export function Label({ x, y, room, kind, class: more = '', end = false, children }: LabelProps) {
   const text = useMemo(() => fitText(children, room, FONTS[kind]), [children, room, kind]);
   return (

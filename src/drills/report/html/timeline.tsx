@@ -102,7 +102,7 @@ function Backdrop({ faults, axis }: { readonly faults: readonly FaultSpan[]; rea
   );
 }
 
-/** Pale while it is injected and healed, solid while it lasts. */
+/** A fault's bar: pale during injection and healing, solid while the fault is active. */
 function FaultRow({ fault, axis }: { readonly fault: FaultSpan; readonly axis: Axis }) {
   const { title, injectingMs, injectedMs, healingMs, healedMs } = fault;
   const endMs = healedMs ?? healingMs;

@@ -38,7 +38,7 @@ export function ticks({ endMs, zeroMs }: Axis): readonly { readonly ms: number; 
 
 /** Consecutive slots of one type as an SVG path: `M0 7h120m3 0h77`. */
 export function slotPath(slots: readonly (OperationType | null)[], type: OperationType): string {
-  // info is drawn as two lines, to be told apart without colours.
+  // `info` is drawn as two lines, so that it is distinguishable without colours.
   const [y, back] = type === 'info' ? [1.5, -11] : [7, 0];
   let data = '';
   let end = 0;

@@ -47,10 +47,11 @@ esac
 (set -eu; "$1") 9>&-
 [ "$1" = heal ] || exit 0
 
-# In the same command: if quorate died between two, the machine would heal again, over whatever has changed since.
+# Remove the watchdog in the same command: if quorate died in between, the watchdog would heal again and undo later
+# changes.
 forget_watchdog
 if [ "${2:-}" != itself ]; then
-  # After the timer. The service may be waiting for the lock.
+  # Stop the service after the timer: the service may be waiting for the lock.
   systemctl stop "$watchdog.service" 2>/dev/null || true
   systemctl reset-failed "$watchdog.service" 2>/dev/null || true
   rm -f "/run/lock/$watchdog"

@@ -6,7 +6,7 @@ start_loops() {
   done
 }
 
-# dash accepts a group only after -s.
+# dash's kill accepts a process group only after -s.
 end_loops() {
   for group in $(pgrep -f "^timeout [0-9]+ sh -c : quorate-$FAULT_ID;"); do
     kill -s KILL -- "-$group" 2>/dev/null || true

@@ -1,6 +1,6 @@
 # Stops and starts an etcd member through the kubelet.
 
-# It counts as stopped after a second without processes.
+# The member counts as stopped after a second without processes.
 stop_member() {
   [ ! -e "$ETCD_MANIFEST" ] || mv "$ETCD_MANIFEST" "$FAULT_DIR/etcd.yaml"
   quiet=0
@@ -13,8 +13,8 @@ stop_member() {
   return 1
 }
 
-# Without etcd, its API server lets every client wait, the kubelet too, before it reads manifests again (34 to 60 s). So
-# that API server is killed: a refused connection is noticed at once.
+# Without etcd, the local API server hangs all clients, so the kubelet would not read manifests for 34 to 60 s. Killing
+# the API server avoids that: clients notice a refused connection at once.
 start_member() {
   if [ ! -e "$FAULT_DIR/etcd.yaml" ] || [ -e "$ETCD_MANIFEST" ]; then return 0; fi
   mv "$FAULT_DIR/etcd.yaml" "$ETCD_MANIFEST"

@@ -1,5 +1,5 @@
-# ancestors: this process and all above it but init. The operator is connected through those. (/proc/self is the process
-# that opens it.)
+# ancestors: this process and its ancestors except init; they carry the operator's connection. (/proc/self is the
+# process that opens it.)
 ancestors() {
   read -r pid _ </proc/self/stat
   while [ "$pid" -gt 1 ]; do
@@ -9,7 +9,7 @@ ancestors() {
 }
 
 # ssh_ports: the ports of the machine's SSH server, as a set for nft(8). The operator may dial another port (NAT). sshd
-# tells its login the real one in SSH_CONNECTION, which is read from the processes above because scripts run in a clean
+# puts the real port in SSH_CONNECTION, which is read from the ancestor processes because scripts run in a clean
 # environment.
 ssh_ports() {
   ports=$({

@@ -11,7 +11,7 @@ drops() {
     return
   fi
   echo "${peers}tcp dport $PORT ${chance}drop"
-  # In both directions, answers from the port are lost as well.
+  # With DIRECTION=both, responses from the port are dropped as well.
   [ "$DIRECTION" != both ] || echo "${peers}tcp sport $PORT ${chance}drop"
 }
 

@@ -22,7 +22,9 @@ export const command: CommandDefinition = {
   arguments: [new Argument('<machine>', 'the machine that runs the member')],
 };
 
-/** Throws MACHINE_NOT_FOUND, ETCD_MEMBER_NOT_FOUND, MACHINE_UNREACHABLE, ETCD_UNAVAILABLE, and like changeCluster. */
+/**
+ * Throws MACHINE_NOT_FOUND, ETCD_MEMBER_NOT_FOUND, MACHINE_UNREACHABLE, ETCD_UNAVAILABLE, and changeCluster's errors.
+ */
 export function replaceMemberOf(
   ctx: Context,
   spec: ClusterSpec,
