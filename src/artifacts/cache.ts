@@ -74,7 +74,7 @@ const recordSchema = z.object({
   recipe: z.string().optional(),
   /** Whose signature was verified when the file was downloaded. */
   signedBy: z.string().optional(),
-  /** The result of a full check that failed: size and time alone would not show it. */
+  /** Records a failed checksum comparison, because size and mtime alone would not show the corruption. */
   corrupt: z.string().optional(),
 });
 type FileRecord = z.infer<typeof recordSchema>;
@@ -110,7 +110,7 @@ async function isForeign(path: string, uid: number): Promise<boolean> {
   return uid !== 0 && uid !== process.geteuid?.() && uid !== (await stat(dirname(path))).uid;
 }
 
-/** Keeps the file if its content is right: the host may have no network to get it again. */
+/** Keeps a file whose checksum matches: the host may have no network to download it again. */
 async function takeOver(key: FileKey, record: FileRecord, uid: number): Promise<CacheState> {
   const path = cachePath(key);
   const unchecked = { ...record, mtimeMs: 0 };

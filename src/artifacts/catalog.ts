@@ -8,7 +8,7 @@ export { type ComponentVersions, componentVersions, supportedKubernetesVersions 
 export const AGNHOST_VERSION = '2.66.1';
 /** The S3 server of the tests. */
 export const VERSITYGW_VERSION = 'v1.8.0';
-/** CMVP certificate 5247. Every Go 1.26 has this version; that of the newer certificate needs Go 1.26.12. */
+/** CMVP certificate 5247. Every Go 1.26 ships this module; the module with the newer certificate needs Go 1.26.12. */
 const FIPS_MODULE: FipsModule = 'v1.0.0';
 
 /**
@@ -84,7 +84,7 @@ export function requiredArtifacts(needs: ClusterNeeds): readonly Artifact[] {
   return withFips(artifacts, fips);
 }
 
-/** The same artifacts, built with Go's validated module if that is wanted. */
+/** The artifacts' FIPS variants (built with Go's validated module) if FIPS is on; otherwise unchanged. */
 export function withFips<A extends Artifact>(artifacts: readonly A[], isWanted = false): readonly A[] {
   return isWanted ? artifacts.map((artifact) => ({ ...artifact, fips: FIPS_MODULE })) : artifacts;
 }

@@ -37,7 +37,7 @@ const EARLIER = { ...IN_1_36, etcd: 'v3.6.14', containerd: 'v2.4.1' } as const;
 const BEFORE_1_36 = { ...EARLIER, coredns: 'v1.13.1' } as const;
 
 /**
- * Never change a line, and add only the newest patch release of a minor version: a release that is not listed has the
+ * Never change an entry, and add only the newest patch release of a minor version: an unlisted release inherits the
  * components of the previous listed release, and clusters that run it must keep them.
  */
 const RELEASES: Readonly<Record<(typeof KUBERNETES_VERSIONS)[number], Release>> = {

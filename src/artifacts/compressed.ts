@@ -40,7 +40,7 @@ async function findOrMake(ctx: Context, cached: CachedArtifact): Promise<string 
     const found = await lookUp(key, [cached.sha256]);
     return found.state === 'cached' ? found.entry.path : undefined;
   };
-  // A build can hold the cache for many minutes, far longer than the copy saves.
+  // A build can hold the cache lock for many minutes, far longer than compression would save.
   const add = () => withCacheLock(ctx, async () => (await find()) ?? (await make(ctx, cached, key)), 'fail');
   try {
     const found = await find();

@@ -13,7 +13,7 @@ export interface ListedArtifact {
   readonly artifact: Artifact;
   /** corrupt: changed since it was stored. */
   readonly state: 'cached' | 'missing' | 'corrupt';
-  /** Cached artifacts have this field and all below. */
+  /** This field and those below are set only for cached artifacts. */
   readonly path?: string;
   readonly sha256?: string;
   readonly sizeBytes?: number;
@@ -78,7 +78,7 @@ export function cachedArtifact(artifact: Artifact, state: CacheState | undefined
   return { artifact, path, sha256, sizeBytes };
 }
 
-/** Images that were packed here are as good as upstream's own. */
+/** A cached image is valid whether it was packed here or pulled from upstream. */
 function recipesOf(artifact: Artifact): readonly string[] {
   return artifact.kind === 'image' ? [packingHash(artifact), pulledRecipe(artifact)] : [];
 }

@@ -10,7 +10,7 @@ const signedBy = z.string().optional();
 const schema = z.object({
   /** By URL. */
   files: z.record(z.string(), z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), signedBy })),
-  /** By reference. `digest` is that of the tag, which signatures name; `manifests` are by architecture. */
+  /** By image reference. `digest` is the tag's digest, which signatures name; `manifests` are by architecture. */
   images: z.record(z.string(), z.object({ digest, manifests: z.record(z.string(), digest), signedBy })),
 });
 
@@ -36,7 +36,7 @@ export function readLock(path: string): Lock {
   }
 }
 
-/** Ends the pull: either the server or the lock file is wrong. */
+/** A fatal error for the pull: either the server or the lock file is wrong. */
 export function differsFromLock(subject: string, actual: string, locked: string): QuorateError {
   return new QuorateError('ARTIFACT_CORRUPT', `${subject} has the digest ${actual}, the lock file pins ${locked}`, {
     hint: 'check your proxy or mirror; if upstream has replaced the release, update quorate',

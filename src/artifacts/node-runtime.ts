@@ -1,4 +1,4 @@
-// Node.js for hosts that have none: the one that runs quorate, or the official build of the same version.
+// Node.js for hosts without it: the binary that runs quorate, or the official build of the same version.
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
@@ -23,8 +23,8 @@ interface Running {
 }
 
 /**
- * A single file that needs only the C++ library, which apt needs too. Distributions split Node.js into libraries; then
- * this downloads the official build. Throws an Error with a short reason, ABORTED, DISK_FULL.
+ * Returns a node binary that needs only the C++ library, which apt needs too. If the distribution has split Node.js
+ * into shared libraries, downloads the official build. Throws an Error with a short reason, ABORTED, DISK_FULL.
  */
 export async function nodeRuntime(
   ctx: Context,

@@ -17,7 +17,7 @@ export interface ImageConfig {
   readonly architecture: string;
   readonly entrypoint: readonly string[];
   readonly cmd?: readonly string[];
-  /** `NAME=value`, beside PATH. */
+  /** `NAME=value` entries in addition to PATH. */
   readonly env?: readonly string[];
   /** uid[:gid]; absent means root. */
   readonly user?: string;
@@ -38,7 +38,7 @@ const TYPES = {
 } as const;
 const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** In the history of images that are packed here. */
+/** Author in the history of images that quorate packs. */
 const AUTHOR = 'quorate';
 
 /** An image with one uncompressed layer, and the digest that runtimes show. Reads the files once, to hash them. */

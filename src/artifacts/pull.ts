@@ -33,9 +33,9 @@ export interface PullOptions {
   readonly bundle?: BundleOpener;
   /** Registries that have the images too. */
   readonly registries?: RegistriesSpec;
-  /** Asks registries also for images that were packed here, and keeps these if no registry answers. */
+  /** Tries to replace locally packed images with upstream's; keeps the packed images if no registry responds. */
   readonly replacesPacked?: boolean;
-  /** Fails for what would have to be compiled or packed. */
+  /** Fails instead of compiling or packing anything. */
   readonly neverBuilds?: boolean;
   /** For tests: replaces downloads and builds, and disables registries. */
   readonly sources?: readonly BinarySource[];
@@ -131,7 +131,7 @@ async function bytesToCopy(artifacts: readonly Artifact[], bundle: Bundle): Prom
   return await sizeOf(bundle, missing);
 }
 
-/** What is neither in the cache nor in the bundle. */
+/** Artifacts that are neither in the cache nor in the bundle. */
 async function withoutCached(
   ctx: Context,
   artifacts: readonly Artifact[],
@@ -160,7 +160,7 @@ async function withoutCached(
   return missing;
 }
 
-/** What registries do not provide. */
+/** Artifacts that no registry provides. */
 async function withoutPulled(
   ctx: Context,
   missing: readonly Artifact[],

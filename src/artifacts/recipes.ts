@@ -169,7 +169,7 @@ function forTests({ prometheus }: ComponentVersions, arch: string): readonly Bin
   ];
 }
 
-/** `checksum` is another file beside the release, or what is appended to its address. */
+/** `checksum` is the name of a file beside the release file, or a suffix for the release file's URL. */
 function recipe(
   name: string,
   project: SourceProject,
@@ -223,8 +223,8 @@ export function unknownArtifact({ name, version }: Artifact): QuorateError {
 }
 
 /**
- * The binary of the first release that has the artifact: each Kubernetes version has fixed versions of components. The
- * first one is the default, so that a new cluster needs the source code of one release only.
+ * Takes the recipe from the first Kubernetes release that includes the artifact. The default release comes first, so
+ * that a new cluster needs the source code of only one release.
  */
 function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {
   // Kubernetes' own programs and images have its version.
@@ -238,7 +238,7 @@ function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {
   const found = release === undefined ? undefined : binaryRecipes(release).find(({ name }) => name === binary);
   if (!found) throw unknownArtifact(artifact);
   const { fips } = artifact;
-  // Upstream publishes no such builds.
+  // Upstream publishes no FIPS builds.
   return fips === undefined
     ? found
     : { ...found, fips, project: projects.withFips(found.project, fips), release: undefined };

@@ -1,4 +1,4 @@
-// What a source of binaries does. pull.ts has the list of sources.
+// The interface of a source of binaries. pull.ts lists the sources.
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import type { BinaryRecipe } from './recipes.ts';
@@ -8,7 +8,7 @@ export type Failures = ReadonlyMap<BinaryRecipe, string>;
 
 export interface BinarySource {
   readonly name: 'bundle' | 'download' | 'build';
-  /** Puts as many binaries as it can into the cache. Throws only errors that no other source can help with. */
+  /** Caches as many binaries as possible. Throws only errors that would fail every other source too. */
   obtain(ctx: Context, wanted: readonly BinaryRecipe[]): Promise<Failures>;
 }
 

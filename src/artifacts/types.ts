@@ -1,4 +1,4 @@
-// What a cluster is made of, as files. catalog.ts pins the versions.
+// Types of the binaries and images that a cluster needs. catalog.ts pins the versions.
 
 /** A program that is installed on machines. */
 export interface BinaryArtifact {
@@ -20,10 +20,7 @@ export interface ImageArtifact {
   readonly fips?: FipsModule;
 }
 
-/**
- * The version of Go's validated cryptographic module that programs are built with. Absent: ordinary
- * programs.
- */
+/** Version of Go's FIPS-validated cryptographic module that binaries are built with. Absent: not a FIPS build. */
 export type FipsModule = 'v1.0.0';
 
 export type Artifact = BinaryArtifact | ImageArtifact;

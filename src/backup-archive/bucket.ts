@@ -13,7 +13,7 @@ import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
 import type { S3Spec } from '../spec/types.ts';
 import { LABEL_SUFFIX, withoutSuffix } from './format.ts';
 
-/** Listing, and reading some dozens of labels. */
+/** Timeout for listing the bucket and reading a few dozen label files. */
 const LIST_TIMEOUT_MS = 120_000;
 /** A bucket that does not answer is noticed within half a minute. */
 const limits = () => [
@@ -24,7 +24,7 @@ const limits = () => [
   '2',
 ];
 
-/** An archive as its place lists it. */
+/** An archive as a machine or the bucket lists it. */
 export interface Listed {
   /** Without suffix. */
   readonly name: string;
@@ -33,12 +33,12 @@ export interface Listed {
   readonly sizeBytes: number;
 }
 
-/** Environment variables that may configure another store or account. Only cluster.yaml configures this one. */
+/** Environment variables that could point rclone at another store or account. Only cluster.yaml may decide that. */
 const FOREIGN = /^(AWS|RCLONE_S3|RCLONE_CONFIG)_/;
 
 /**
- * rclone's remote `quorate:` as environment variables (rclone.org/docs, "Environment Variables"); undefined removes one
- * of `env`. They contain no secret: rclone reads the credentials from their file.
+ * Defines rclone's remote `quorate:` in environment variables (rclone.org/docs, "Environment Variables"); undefined
+ * unsets a variable of `env`. No secret is included: rclone reads the credentials from their file.
  */
 export function rcloneEnvironment(
   s3: S3Spec,

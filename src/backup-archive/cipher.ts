@@ -12,7 +12,7 @@ export interface CipherKeys {
   /** The identities of this kind in the text of a key file. */
   identitiesIn(text: string): readonly string[];
   recipientOf(identity: string): Promise<string>;
-  /** Returns text that stock tools open with the passphrase. */
+  /** Encrypts an identity with a passphrase, as text that standard tools can decrypt. */
   lock(identity: string, passphrase: string): Promise<string>;
   isLocked(content: Uint8Array): boolean;
   /** Returns the text of a key file. Throws for a wrong passphrase. */
@@ -31,14 +31,14 @@ export interface Decryption {
   readonly to: string;
   /** Each identity is tried. */
   readonly identities: readonly string[];
-  /** A private directory that holds the identities for a moment. */
+  /** A private directory for temporary identity files. */
   readonly directory: string;
   /** Named in the error when no identity fits. */
   readonly recipients: readonly string[];
   readonly sizeBytes: number;
 }
 
-/** Half of what slow disks write: 8 GiB take 14 minutes. */
+/** Half the write speed of a slow disk: 8 GiB take 14 minutes. */
 const BYTES_PER_MS = 10_000;
 const BASE_TIMEOUT_MS = 60_000;
 

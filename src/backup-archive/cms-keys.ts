@@ -8,7 +8,7 @@ import { integer, NULL, objectId, octets, sequence } from './der.ts';
 
 const PEM = { type: 'pkcs8', format: 'pem' } as const;
 const LOCKED = 'ENCRYPTED PRIVATE KEY';
-/** Labels are not secret, so every guess of the passphrase has to be slow. */
+/** The encrypted key is stored in the unencrypted label file, so guessing the passphrase must be slow. */
 const ITERATIONS = 600_000;
 /** The least that NIST SP 800-132 allows. */
 const SALT_BYTES = 16;

@@ -43,7 +43,7 @@ async function unseal(ctx: Context, unsealing: Decryption): Promise<void> {
   }
 }
 
-/** undefined: no identity fits. */
+/** Decrypts one part; undefined if no identity matches. */
 async function openPart(ctx: Context, unsealing: Decryption, name: string, part: Buffer): Promise<Buffer | undefined> {
   const expectedBytes = authenticatedBytes(part);
   if (expectedBytes === undefined) throw damagedArchive(unsealing, `${name} is not a CMS message with AES-256-GCM`);
@@ -68,7 +68,7 @@ async function openPart(ctx: Context, unsealing: Decryption, name: string, part:
   }
 }
 
-/** The size of the content, if a whole GCM tag covers it. openssl also opens messages with a short tag or none. */
+/** The content's size, if a full-length GCM tag covers it. openssl also decrypts with a short or missing tag. */
 function authenticatedBytes(part: Buffer): number | undefined {
   const [type, body] = valuesIn(valuesIn(part, 1)[0], 2);
   const [_version, _recipients, encrypted, tag] = valuesIn(valuesIn(body, 1)[0], 4);

@@ -1,6 +1,6 @@
-// As much of ASN.1's encoding DER (ITU-T X.690) as backups need.
+// The subset of ASN.1 DER (ITU-T X.690) that backups need.
 
-/** The content of each value in `bytes`. None unless they fill it exactly, or if there are more than `most`. */
+/** The content of each DER value in `bytes`. Empty if the values do not fill `bytes` exactly, or exceed `most`. */
 export function valuesIn(bytes: Buffer | undefined, most: number): readonly Buffer[] {
   const values: Buffer[] = [];
   for (let rest = bytes ?? Buffer.alloc(0); rest.length > 0; ) {

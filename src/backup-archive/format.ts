@@ -121,7 +121,7 @@ export function requireSameFacts(label: ArchiveLabel, meta: ArchiveMeta): void {
   );
 }
 
-/** What an archive is opened for. */
+/** What the caller requires of an archive. */
 export interface Expected {
   /** metadata.name of cluster.yaml. */
   readonly cluster?: string;

@@ -61,7 +61,7 @@ export async function makeIdentity(cluster: string, seal: CipherName, ctx?: Secr
   throw new QuorateError('SEALING_KEY_UNUSABLE', `${identityPath(cluster, seal)} contains no identity`);
 }
 
-/** Writes a private file, all of it or nothing. false: it exists already. */
+/** Writes a private file atomically. Returns false if the file already exists. */
 async function writeOnce(path: string, text: string): Promise<boolean> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await chmod(dirname(path), 0o700);
@@ -87,7 +87,7 @@ export async function lockIdentity(identity: string, passphrase: string): Promis
   return cipherOfIdentity(identity).lock(identity, passphrase);
 }
 
-/** Opens a locked key file with the first passphrase that fits. Throws SEALING_KEY_UNUSABLE. */
+/** Decrypts a key file with the first passphrase that works. Throws SEALING_KEY_UNUSABLE. */
 export async function unlockIdentity(
   ctx: Secrets,
   locked: string | Uint8Array,

@@ -17,7 +17,7 @@ import { type Listed, listBucket, readFromBucket, removeFromBucket } from './buc
 import { type ArchiveLabel, LABEL_SUFFIX, parseLabel, withoutSuffix } from './format.ts';
 import { requireAsLabelled } from './open.ts';
 
-/** The bucket's name among the places; the others are machines. */
+/** The bucket's name in `places`; all other entries are machine names. */
 export const BUCKET = 's3';
 
 export interface StoredArchive {
@@ -28,7 +28,7 @@ export interface StoredArchive {
   readonly places: readonly string[];
 }
 
-/** A place that does not answer, or a damaged archive in it. */
+/** An unreachable machine or bucket, or a damaged archive stored there. */
 export interface StoreProblem {
   readonly place: string;
   readonly problem: string;
@@ -41,7 +41,7 @@ export interface ArchiveList {
   readonly problems: readonly StoreProblem[];
 }
 
-/** Reading some dozens of labels. */
+/** Timeout for reading a few dozen label files. */
 const LIST_TIMEOUT_MS = 30_000;
 /** 2 MB/s, and a minute for small archives. */
 const SLOWEST_BYTES_PER_MS = 2_000;
@@ -158,8 +158,8 @@ export function chooseArchive({ archives, problems }: ArchiveList, wanted: strin
 }
 
 /**
- * Copies an archive and its label into a directory of this host, from the first place that has it undamaged. Returns
- * the archive's path. Throws the error of the first place when all fail, DISK_FULL, ABORTED.
+ * Copies an archive and its label to this host, from the first machine or bucket with an intact copy. Returns the
+ * archive's path. Throws the first source's error if all fail, DISK_FULL, ABORTED.
  */
 export async function fetchArchive(
   ctx: Context,
@@ -177,7 +177,7 @@ export async function fetchArchive(
       failures.push(error);
     }
   }
-  throw failures[0] ?? new QuorateError('ARCHIVE_NOT_FOUND', `no place has ${archive.name}`);
+  throw failures[0] ?? new QuorateError('ARCHIVE_NOT_FOUND', `${archive.name} is on no machine and not in the bucket`);
 }
 
 /** The first archive that matches its label's checksum on a machine, or that exists only in the bucket. */
@@ -198,13 +198,13 @@ export async function firstIntact(
   return undefined;
 }
 
-/** The machine that made it, other machines, then the bucket, which costs money. */
+/** Download order: the machine that made the backup, other machines, then the bucket, which costs money. */
 function nearestFirst({ places, label }: StoredArchive): readonly string[] {
   const rank = (place: string) => (place === label.machine ? 0 : place === BUCKET ? 2 : 1);
   return [...places].sort((a, b) => rank(a) - rank(b));
 }
 
-/** Both files appear by rename, the label last. */
+/** Both files are renamed into place, the label last. */
 async function fetchFrom(
   ctx: Context,
   fleet: Fleet,
@@ -245,7 +245,7 @@ async function fetchFrom(
   return path;
 }
 
-/** Removes archives from one place, labels first. Throws what the place throws. */
+/** Removes archives from one machine or the bucket, labels first. Passes on its errors. */
 export async function removeArchives(
   ctx: Context,
   fleet: Fleet,

@@ -10,7 +10,7 @@ const DEFAULT_NAME = 'kubernetes';
 
 const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim();
 
-/** From the output `quorate` alone. */
+/** Generates cluster.yaml from the Terraform output `quorate` alone. */
 export function firstClusterYaml({ name = DEFAULT_NAME, endpoint, machines }: TerraformOutputs): string {
   const has = (wanted: string) => machines.some(({ role }) => role === wanted);
   const balancer = has('loadbalancer')

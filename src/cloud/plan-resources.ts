@@ -1,5 +1,5 @@
-// What a plan does to resources, and to which machines they belong. The output alone misses a machine that is replaced
-// at a fixed address.
+// What a Terraform plan does to resources, and which machines they belong to. The plan's outputs alone would miss a
+// machine that is replaced at a fixed address.
 import * as z from 'zod';
 
 export const resourceChanges = z.array(
@@ -44,7 +44,7 @@ const MACHINE_TYPES =
 /** Attributes that no provider restarts a machine for. */
 const DESCRIPTIVE = /^(tags|tags_all|(terraform_|effective_)?labels|description|annotation|timeouts|\w*protection)$/;
 
-/** All attributes that restart a machine, where they are known: for the types of deploy/aws. */
+/** By resource type: all attributes whose change restarts a machine. Known only for the types in deploy/aws. */
 const RESTARTING: Readonly<Record<string, readonly string[]>> = {
   aws_instance: ['instance_type', 'user_data', 'user_data_base64', 'cpu_options', 'capacity_reservation_specification'],
   aws_ebs_volume: [],
@@ -52,7 +52,7 @@ const RESTARTING: Readonly<Record<string, readonly string[]>> = {
 
 /** Short ids, such as the numbers of Proxmox, also occur as sizes and ports. */
 const LEAST_ID_LENGTH = 8;
-/** Longer texts are scripts and lists of hosts, which mention other machines. */
+/** Longer strings are scripts or host lists, which also mention other machines. */
 const MOST_NAME_LENGTH = 128;
 
 export function riskyResources(
@@ -95,7 +95,7 @@ interface Signs {
   readonly exactly: (texts: readonly string[]) => readonly string[];
   /** Like `exactly`, but matches a word within a text: `prod-cp1`, `ip=10.0.0.11/24`. */
   readonly within: (texts: readonly string[]) => readonly string[];
-  /** The address or id of a machine, which no machine of another cluster has. */
+  /** True for a machine's address or id. Unlike a name, these cannot occur in another cluster. */
   readonly isAddress: (text: string) => boolean;
 }
 

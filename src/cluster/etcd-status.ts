@@ -37,7 +37,7 @@ export interface EtcdMemberRow {
   /** Unused share of its database file. */
   readonly fragmentation?: number;
   readonly quotaBytes?: number;
-  /** Used share of its quota. At 1 it raises the alarm NOSPACE. */
+  /** Used share of the member's quota. At 1, etcd raises the NOSPACE alarm. */
   readonly quotaUsed?: number;
   readonly raftTerm?: number;
   readonly raftIndex?: number;

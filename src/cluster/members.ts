@@ -14,7 +14,7 @@ export interface MemberView extends ObservedMember {
   /** The machine at its peer address. */
   readonly machine?: MachineSpec;
   readonly role: 'leader' | 'follower' | 'learner' | 'down';
-  /** Its vote counts: it answers, knows a leader and is not corrupt. */
+  /** The member's vote counts: it responds, knows a leader and is not corrupt. */
   readonly isUp: boolean;
   /** ID of the leader according to this member; absent if it knows none. */
   readonly follows?: string;

@@ -5,7 +5,7 @@ export interface PoweredOffText {
   readonly detail: string;
 }
 
-/** Shown instead of a lost quorum. undefined: a machine runs, or does not answer and may run. */
+/** Shown instead of "quorum lost". Undefined if any machine is running, or is unreachable and might be running. */
 export function poweredOffText(machines: readonly { readonly state: string }[]): PoweredOffText | undefined {
   if (machines.every(({ state }) => state === 'absent'))
     return { headline: 'no machine exists', detail: 'to create the machines and the cluster: quorate up' };

@@ -4,7 +4,7 @@ import { quorum, tolerance } from '../spec/voters.ts';
 
 export { MAX_VOTERS, quorum, tolerance } from '../spec/voters.ts';
 
-/** The members of etcd, as the gate counts them. */
+/** etcd members, as the quorum gate counts them. */
 export interface QuorumView {
   readonly voters: readonly {
     readonly name: string;
@@ -28,7 +28,7 @@ export interface QuorumAction {
 
 export interface QuorumDecision {
   readonly allowed: boolean;
-  /** Voters that must be up; after a removal, of those that remain. */
+  /** Voters that must be up. For a removal: the quorum of the remaining voters. */
   readonly quorum: number;
   /** Voters that are up while the action runs. */
   readonly votersAfter: number;
@@ -100,7 +100,7 @@ function mayRestart(view: QuorumView, { machine, outageAccepted = false }: Quoru
 }
 
 function mayRemove(view: QuorumView, machine: string): QuorumDecision {
-  // Its node is drained before its member leaves, and the member votes until then.
+  // The node is drained before its member is removed, and the member votes until then.
   const now = tally({ ...view, plannedDown: view.plannedDown.filter((name) => name !== machine) });
   const needed = quorum(now.voters);
   if (!isVoter(view, machine) && !view.learners.includes(machine)) {

@@ -15,7 +15,7 @@ import { clusterView, type MemberView, type Quorum } from './view.ts';
 /** What `quorate status` shows, as data. */
 export interface StatusReport {
   readonly cluster: string;
-  /** What the API servers run. Without an answer from them, the version of cluster.yaml. */
+  /** The API servers' version; if none responds, the version in cluster.yaml. */
   readonly kubernetesVersion: string;
   readonly endpoint: {
     readonly url: string;

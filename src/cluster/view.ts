@@ -25,11 +25,9 @@ export type { MemberView, Quorum } from './members.ts';
 export type ClusterLife = 'new' | 'living' | 'down' | 'unknown';
 
 /**
- * start: nothing runs there, and it can be started together with others.
- * join: it has no vote yet in a running cluster.
- * running: changing it is disruptive, so changes are rolled out.
- * lost: its member has voted, and its data is gone.
- * waiting: its state is unknown, so nothing can be done. An unreachable process may still be running.
+ * start: nothing runs on the machine, so it can start in parallel with others. join: the machine has no vote yet in a
+ * running cluster. running: changes are disruptive, so they are rolled out. lost: the member has voted before, and its
+ * data is gone. waiting: the state is unknown, so nothing can be done; an unreachable process may still be running.
  */
 export type Stage = 'start' | 'join' | 'running' | 'lost' | 'waiting';
 
@@ -152,7 +150,7 @@ function memberStage({ state, facts, member }: Seen, life: ClusterLife, hasForme
   if (life === 'down') return !isRunning && (hasData || !hasFormed) ? 'start' : 'waiting';
   if (member === undefined || member.isLearner) return 'join';
   if (member.status !== undefined) return 'running';
-  // Without client URLs it has only been configured: the first start of the cluster was interrupted.
+  // A member without client URLs was only configured, never started: the cluster's first start was interrupted.
   if (!hasData) return member.clientURLs.length === 0 ? 'start' : 'lost';
   return isRunning ? 'running' : 'start';
 }

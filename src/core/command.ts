@@ -175,7 +175,7 @@ export function commandError(ctx: Context, code: Problem['code'], result: ExecRe
   });
 }
 
-/** The process reads and writes files of this host itself. Throws the error of open(2). */
+/** Opens the files for stdin and stdout, so that the process uses them directly. Throws the error of open(2). */
 function openFiles({ stdin, stdoutFile }: ExecOptions): { readonly stdin?: number; readonly stdout?: number } {
   const isFile = typeof stdin === 'object' && !(stdin instanceof Uint8Array);
   const input = isFile ? { stdin: openSync(stdin.file, 'r') } : undefined;

@@ -17,7 +17,7 @@ export const FAMILIES = {
   aborted: 130,
 } as const;
 
-/** Errors of one exit code: what a script can tell apart without reading the text. */
+/** Errors that share an exit code, which scripts can distinguish without parsing text. */
 export type ErrorFamily = keyof typeof FAMILIES;
 
 /** The description of one error code. */
@@ -487,5 +487,5 @@ export const ERRORS = {
   },
 } as const satisfies ErrorTable;
 
-/** AREA_PROBLEM; stable, for scripts and for tests. Texts are not. */
+/** Named AREA_PROBLEM. Codes are stable for scripts and tests; messages are not. */
 export type ErrorCode = keyof typeof ERRORS;

@@ -36,7 +36,7 @@ export async function sweepScratch(parent: string, kind: string): Promise<void> 
   for (const name of await readdir(parent).catch(() => [])) {
     const [word, pid, startTicks = '', bootId = '', namespace = ''] = name.split('.');
     if (word !== kind || !/^\d+$/.test(pid ?? '')) continue;
-    // Whether a process of another namespace is alive cannot be seen from here.
+    // Cannot tell whether a process in another PID namespace is alive.
     if (bootId === own.bootId && !own.pidNamespace.includes(`[${namespace}]`)) continue;
     if (await isProcessAlive({ pid: Number(pid), startTicks, bootId })) continue;
     const path = join(parent, name);

@@ -24,7 +24,9 @@ export function timeFactor(): number {
   return text ? parseTimeFactor(text, TIME_FACTOR_VARIABLE) : 1;
 }
 
-/** Runs one command with the factor of its flag. The variable holds it, so that child processes have it too. */
+/**
+ * Runs one command with the factor from its flag. Sets the environment variable, so that child processes inherit it.
+ */
 export async function withTimeFactor<T>(factor: number | undefined, work: () => Promise<T>): Promise<T> {
   const before = process.env[TIME_FACTOR_VARIABLE];
   // An invalid variable must fail here: waits treat an error as "not yet".

@@ -14,7 +14,7 @@ export function throwIfAborted(ctx: Pick<Context, 'signal'>): void {
 /** The reason of the signal if it is a QuorateError, else ABORTED. */
 export function abortError(signal: AbortSignal): QuorateError {
   if (signal.reason instanceof QuorateError) return signal.reason;
-  // AbortSignal.timeout: the user stopped nothing.
+  // An AbortSignal.timeout is a timeout, not a cancellation by the user.
   const isLate = signal.reason instanceof DOMException && signal.reason.name === 'TimeoutError';
   return new QuorateError('ABORTED', isLate ? 'no answer in time' : 'stopped on request');
 }

@@ -10,7 +10,7 @@ interface WrongCharacter {
   readonly what: string;
   /** replace it with a space */
   readonly fix: string;
-  /** Bytes of another encoding, which are always wrong. */
+  /** True for bytes in another encoding, which are an error anywhere in the file. */
   readonly isUnreadable: boolean;
 }
 

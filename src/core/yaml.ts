@@ -25,12 +25,12 @@ export function writeYaml(value: unknown, { sortKeys = false, flow = false } = {
   return document.toString({ lineWidth: 0, collectionStyle: flow ? 'flow' : 'any' });
 }
 
-/** Removes a document marker at the end, which starts no other document. */
+/** Removes a trailing document marker that no document follows. */
 export function withoutLastMarker(yaml: string): string {
   return yaml.replace(/\n---\s*$/, '\n');
 }
 
-/** Quotes texts and keys below a node that need it. For nodes that are added to a user's document. */
+/** Quotes the strings and keys below a node that need quotes. For nodes that are added to a user's document. */
 export function quoteTexts(node: Node | null): void {
   visit(node, {
     Scalar: (_, scalar) => {

@@ -3,7 +3,7 @@ import type { ForeignData, MachineFacts } from '../node/facts.ts';
 
 const CLUSTER_UNITS = ['containerd.service', 'kubelet.service', 'etcd.service'];
 
-/** The host's facts without the facts of the foreign cluster, so that they are not attributed to this cluster. */
+/** The host's facts minus those of the foreign cluster, so that they are not attributed to this cluster. */
 export function bareHost({ cluster: _cluster, ...facts }: MachineFacts): MachineFacts {
   return {
     ...facts,

@@ -1,4 +1,4 @@
-// What is installed on a machine, compared with what this host has of the same versions.
+// Compares what is installed on a machine with the same versions in this host's cache.
 import { basename } from 'node:path';
 import { binaryKey, lookUp, type Origin } from '../artifacts/cache.ts';
 import { allArtifacts, type ClusterNeeds, withFips } from '../artifacts/catalog.ts';
@@ -21,18 +21,18 @@ export interface InstalledComponent {
   readonly version: string;
   /** sha256:… of a program's file or of an image. Packages have a checksum for each of their files. */
   readonly digest?: string;
-  /** What this host has in its cache for the same version; absent if it has none. */
+  /** Digest of this version in this host's cache; absent if it is not cached. */
   readonly expected?: string;
-  /** How this host got the file with the same digest; absent if it has none. */
+  /** How this host obtained the file with this digest; absent if no cached file matches. */
   readonly source?: Origin | 'apt';
   /**
-   * ok: as expected, or as it was installed. changed: since it was installed. other: as it was installed, and not what
-   * this host has. missing: the file is gone. foreign: not installed by quorate, such as images of workloads.
+   * ok: as expected, or as installed. changed: modified since installation. other: unmodified, but different from this
+   * host's copy. missing: the file is gone. foreign: not installed by quorate, such as workload images.
    */
   readonly state: 'ok' | 'changed' | 'other' | 'missing' | 'foreign';
 }
 
-/** What this host has, by path of a program and by reference of an image. */
+/** This host's cached artifacts, by binary path or image reference. */
 export type Cached = ReadonlyMap<string, CachedFile>;
 
 interface CachedFile {

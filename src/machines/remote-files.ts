@@ -79,7 +79,7 @@ export function machineOver(exec: Exec, about: Pick<Machine, 'name' | 'address' 
 }
 
 /**
- * The least time before a command is stopped. Earlier, a command that is still entering a local machine would survive
+ * Minimum time before a command may be stopped: a command that is still entering a local machine would survive
  * (local/local-machine.ts). Entering takes about 10 ms.
  */
 const ENTERED_MS = 300;

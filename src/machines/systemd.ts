@@ -10,8 +10,8 @@ export function parseTimestamp(text = ''): number {
 }
 
 /**
- * Shell that prints `it is shutting down` on a machine that still answers while it does. First logind waits for the
- * kubelet (systemd-inhibit(1), --mode=delay) and init says `running`; at the end only init answers.
+ * A shell snippet that prints `it is shutting down` during a shutdown. At first, logind waits for the kubelet
+ * (systemd-inhibit(1), --mode=delay) while init still reports `running`; at the end only init responds.
  */
 export const SAY_SHUTTING_DOWN: string =
   renderScript(`manager='org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager'

@@ -11,13 +11,13 @@ export const BACKUP_TIMER = 'quorate-backup.timer';
 export const BACKUP_DEADLINE_S = 7200;
 
 const HOUR_S = 3600;
-/** Slots are spread over this time after the schedule. */
+/** The control planes' slots are spread over this many seconds after the scheduled time. */
 const MAX_SPREAD_S = 900;
 
 /**
- * The calendar for a schedule in UTC, for slot 0, 1 … of `slots`. All slots are in the same hour, because the next
- * one may be another day. Two expressions when day of month and day of week are both restricted: cron fires on
- * either.
+ * OnCalendar= values for a UTC schedule, for slot 0, 1 … of `slots`. Slots stay within the scheduled hour, because the
+ * next hour may be on another day. Returns two expressions if both day of month and day of week are restricted: cron
+ * fires on either.
  */
 export function onCalendar(schedule: string, slot: number, slots: number): readonly string[] {
   const times = cronTimes(schedule);

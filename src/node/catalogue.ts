@@ -48,7 +48,7 @@ export const CATALOGUE: readonly Component[] = [
   schedulerMetrics,
 ];
 
-/** What is changed together on a running machine, and rolled back together. */
+/** Components that are changed together on a running machine, and rolled back together. */
 export const ROLLED: readonly Component[] = CATALOGUE.filter(({ change }) => change === 'rolled');
 
 /** Every file that a component may write. */

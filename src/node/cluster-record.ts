@@ -34,7 +34,7 @@ const record = z.object({
   fips: z.boolean().optional(),
   /** The pod network that every node has reached. Absent: flannel. */
   cni: z.string().optional(),
-  /** Agents with other values would not reach each other. */
+  /** Cilium settings that must not change: agents with different values cannot reach each other. */
   cilium: z
     .object({ routing: z.string(), kubeProxyReplacement: z.boolean(), tunnelPort: z.number().optional() })
     .optional(),
@@ -141,7 +141,7 @@ export function announcedRecord(
 
 type UnderWay = Pick<ClusterRecord, 'upgradingTo' | 'rollingBackTo' | 'upgradingSince'>;
 
-/** Stays until every machine has the version, so that the same command continues. */
+/** Records an upgrade or rollback in progress until every machine has the version, so that a rerun resumes it. */
 function underWay(to: string, before: ClusterRecord, nowMs: number): UnderWay {
   const isBack = goesBack(to, before);
   if (to === before.kubernetesVersion && !isBack) return {};
@@ -151,7 +151,7 @@ function underWay(to: string, before: ClusterRecord, nowMs: number): UnderWay {
   return isBack ? { rollingBackTo: to, upgradingSince } : { upgradingTo: to, upgradingSince };
 }
 
-/** To an older version, or back from an unfinished upgrade. */
+/** True for a rollback: to an older version, or out of an unfinished upgrade. */
 function goesBack(to: string, { kubernetesVersion, upgradingTo, rollingBackTo }: ClusterRecord): boolean {
   if (to === rollingBackTo) return true;
   return to === kubernetesVersion ? upgradingTo !== undefined : isOlder(to, kubernetesVersion);

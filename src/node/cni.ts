@@ -28,7 +28,7 @@ interface PodNetwork {
   /** TCP ports of its own for machines of the cluster and their pods. */
   readonly internalPorts?: (spec: ClusterSpec) => readonly number[];
   readonly kernelModules: readonly string[];
-  /** The process that gives pods of a node their network, and the CNI configuration that it writes when it is ready. */
+  /** The node's CNI agent process, and the CNI configuration that it writes once it is ready. */
   readonly agent?: { readonly process: string; readonly conflist: string; readonly pods: PodSelector };
 }
 
@@ -60,7 +60,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
       pods: { namespace: 'kube-system', labelSelector: 'k8s-app=cilium' },
     },
   },
-  // The owner's network brings all of this itself. Many put pods on a bridge, and expect br_netfilter.
+  // The user's CNI installs everything itself. Many CNIs put pods on a bridge, and so need br_netfilter.
   none: { objects: () => [], guestObjects: () => [], tunnelPorts: () => [], kernelModules: ['br_netfilter'] },
 };
 

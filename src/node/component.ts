@@ -58,17 +58,17 @@ export const PLACES = {
   },
 } as const satisfies Record<string, Place>;
 
-/** Files whose paths depend on cluster.yaml, in places where the machine's owner has files too. */
+/** Files whose paths depend on cluster.yaml, in directories that also hold the user's own files. */
 interface ChosenFiles {
   /** Files, and directories with a slash at the end. */
   readonly places: readonly string[];
-  /** The same list for the same specification. Without content, a file on the machine stays as it is. */
+  /** Returns the same list for the same spec. A file without content is left unchanged on the machine. */
   readonly files: (spec: ClusterSpec) => readonly FileTemplate[];
 }
 
 /** One thing that quorate puts on machines. */
 export interface Component {
-  /** The end of its steps' ids: `kubelet`. */
+  /** Suffix of the component's step ids: `kubelet`. */
   readonly id: string;
   /** For the plan: `write kubelet configuration (2 files)`. */
   readonly what: string;
@@ -107,7 +107,7 @@ export function filesOf({ runsOn, files, chosen, units = [] }: Component, input:
   return [...files, ...(chosen?.files(input.spec) ?? [])].flatMap((template) => {
     const content = template.content(input);
     if (content === undefined) return [];
-    // Chosen files hold the user's text.
+    // Files in `chosen` contain the user's own text.
     const text = files.includes(template) ? scaledFile(input.spec, template.path, content) : content;
     return [withoutReaders(render(template, text, units), input.spec)];
   });
@@ -122,7 +122,7 @@ export function driftOf(
   return drift !== undefined && runsOn.has(spec, machine) ? drift(spec, machine, facts) : [];
 }
 
-/** cluster.yaml is copied to machines, and its proxies can have a password. */
+/** Makes a file private: cluster.yaml is copied to machines, and its proxy URLs can contain passwords. */
 function withoutReaders(file: RenderedFile, { proxy }: ClusterSpec): RenderedFile {
   const secrets = [proxy?.http, proxy?.https].filter((url) => url?.includes('@'));
   return secrets.some((url = '') => String(file.content).includes(url)) ? { ...file, mode: file.mode & 0o700 } : file;
@@ -152,7 +152,7 @@ export function timerUnit(description: string, lines: readonly string[]): string
   return `[Unit]\nDescription=quorate: ${description}\n\n[Timer]\n${lines.join('\n')}\n\n${install}`;
 }
 
-/** What quorate adds to a unit of a Debian package. The file shows that quorate has set the program up. */
+/** Path of quorate's drop-in for a packaged unit. The file also shows that quorate has configured the service. */
 export function dropInPath(unit: string): string {
   return `${UNITS_DIR}/${unit}.d/10-quorate.conf`;
 }

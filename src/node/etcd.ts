@@ -60,10 +60,10 @@ export function etcdPod(spec: ClusterSpec, machine: MachineSpec, facts: MachineF
     memoryLimit: memoryLimit('etcd', facts.memoryBytes),
     // etcd rereads its certificates for every connection, but reads its CA bundle only at startup.
     readsAtStart: [trustDigest(facts.certificates[certificatePath('etcd/ca')])],
-    // Copies for its user, at the usual paths: people run etcdctl in this pod.
+    // Mounts the etcd user's copies of the certificates at the usual paths: users run etcdctl in this pod.
     mounts: [DATA_MOUNT, { ...KEYS_MOUNT, mountPath: ETCD_PKI_DIR, readOnly: true }],
     user,
-    // In the pod, because the former member has ended by then and writes no more files as root.
+    // Runs inside the pod, because by then the old etcd process has exited and writes no more root-owned files.
     preparation: {
       name: 'prepare',
       command: ['/usr/bin/sh', PREPARE_ETCD_PATH, String(user.uid), String(user.gid)],
@@ -101,7 +101,7 @@ export function etcdFlags(spec: ClusterSpec, machine: MachineSpec, certificates:
     name: machine.name,
     'data-dir': ETCD_DATA_DIR,
     ...urlFlags(machine),
-    // Without data, etcd exits: it may not found a cluster, and has no peer to join with its old identity (ADR 0021).
+    // Without data, etcd exits: it may neither bootstrap a cluster nor rejoin under its old identity (ADR 0021).
     'initial-cluster': initialCluster([machine]),
     'initial-cluster-state': 'existing',
     'cert-file': `${certificates}/server.crt`,
@@ -116,7 +116,7 @@ export function etcdFlags(spec: ClusterSpec, machine: MachineSpec, certificates:
   };
 }
 
-/** Flags of the one run that gives a member its data (scripts/prepare-etcd.sh). No client reaches that run. */
+/** Flags of the one-time run that creates a member's data (scripts/prepare-etcd.sh). Clients cannot reach that run. */
 export function firstStartFlags(spec: ClusterSpec, machine: MachineSpec, bootstrap: EtcdBootstrap): Flags {
   return {
     ...etcdFlags(spec, machine, ETCD_KEYS_DIR),
@@ -130,8 +130,8 @@ export function firstStartFlags(spec: ClusterSpec, machine: MachineSpec, bootstr
 }
 
 /**
- * A member records its voters after so many entries. With upstream's 10,000, a small cluster needs an hour for that,
- * and a member that restarts twice before that uses outdated voters (etcd 3.6; ADR 0014).
+ * A member snapshots its list of voters after this many entries. With upstream's 10,000 a small cluster needs an hour
+ * for that, and a member that restarts twice before then uses an outdated list (etcd 3.6; ADR 0014).
  */
 const SNAPSHOT_COUNT = 1_000;
 

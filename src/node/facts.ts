@@ -65,7 +65,7 @@ export interface ForeignData {
 }
 
 export interface Disk {
-  /** The first of the cluster's directories that it holds. */
+  /** The first of the cluster's directories on this disk. */
   readonly path: string;
   /** The other cluster directories on this disk. */
   readonly otherPaths?: readonly string[];
@@ -136,8 +136,8 @@ export interface MachineFacts {
   /** Absent once the machine belongs to a cluster of quorate. */
   readonly foreign?: readonly ForeignData[];
   /**
-   * True when its etcd member still has its first log. etcd starts over without one (server/etcdserver/bootstrap.go,
-   * haveWAL), and a log that begins later does not count.
+   * True if the etcd member still has its first WAL file. Without a WAL etcd starts empty
+   * (server/etcdserver/bootstrap.go, haveWAL); a WAL that begins later does not count.
    */
   readonly hasEtcdData: boolean;
   /** The disk for etcd's data is configured, and not mounted. */

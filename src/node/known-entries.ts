@@ -1,4 +1,4 @@
-// What the cluster makes in its directories. Where one is a link or a mount point, a wipe deletes only these entries.
+// Entries that the cluster creates in its directories. In a symlink or mount point, a wipe deletes only these.
 import { KUBERNETES_DIR } from '../pki/names.ts';
 import { ETCD_DATA_DIR } from './paths.ts';
 

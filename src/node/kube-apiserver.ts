@@ -27,8 +27,8 @@ import { type Flags, type HostMount, hostMounts, SYSTEM_CA_MOUNTS, staticPod } f
  */
 const SHUTDOWN_DELAY = '5s';
 /**
- * Then watches end one after another, and clients move to the next API server. Without it they keep the server
- * running until the kubelet kills it after 30 s.
+ * After the delay, watches are closed gradually so that clients move to another API server. Otherwise they keep the
+ * server running until the kubelet kills it after 30 s.
  */
 const WATCH_GRACE = '5s';
 /** Share of requests that ask an HTTP/2 client to reconnect, so that clients spread over the API servers. */
@@ -83,10 +83,10 @@ function keysAtStart({ certificates, files }: MachineFacts): readonly string[] {
   ];
 }
 
-/** Without it, one kubelet could change all nodes. */
+/** Without this plugin, any kubelet could modify all nodes. */
 const REQUIRED_PLUGIN = 'NodeRestriction';
 
-/** HAProxy needs the virtual IP's port 6443 on the same machine. */
+/** Binds only the machine's address, because HAProxy on the same machine needs port 6443 of the virtual IP. */
 function addressFlags(machine: MachineSpec): Flags {
   return { 'advertise-address': machine.address, 'bind-address': machine.address };
 }

@@ -23,8 +23,8 @@ const CONTROLLER_MANAGER_CONF = '/etc/kubernetes/controller-manager.conf';
 const SCHEDULER_CONF = '/etc/kubernetes/scheduler.conf';
 
 /**
- * Requests per second, and in a burst. At a start, each of forty controllers asks for a token: with upstream's 20 and
- * 30 the last one begins four seconds late.
+ * QPS and burst. At startup each of forty controllers requests a token: with upstream's 20 and 30, the last controller
+ * starts four seconds late.
  */
 const API_REQUESTS = { 'kube-api-qps': '100', 'kube-api-burst': '200' };
 
@@ -115,7 +115,7 @@ export function controllerManagerExtraFlags(spec: ClusterSpec): Flags {
   };
 }
 
-/** They sign cluster-info for `kubeadm join` and remove expired tokens, and are off unless named. */
+/** These controllers sign cluster-info for `kubeadm join` and delete expired tokens. They are off by default. */
 const JOINING = ['bootstrapsigner', 'tokencleaner'];
 
 /** What quorate sets beyond kubeadm; kubeadm-config records it as extraArgs. */
@@ -128,9 +128,9 @@ export function schedulerExtraFlags(spec: ClusterSpec): Flags {
 function leaderElectionFlags(spec: ClusterSpec): Flags {
   const timings = failoverTimings(spec);
   return {
-    // Prometheus reaches them through components/metrics-sockets.ts.
+    // Prometheus reaches the loopback ports through components/metrics-sockets.ts.
     'bind-address': '127.0.0.1',
-    // A changed bind-address never clashes with those sockets.
+    // So that a user's bind-address cannot clash with the metrics sockets.
     'permit-port-sharing': 'true',
     'tls-cipher-suites': CIPHER_FLAG,
     'leader-elect': 'true',

@@ -53,8 +53,8 @@ export function nodeTaints(machine: MachineSpec): readonly Taint[] {
 }
 
 /**
- * Taints that a node registers with. Control planes that run workloads have these too, and `up` removes them: a
- * different kubelet configuration would cost a restart when the setting changes.
+ * Taints that a node registers with. Control planes that run workloads also get them, and `up` removes them: otherwise
+ * changing that setting would change the kubelet's configuration and restart it.
  */
 export function registrationTaints(machine: MachineSpec): readonly Taint[] {
   return machine.role === 'control-plane' ? withOwnTaints(CONTROL_PLANE_TAINTS, machine) : machine.taints;
@@ -71,7 +71,7 @@ export function isSameTaint(a: TaintId, b: TaintId): boolean {
   return a.key === b.key && a.effect === b.effect;
 }
 
-/** What would keep workloads and their load balancers away from a control plane that runs them. */
+/** Labels and taints that would keep workloads and load balancer traffic off a control plane that runs workloads. */
 export function unwantedMarks(machine: MachineSpec): {
   readonly labels: readonly string[];
   readonly taints: readonly Taint[];

@@ -80,7 +80,7 @@ export const S3_CREDENTIALS_PATH = `${BACKUP_CONFIG_DIR}/s3-credentials`;
 export const S3_CA_PATH = `${BACKUP_CONFIG_DIR}/s3-ca.crt`;
 /** state.json (BackupState) and rehearsal.json (RehearsalState). */
 export const BACKUP_STATE_DIR = '/var/lib/quorate/backup';
-/** Snapshots of etcd that are not encrypted: of upgrades by earlier releases, and of a restore that was killed. */
+/** Unencrypted etcd snapshots, left by upgrades with earlier releases or by a killed restore. */
 export const PLAIN_SNAPSHOTS = '/var/lib/quorate/snapshots/before-v*.db* /var/lib/quorate/restore/snapshot.db';
 /** RenewalState as JSON. */
 export const RENEWAL_STATE_PATH = '/var/lib/quorate/renewal/state.json';
@@ -89,9 +89,9 @@ export const MACHINE_METRICS_DIR = '/var/lib/quorate/metrics';
 /** Metrics that Debian's packaged node exporter reads. */
 export const TEXTFILE_METRICS_DIR = '/var/lib/prometheus/node-exporter';
 
-/** `{"revision":N}`: where the last restore began. Clients of this machine may have seen later revisions. */
+/** `{"revision":N}`: the revision that the last restore started from. Clients here may have seen later revisions. */
 export const RESTORED_PATH = '/var/lib/quorate/restored.json';
 /** Where a restore keeps the data that it replaces; seconds since the Unix epoch follow. */
 export const FORMER_DATA_PREFIX = '/var/lib/etcd/before-restore-';
-/** Exists while nothing has written to a restored copy of the data, which is then not worth keeping. */
+/** Exists until the restored data is first written to. Until then, that data is not worth keeping. */
 export const UNPROVED_MARK = '/var/lib/etcd/restore-unproved';

@@ -23,8 +23,8 @@ export function assignments(variables: Readonly<Record<string, string>>): string
 }
 
 /**
- * The cluster itself, then cluster.yaml's own list. Machines count as networks, so that a new one rarely changes the
- * list: a change restarts containerd everywhere.
+ * NO_PROXY: the cluster itself, then the list in cluster.yaml. Machines are listed by network, so that adding a machine
+ * rarely changes the list: a change restarts containerd everywhere.
  */
 function directHosts({ networking, endpoint, machines, proxy }: ClusterSpec): readonly string[] {
   const networks = [...new Set(machines.map(({ address }) => address.replace(/\d+$/, '0/24')))].sort();

@@ -14,8 +14,8 @@ import {
 import { certificatePath } from './names.ts';
 
 /**
- * Certificates with fewer days left are renewed. They are valid for 365 days, and a month leaves several chances to
- * run `up`. A kubelet renews its own much earlier (at 70 to 90 % of its life), so there it means that this failed.
+ * Certificates with fewer days left are renewed. They last 365 days, and a month leaves several chances to run `up`.
+ * Kubelets renew much earlier (at 70 to 90 % of the lifetime), so for a kubelet this means that its rotation failed.
  */
 export const RENEW_BELOW_DAYS = 30;
 
@@ -35,8 +35,8 @@ export interface CertificateProblem {
 }
 
 /**
- * What is wrong with a certificate; nothing: it can stay. `actual` and `authority` are PEM as found on the machine.
- * Additional names are allowed.
+ * Problems of a certificate; empty if it needs no reissue. `actual` and `authority` are PEM from the machine.
+ * Additional SANs are allowed.
  */
 export function certificateProblems(
   expected: ExpectedCertificate,
@@ -57,8 +57,8 @@ export function certificateProblems(
 }
 
 /**
- * The certificates that a machine needs, with the reasons. `certificates` is PEM by absolute path; `authorities` is
- * what kubeconfigs trust, likewise. A kubeconfig that trusts other CAs is written again.
+ * The certificates to issue for a machine, with reasons. `certificates` and `authorities` (the CA bundles in
+ * kubeconfigs) are PEM by absolute path. A kubeconfig that trusts different CAs is rewritten.
  */
 export function certificatesToIssue(
   spec: ClusterSpec,

@@ -1,5 +1,5 @@
-// @peculiar/x509's dependency container (tsyringe) refuses to load without three functions of the Reflect metadata
-// proposal, and asks them only about constructors without parameters. Functions that someone else has put there stay.
+// tsyringe, which @peculiar/x509 uses, needs three functions of the Reflect metadata proposal to load, and calls them
+// only for constructors without parameters. Existing implementations are kept.
 
 interface MetadataReflect {
   getMetadata?(key: unknown, target: object): unknown;

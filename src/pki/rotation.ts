@@ -17,7 +17,7 @@ import {
 } from './names.ts';
 import type { EncryptionProvider } from './shared.ts';
 
-/** Where an unfinished rotation keeps its files, on every machine that shares the files concerned. */
+/** Where an unfinished rotation keeps its files, on every machine that holds the rotated secrets. */
 export const ROTATION_DIR = `${PKI_DIR}/rotation`;
 /** What is rotated, and its stage: `authorities trust`. Written after the files of that stage. */
 export const ROTATION_STATE_PATH = `${ROTATION_DIR}/state`;
@@ -66,7 +66,7 @@ const COMPLETE: Readonly<Partial<Record<RotationStage, number>>> = {
   written: 2,
 };
 
-/** The stages that a run has to go through, the next one first. Throws ROTATION_REFUSED when there is no way. */
+/** The remaining stages, in order. Throws ROTATION_REFUSED if the current state does not allow the direction. */
 export function nextStages(
   kind: RotationKind,
   state: RotationState | undefined,
@@ -139,7 +139,7 @@ const STATES: ReadonlyMap<string, RotationState> = new Map(
   ),
 );
 
-/** The state in a file with this SHA-256 (hex): an observation knows files by their digest. */
+/** The rotation state whose file has this hex SHA-256: observations contain only digests of files. */
 export function stateOfDigest(digest: string | undefined): RotationState | undefined {
   return digest === undefined ? undefined : STATES.get(digest);
 }
@@ -152,7 +152,7 @@ export function furthest(states: readonly RotationState[]): RotationState | unde
   const [first] = states;
   if (first === undefined) return undefined;
   if (states.some(({ kind }) => kind !== first.kind)) {
-    throw new QuorateError('ROTATION_UNFINISHED', 'machines are in different rotations', {
+    throw new QuorateError('ROTATION_UNFINISHED', 'the machines report two different rotations in progress', {
       hint: `compare ${ROTATION_STATE_PATH} on the control planes`,
     });
   }
@@ -169,7 +169,7 @@ function trustsBoth(stage: RotationStage): boolean {
   return stage !== 'distrust' && stage !== 'finish' && stage !== 'restore';
 }
 
-/** Every shared file of a stage, by path. Of two that are trusted, the one that signs comes first. */
+/** Every shared file of a stage, by path. Where old and new are both trusted, the signing one comes first. */
 export function stageContents({ kind, stage }: RotationState, { before, after }: RotationMaterial): SharedContents {
   const [first, second] = usesNew(stage) ? [after, before] : [before, after];
   const both = trustsBoth(stage);
@@ -182,7 +182,7 @@ export function stageContents({ kind, stage }: RotationState, { before, after }:
         if (path === ENCRYPTION_CONFIG_PATH) {
           return [path, withEncryptionKeys(a, [...encryptionKeys(a), ...encryptionKeys(b)])];
         }
-        // The order means nothing for tokens, and a file that stays the same restarts nothing.
+        // Key order does not matter for verifying tokens, and an unchanged file causes no restart.
         if (path === SA_PUB_PATH) return [path, ending(before[path] ?? '') + ending(after[path] ?? '')];
         return [path, ending(a) + ending(b)];
       }),

@@ -74,7 +74,7 @@ function rejoiningSteps({ directory }: StepOptions): readonly Rke2Step[] {
   ];
 }
 
-/** Both files stay readable only by root. */
+/** Both files stay readable only by root on the machine. */
 function copyCommand({ name, address, ssh }: MachineSpec, { directory }: StepOptions): string {
   const { host, user, port, keyPath } = { port: 22, keyPath: undefined, ...(ssh ?? { host: address, user: 'root' }) };
   const login = [

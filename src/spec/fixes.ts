@@ -81,7 +81,7 @@ export function withLosses(fix: string, lost: readonly string[]): string {
   return lost.length === 0 ? fix : `${fix}; this leaves out ${lost.join(', ')}`;
 }
 
-/** `remove it`, with the fields that go with it. */
+/** The fix `remove it`, naming the nested fields that would be removed too. */
 export function removal(value: unknown): string {
   const fields = isMap(value) ? Object.keys(value) : [];
   return fields.length === 0 ? 'remove it' : `remove it with its fields (${fields.join(', ')})`;

@@ -25,7 +25,7 @@ export const CILIUM_AGENT_METRICS_PORT = 9962;
 export const CILIUM_OPERATOR_METRICS_PORT = 9963;
 export const HUBBLE_METRICS_PORT = 9965;
 
-/** Used on control planes and load balancers, so the endpoint cannot have them. */
+/** Ports already used on control planes and load balancers, which the endpoint cannot use. */
 export const PORTS_IN_USE: ReadonlySet<number> = new Set([
   22,
   ETCD_CLIENT_PORT,

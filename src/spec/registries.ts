@@ -31,8 +31,8 @@ export function apiRootOf(prefix: string): string {
 }
 
 /**
- * API roots to ask for images of a registry before the registry itself. `isOurs`: quorate's own images come from it,
- * so that registries.default has copies.
+ * Mirrors' API roots to try before the registry itself. `isOurs`: the registry hosts images that quorate installs, so
+ * registries.default has copies of them.
  */
 export function mirrorsOf(
   { default: own, mirrors = {} }: RegistriesSpec,

@@ -38,7 +38,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
       monitoring: spec.monitoring,
       ...resolveSettings(spec),
-      // Kept with each control plane, so that one rule decides its labels and taints.
+      // Copied to each control plane, so that labels and taints follow from the machine alone.
       machines: spec.machines.map((machine, index) => ({
         ...resolveMachine(machine, addresses[index] ?? ''),
         takesWorkloads: (machine.role === 'control-plane' && spec.allowSchedulingOnControlPlanes) || undefined,

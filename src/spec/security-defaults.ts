@@ -10,7 +10,7 @@ export const SECURITY_DEFAULTS = {
 
 const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim();
 
-/** The same as whole lines to put below `spec:`, indented by two spaces and with a final newline. */
+/** SECURITY_DEFAULTS as YAML lines for below `spec:`, indented by two spaces and with a final newline. */
 export const SECURITY_DEFAULTS_YAML: string = `  # Pods cannot take over their machine. A namespace can have a level of its own (docs/guides/hardening.md).
   security:
 ${Object.entries(SECURITY_DEFAULTS.security)

@@ -95,7 +95,7 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
   }
 }
 
-/** The first choice is not a safe guess: it may be the level privileged. */
+/** Suggesting the first allowed value is unsafe: it could be the Pod Security level `privileged`. */
 function choiceFix(path: SpecPath, value: unknown, values: readonly string[]): string {
   const isOnly = values.length === 1 || path.at(-1) === 'cni';
   const meant = didYouMean(String(value), values) ?? (isOnly ? values[0] : undefined);

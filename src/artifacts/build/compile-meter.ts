@@ -9,13 +9,13 @@ export interface SourcePackage {
   /** Builds that share a version of a package name the same directory, and compile it once. */
   readonly directory: string;
   readonly imports: readonly string[];
-  /** The effort to compile it, in bytes of source code. */
+  /** Estimated cost of compiling the package, in bytes of source code. */
   readonly weight: number;
 }
 
-/** The effort for any package: a process, and reading its imports. */
+/** Fixed cost of every package: starting a compiler and reading its imports. */
 const PACKAGE_BYTES = 5_000;
-/** The effort to link a program, as a share of its source code. */
+/** Cost of linking a binary, as a share of its source code's size. */
 const LINK_SHARE = 0.01;
 
 /** For `go list -deps -f`; readPackages reads the output. */
@@ -79,7 +79,7 @@ function weigh(packages: ReadonlyMap<string, SourcePackage>, from: string, visit
   let sum = 0;
   const stack = [from];
   for (let path = stack.pop(); path !== undefined; path = stack.pop()) {
-    // The standard library has copies of some modules.
+    // The standard library vendors some modules.
     const item = packages.get(path) ?? packages.get(`vendor/${path}`);
     if (item === undefined || visited.has(item.directory)) continue;
     visited.add(item.directory);

@@ -15,12 +15,12 @@ import { linkedLibraries } from './host-tools.ts';
 import listLibraries from './list-libraries.sh';
 import unpackPackages from './unpack-packages.sh';
 
-/** The dynamic loader by architecture: where programs expect it, and the file, which is among the libraries. */
+/** By architecture: the path where binaries expect the dynamic loader, and the loader's file among the libraries. */
 const LOADERS: Readonly<Record<string, { readonly link: string; readonly file: string }>> = {
   amd64: { link: 'usr/lib64/ld-linux-x86-64.so.2', file: 'usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2' },
   arm64: { link: 'usr/lib/ld-linux-aarch64.so.1', file: 'usr/lib/aarch64-linux-gnu/ld-linux-aarch64.so.1' },
 };
-/** Directories that Debian links to those in usr. */
+/** Top-level directories that are symlinks into /usr on Debian (merged /usr). */
 const MERGED = ['bin', 'lib', 'lib64', 'sbin'];
 const DEADLINE_MS = 10 * 60_000;
 
@@ -84,7 +84,7 @@ async function libraryEntries(ctx: Context, root: string, programs: readonly Tar
     ...[join(root, loader.file), join(root, dirname(loader.file))],
     ...files.filter((_path, index) => isLinked[index]),
   ]);
-  // A module may need a library of a package that is only recommended; it may be found on this host.
+  // A module may need a library from a merely recommended package; this host's copy may be used then.
   const libraries = [...new Set(linkedLibraries(stdout))].filter((path) => path.startsWith(`${root}/`));
   return [
     linkEntry(loader.link, relative(dirname(loader.link), loader.file)),

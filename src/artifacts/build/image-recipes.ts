@@ -1,5 +1,5 @@
-// What images consist of when they are packed here. They have the paths, entry point and user of upstream's images.
-// The hash of a recipe is recorded with each cached image: any change here packs it again.
+// Contents of the images that quorate packs itself, with the paths, entry point and user of upstream's images. Each
+// cached image records its recipe's hash, so any change here repacks the image.
 import type { ImageConfig } from '../oci.ts';
 
 export interface ImageRecipe extends Pick<ImageConfig, 'entrypoint' | 'cmd' | 'env' | 'user'> {
@@ -12,7 +12,7 @@ export interface ImageRecipe extends Pick<ImageConfig, 'entrypoint' | 'cmd' | 'e
   readonly hostTools?: readonly string[];
   /** Debian packages whose programs the image contains, with their shared libraries. */
   readonly packages?: readonly string[];
-  /** Files and directories of the source code that its first binary is built from. */
+  /** Files and directories to copy from the source tree of the image's first binary. */
   readonly sources?: readonly SourceFiles[];
   /** Symbolic links: target by absolute path. */
   readonly links?: Readonly<Record<string, string>>;
@@ -46,8 +46,8 @@ const PROTOCOLS = ['ip 0 IP', 'icmp 1 ICMP', 'tcp 6 TCP', 'udp 17 UDP', 'ipv6-ic
   .join('\n');
 
 /**
- * The agent compiles its programs for the kernel on every node, with clang 18.1 or newer. Without upstream's Envoy and
- * the choice between two kinds of iptables: this one writes nftables.
+ * The agent compiles its BPF programs on every node, with clang 18.1 or newer. Unlike upstream's image, this image has
+ * no Envoy, and its iptables always uses the nftables backend.
  */
 const CILIUM: ImageRecipe = {
   name: 'cilium',

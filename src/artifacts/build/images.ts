@@ -23,8 +23,8 @@ export function packingHash({ name, reference }: ImageArtifact): string {
 }
 
 /**
- * Gets everything that an image has beside its binaries. Returns the function that packs it, with the path of each
- * binary by name. Throws ARTIFACT_UNAVAILABLE, HOST_TOOL_MISSING, DISK_FULL, ABORTED.
+ * Fetches all contents of an image except its binaries. Returns a function that packs the image, given the binaries'
+ * paths by name. Throws ARTIFACT_UNAVAILABLE, HOST_TOOL_MISSING, DISK_FULL, ABORTED.
  */
 export async function prepareImage(
   ctx: Context,

@@ -26,7 +26,7 @@ export type { SourceProject } from './projects.ts';
 export * as projects from './projects.ts';
 export { findGo } from './tools.ts';
 
-/** The builds of one pull. */
+/** State shared by all builds of one pull. */
 interface Workshop extends Compiler {
   /** Runs one build at a time: each uses all CPUs, and two would compile shared packages twice. */
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;

@@ -22,8 +22,8 @@ interface ZipEntry {
 }
 
 /**
- * Unpacks a module without the `module@version/` prefix of its names, and returns its hash as in go.sum. The caller
- * compares the hash. `_go.mod` becomes go.mod again: a module cannot contain another one.
+ * Unpacks a module without the `module@version/` prefix, and returns its go.sum hash for the caller to compare. Renames
+ * `_go.mod` to go.mod: a module zip cannot contain a nested go.mod.
  */
 export async function unpackModule(zip: string, prefix: string, target: string): Promise<string> {
   const file = await open(zip, 'r');

@@ -163,10 +163,10 @@ export function renderWrapper({ lead, projects }: Pick<SourceBuild, 'lead' | 'pr
   for (const { Key, Value } of goMod.Godebug ?? []) lines.push(`godebug ${Key}=${Value}`);
   for (const { path, version } of modulesOf({ lead, projects })) lines.push(`require ${path} ${version}`);
   for (const { Old, New } of goMod.Replace ?? []) {
-    // go reads only the replacements of the module that it builds, which is this one.
+    // go honours `replace` directives only in the main module, which is the wrapper.
     if (New.Version !== undefined)
       lines.push(`replace ${[Old.Path, Old.Version, '=>', New.Path, New.Version].filter(Boolean).join(' ')}`);
-    // Kubernetes has some libraries in its own tree, and publishes them with another version.
+    // Kubernetes keeps some libraries in its own tree (staging/), and publishes them under a different version.
     else if (lead.stagingVersion !== undefined && New.Path.startsWith('./staging/'))
       lines.push(`replace ${Old.Path} => ${Old.Path} ${lead.stagingVersion}`);
   }

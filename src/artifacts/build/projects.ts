@@ -239,7 +239,7 @@ export function flannel(version: string, kubernetesVersion: string): SourceProje
   });
 }
 
-/** The agent, its tools and the operator. Upstream's version has three words: release, commit and its date. */
+/** The agent, its tools and the operator. Upstream's version string has three fields: release, commit, commit date. */
 export function cilium(version: string): SourceProject {
   const path = 'github.com/cilium/cilium';
   return goProject('cilium', [goModule(path, version)], {
@@ -252,9 +252,9 @@ export function cilium(version: string): SourceProject {
   });
 }
 
-/** What one command compiles: programs of one project and of those that are built with it. */
+/** One build command: the binaries of a project, and of the projects that name it in `builtWith`. */
 export interface SourceBuild {
-  /** Decides the versions of libraries. Its own programs may be missing from `recipes`. */
+  /** The project that decides library versions. Its own binaries need not be in `recipes`. */
   readonly lead: SourceProject;
   readonly projects: readonly SourceProject[];
   readonly recipes: readonly BinaryRecipe[];

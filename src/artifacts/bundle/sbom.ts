@@ -14,9 +14,9 @@ export interface SbomComponent {
   /** https://github.com/package-url/purl-spec */
   readonly purl: string;
   readonly sha256?: string;
-  /** Where it was downloaded, or where its source code is. */
+  /** URL of the download or of the source code. */
   readonly url?: string;
-  /** How this host got it. */
+  /** How this host obtained the component. */
   readonly source?: string;
   /** Its file in the bundle. */
   readonly path?: string;
@@ -43,8 +43,8 @@ export function componentOf(
 }
 
 /**
- * The release file or image that an artifact is, or the Go module that it was built from. What came from a bundle or
- * is not there yet has the address that upstream publishes.
+ * An artifact's origin: a release file, an image, or the Go module that it was built from. Artifacts that came from a
+ * bundle or are not cached yet get upstream's URL.
  */
 export function upstreamOf(artifact: Artifact, source?: Origin): string | undefined {
   if (artifact.kind === 'image' && source !== 'pack') return `https://${artifact.reference}`;

@@ -66,8 +66,8 @@ async function isThere(ctx: Context, dir: string, { path, sizeBytes, sha256 }: B
 }
 
 /**
- * Synced, because people unplug a disk as soon as the command has ended. Throws ARTIFACT_CORRUPT if the copy is not
- * what was measured.
+ * Syncs the file, because users unplug the disk as soon as the command ends. Throws ARTIFACT_CORRUPT if the copy does
+ * not match its checksum.
  */
 async function put(ctx: Context, dir: string, { path, from, sha256 }: BundleFile): Promise<void> {
   const target = join(dir, path);

@@ -10,7 +10,7 @@ import { scaled } from '../../core/time-factor.ts';
 import { decodeText } from '../../core/user-text.ts';
 import { type HostResolver, hostResolver, ResolverTimeout } from './resolve.ts';
 
-/** TCP repeats a lost first packet after 1 s. Node's default abandons each address but the last after 250 ms. */
+/** TCP retransmits a lost SYN after 1 s, but by default Node gives up on every address except the last after 250 ms. */
 const DEADLINES_MS = { address: 2_500, connect: 5_000, response: 20_000, idle: 30_000 } as const;
 /** Debian's CA bundle. A TLS-intercepting proxy adds its CA here. */
 const SYSTEM_AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt';
@@ -22,7 +22,7 @@ export interface Surroundings {
   readonly authorities: ReadonlyMap<string, string>;
 }
 
-/** Returns the beginning of the response. Attempt n waits n times as long for a connection. Throws RequestError. */
+/** Resolves when the response headers arrive. Attempt n waits n times as long to connect. Throws RequestError. */
 type Get = (url: URL, headers: OutgoingHttpHeaders, signal: AbortSignal, attempt: number) => Promise<IncomingMessage>;
 
 /**
@@ -143,7 +143,7 @@ function answerTo(request: ClientRequest, place: string, attempt: number, isOpen
 function faultOf(error: NodeJS.ErrnoException, isConnected: boolean): Fault {
   // A name with several addresses has an error for each.
   const errors: readonly NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
-  // Our own deadlines have no code; untrusted certificates have one.
+  // quorate's own timeouts have no error code; certificate errors do.
   const has = (...codes: readonly string[]): boolean => errors.some(({ code }) => !code || codes.includes(code));
   if (!isConnected) return has('ETIMEDOUT', 'ECONNREFUSED', 'ECONNRESET') ? 'unconnected' : 'unreachable';
   return has('ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH') ? 'broken' : 'final';

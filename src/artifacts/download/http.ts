@@ -36,7 +36,7 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
   const unreachable = new Map<string, RequestError>();
   /** Hosts that failed after all pauses get one attempt for each further file. */
   const failing = new Set<string>();
-  /** These hosts are never marked unreachable. */
+  /** Hosts that have responded at least once. They are never marked unreachable. */
   const responded = new Set<string>();
 
   const attempt = async (ctx: Context, url: URL, headers: RequestOptions['headers'], nth: number): Promise<Outcome> => {

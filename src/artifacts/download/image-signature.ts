@@ -12,7 +12,7 @@ import { descriptorSchema, type Repository } from './registry.ts';
 
 const CLAIM_TYPE = 'application/vnd.dev.cosign.simplesigning.v1+json';
 const ATTESTATION_TYPE = 'application/vnd.dev.sigstore.bundle.v0.3+json';
-/** Larger attestations are lists of packages. */
+/** Larger attestations are package lists (SBOMs), not signatures. */
 const MAX_ATTESTATION_BYTES = 1024 * 1024;
 /** A registry decides how long its lists are, and each entry costs a request. */
 const MAX_ENTRIES = 32;
@@ -26,8 +26,8 @@ const listsSchema = z.object({ layers: entriesSchema, manifests: entriesSchema }
 type Found = { readonly claim: Buffer; readonly signature: KeylessSignature } | { readonly attestation: Buffer };
 
 /**
- * Returns who signed the digest; undefined if the image is used without a signature. Calls `discarded` for an invalid
- * one, SIGNATURE_MISSING, InterruptedError, ABORTED.
+ * Returns who signed the digest; undefined if the image is used unsigned. Throws the error of `discarded` for an
+ * invalid signature, SIGNATURE_MISSING, InterruptedError, ABORTED.
  */
 export async function verifyImageSignature(
   ctx: Context,
@@ -58,7 +58,7 @@ export async function verifyImageSignature(
   return undefined;
 }
 
-/** Asks for both formats, because projects move from the first to the second. */
+/** Requests both signature formats, because projects are moving from cosign 2 to cosign 3. */
 async function* signaturesOf(
   ctx: Context,
   repository: Repository,
@@ -89,7 +89,7 @@ async function* claimsOf(ctx: Context, repository: Repository, digest: string): 
 
 /** Attestations in the format of cosign 3 and GitHub. */
 async function* attestationsOf(ctx: Context, repository: Repository, digest: string): AsyncGenerator<Found> {
-  // Registries without the referrers API refuse it in many ways, and have the same list under a tag.
+  // Registries without the referrers API reject it in various ways, and keep the referrers list under a tag.
   const listed = await listsAt(ctx, repository, `referrers/${digest}`).catch(() => undefined);
   const { manifests } = listed?.manifests.length
     ? listed

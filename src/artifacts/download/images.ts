@@ -30,7 +30,7 @@ export function pulledRecipe({ reference }: ImageArtifact): string {
   return `${reference} linux/${goArch()}`;
 }
 
-/** With registries.default, throws for images that it lacks or that are discarded: its owner wants no other source. */
+/** With registries.default set, throws for missing or discarded images instead of trying another source. */
 export function registrySource(
   network: ReleaseNetwork,
   registries?: RegistriesSpec,

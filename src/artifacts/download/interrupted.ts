@@ -11,10 +11,10 @@ export const CONCURRENCY = 4;
 /** A pull-through cache may be fetching the missing layer. */
 const PAUSE_MS = 3_000;
 
-/** The server has responded in this run, so another attempt may succeed. */
+/** A download failed although its server has responded in this run, so a retry may succeed. */
 export class InterruptedError extends Error {}
 
-/** Downloads all items, then the interrupted ones once more. Returns the errors that are not fatal. */
+/** Downloads all items, then retries interrupted downloads once. Returns the non-fatal errors. */
 export async function downloadEach<T>(
   ctx: Context,
   items: readonly T[],
@@ -45,7 +45,10 @@ interface Named {
   readonly version: string;
 }
 
-/** Throws ARTIFACT_UNAVAILABLE if a download was interrupted: a build takes many minutes, and stays in the cache. */
+/**
+ * Throws ARTIFACT_UNAVAILABLE if a download was interrupted: the fallback build would take many minutes, and its result
+ * would stay in the cache.
+ */
 export function refuseInterrupted(errors: Iterable<readonly [Named, unknown]>): void {
   const interrupted = [...errors].filter(([, error]) => error instanceof InterruptedError);
   if (interrupted.length === 0 || isSwitchedOn('QUORATE_BUILD_IF_INTERRUPTED')) return;

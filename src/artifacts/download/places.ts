@@ -12,7 +12,7 @@ export interface ImagePlace {
   readonly login?: string;
 }
 
-/** The places to ask for an image, in order. With registries.default, upstream is not asked. */
+/** The repositories to try for an image, in order. With registries.default set, upstream is not tried. */
 export function placesOf(
   reference: string,
   registries: RegistriesSpec = {},

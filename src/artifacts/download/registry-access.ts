@@ -96,7 +96,7 @@ function sortLogins({ auths, credsStore, credHelpers }: z.infer<typeof dockerCon
   return { logins, lacking };
 }
 
-/** Registries that have a helper of their own need no entry in `auths`. */
+/** Registries with their own credential helper need no entry in `auths`. */
 function asEntries(helpers: Readonly<Record<string, string>>): z.infer<typeof dockerConfig>['auths'] {
   return Object.fromEntries(Object.keys(helpers).map((name) => [name, {}]));
 }

@@ -45,7 +45,7 @@ export interface Repository {
   readonly host: string;
   /** A small file below the repository, which the caller verifies. Undefined if the registry does not have it. */
   document(ctx: Context, path: string): Promise<Buffer | undefined>;
-  /** The image for Linux on this architecture: that of the `pinned` manifest if the registry has it, or of the tag. */
+  /** The Linux image for this architecture: by the `pinned` digest if the registry has that manifest, else by tag. */
   image(ctx: Context, architecture: string, pinned?: string): Promise<RemoteImage>;
   /** Downloads a blob to a file that may already have a part of it. Throws DISK_FULL too. */
   blob(ctx: Context, blob: Descriptor, path: string, options: DownloadOptions): Promise<void>;

@@ -31,7 +31,7 @@ const thisHost = (): NameSystem => ({
 /** Packets may have been lost: another query can succeed. */
 export class ResolverTimeout extends Error {}
 
-/** A resolver for one run. Keeps the addresses, and stops asking if no DNS server has ever responded. */
+/** A resolver for one run. Caches addresses, and stops sending queries if no DNS server has ever responded. */
 export function hostResolver(names: NameSystem = thisHost()): HostResolver {
   const known = new Map<string, ReturnType<HostResolver>>();
   let silence: SilenceError | undefined;

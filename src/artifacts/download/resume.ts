@@ -14,7 +14,7 @@ import { InterruptedError } from './interrupted.ts';
 const MAX_BARREN_ATTEMPTS = 3;
 
 export interface DownloadOptions extends RequestOptions {
-  /** Called with 0..1, or undefined if the server does not tell the size. */
+  /** Called with 0..1, or undefined if the server does not report the size. */
   readonly onProgress?: (fraction: number | undefined) => void;
 }
 
@@ -37,7 +37,7 @@ export async function downloadVerified(
     const actual = await sha256File(path, ctx.signal);
     if (actual === sha256) return;
     await rm(path, { force: true });
-    // The first part may be damaged, for example by a power cut.
+    // The part from an earlier download may be corrupt, for example after a power cut.
     if (isContinued) continue;
     const text = `${withoutSecrets(url)} has sha256 ${actual}, but the published checksum is ${sha256}`;
     ctx.emit('warning', { text: `${text}; the file was discarded` });
@@ -55,8 +55,8 @@ export class ChecksumError extends Error {
 }
 
 /**
- * Downloads to `partial` until the file is complete. The caller checks the content, which also shows a wrong first
- * part. Throws an Error with a short reason, ABORTED, DISK_FULL (and removes the file).
+ * Downloads to `partial` until the file is complete. The caller verifies the content, which also detects a corrupt
+ * resumed part. Throws an Error with a short reason, ABORTED, DISK_FULL (and removes the file).
  */
 export async function downloadResumable(
   ctx: Context,

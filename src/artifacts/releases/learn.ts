@@ -1,5 +1,5 @@
-// Finds the component versions of a Kubernetes release that components.ts lacks. Its kubeadm names them, and so does
-// kubeadm's source code where only a module proxy can be reached.
+// Finds the component versions of a Kubernetes release that components.ts lacks: from the release's kubeadm, or from
+// kubeadm's source code if only a module proxy is reachable.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runCommand } from '../../core/command.ts';
@@ -65,7 +65,7 @@ async function askCached(ctx: Context, kubeadm: BinaryRecipe): Promise<KubeadmPa
   return partsOfImages((await runCommand(ctx, argv)).stdout);
 }
 
-/** Every machine needs kubeadm, so nothing is downloaded that would not be needed anyway. */
+/** This download is not wasted: every machine needs kubeadm anyway. */
 async function askObtained(
   ctx: Context,
   kubeadm: BinaryRecipe,

@@ -24,7 +24,7 @@ function directory(): string {
 
 const pathOf = (version: string) => join(directory(), `${version}.json`);
 
-/** Synchronous, because everything that is rendered needs it. Undefined for a release that is not known here. */
+/** Synchronous, because the render functions need it. Undefined for a release that this host has not stored. */
 export function learnedParts(version: string): KubeadmParts | undefined {
   const path = pathOf(version);
   const known = read.get(path);

@@ -49,7 +49,7 @@ interface LookUpOptions {
   readonly now?: Date;
 }
 
-/** Asks upstream, or says why that failed and what was known before. Throws only ABORTED. */
+/** Queries upstream. On failure, returns the reason and the previously known releases. Throws only ABORTED. */
 export async function lookUpReleases(
   ctx: Context,
   // One attempt per host: the user is waiting, and an older list is good enough.

@@ -79,7 +79,7 @@ function parseSignature(body: Buffer): Signature {
   const end = Buffer.from([VERSION, 0xff, 0, 0, 0, 0]);
   end.writeUInt32BE(hashedEnd, 2);
   const numbers: Buffer[] = [];
-  // Two bytes of the digest come first; they prove nothing.
+  // Skips the two-byte digest prefix, which proves nothing.
   for (let at = unhashedEnd + 2; at < body.length && numbers.length < 2; ) {
     const next = at + 2 + Math.ceil(body.readUInt16BE(at) / 8);
     numbers.push(body.subarray(at + 2, next));

@@ -45,7 +45,7 @@ export function containerdSigning(version: string): FileSigning {
 /** Undefined if upstream does not sign the image. */
 export function signerOfImage({ reference, version }: ImageArtifact): KeylessSigner | undefined {
   if (reference.startsWith('registry.k8s.io/')) {
-    // The promoter copies the builder's signature before it adds its own, and may fail in between.
+    // Kubernetes' image promoter copies the builder's signature before it adds its own, and may fail in between.
     return { name: 'registry.k8s.io', issuer: GOOGLE, identities: [KUBERNETES_PROMOTER, KUBERNETES_BUILDER] };
   }
   if (reference.startsWith('quay.io/cilium/'))

@@ -2,7 +2,7 @@
 import { createVerify } from 'node:crypto';
 import { dsse, X509Certificate } from '@sigstore/core';
 import { toTrustMaterial } from '@sigstore/verify';
-// The package's Verifier needs an entry of the signature log, which Kubernetes does not publish with its programs.
+// The library's Verifier needs a transparency log entry, which Kubernetes does not publish with its binaries.
 import { verifyCertificate } from '@sigstore/verify/dist/key/index.js';
 import { z } from 'zod';
 import { messageOf } from '../../core/errors.ts';

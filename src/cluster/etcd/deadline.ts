@@ -8,7 +8,7 @@ const BASE_MS = 120_000;
 /** Lets etcdctl time out first, because its error message is more useful. */
 const GRACE_MS = 10_000;
 
-/** Milliseconds to read or write a database once. The default is for a full quota: 16 minutes. */
+/** Timeout for reading or writing a database once, in ms. The default assumes a full quota: 16 minutes. */
 export function databaseDeadlineMs(bytes: number = QUOTA_BACKEND_BYTES): number {
   return BASE_MS + Math.ceil(bytes / BYTES_PER_MS);
 }

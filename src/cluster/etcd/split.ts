@@ -21,7 +21,7 @@ export interface Holder {
 /** Longer than an election timeout: a member that was just removed has noticed by then that it has no leader. */
 const CONFIRM_AFTER_MS = 2_000;
 
-/** Adds `split`. Each member is asked for its member list only if the first response is inconclusive. */
+/** Adds `split` to the observation. Members are queried one by one only if the first response is inconclusive. */
 export async function withSplit(ctx: Context, etcd: ObservedEtcd, holders: readonly Holder[]): Promise<ObservedEtcd> {
   const served = holders.filter(({ facts }) => facts.files[FORMED_PATH] !== undefined);
   if (!isInDoubt(etcd, served)) return etcd;
@@ -66,7 +66,7 @@ async function readSides(ctx: Context, holders: readonly Holder[]): Promise<read
   );
 }
 
-/** From the member's own data, because the endpoint may lead to either side. */
+/** Reads the cluster record from the member's own data, because the endpoint may lead to either side. */
 async function readRecorded(ctx: Context, machine: Machine): Promise<Side['recorded']> {
   const argv = etcdctl(
     'get',

@@ -34,7 +34,7 @@ export interface ObservedEtcd {
   readonly split?: readonly Side[];
 }
 
-/** Machines whose etcd data belongs together. */
+/** One side of a split brain: machines that share an etcd history. */
 export interface Side {
   readonly machines: readonly string[];
   /** Names of the members that they list; empty if none of them responds. */
@@ -42,6 +42,6 @@ export interface Side {
   /** Present if they have a leader, and so accept writes. */
   readonly leaderId?: string;
   readonly revision?: number;
-  /** Addresses in the cluster record of their data; empty if it has none, absent if it could not be read. */
+  /** Addresses in this side's cluster record; empty if there is no record, absent if it could not be read. */
   readonly recorded?: readonly string[];
 }

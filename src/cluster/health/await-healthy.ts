@@ -38,8 +38,8 @@ export interface HealthWait {
   /** Consecutive healthy checks that are required. */
   readonly successes?: number;
   /**
-   * true: while machines are missing, it is enough that the cluster serves, and nodes need not be Ready while their
-   * owner has yet to install the pod network.
+   * true: while machines are missing, a serving cluster is enough. Nodes also need not be Ready while the user has yet
+   * to install the pod network.
    */
   readonly mayMissMachines?: boolean;
   /** A fresh observation to use for the first check. */

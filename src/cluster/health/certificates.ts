@@ -97,7 +97,7 @@ function problemsOf(
   return expectNone([...found, ...dated], `${all.length} checked`);
 }
 
-/** `expires in 3 days` is a sentence with the name before it; `not a certificate` needs a verb. */
+/** `expires in 3 days` can follow a name directly; `not a certificate` needs "is" before it. */
 function is(detail: string): string {
   return /^(expire|issued)/.test(detail) ? detail : `is ${detail}`;
 }
@@ -127,7 +127,7 @@ function programsAreFresh({ machines }: CertificateSurvey): ConditionResult {
 function sharedIsEqual({ machines }: CertificateSurvey): ConditionResult {
   const problems = SHARED_PATHS.flatMap((path) => {
     const copies = machines.flatMap(({ machine, digests }) =>
-      // Workers and load balancers get a copy for their own use, which may differ.
+      // Workers and load balancers have their own copy, which may differ.
       machine.role === 'control-plane' || machine.role === 'etcd'
         ? digests[path] === undefined
           ? []

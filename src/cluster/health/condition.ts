@@ -33,7 +33,7 @@ export const ok = (detail: string): ConditionResult => ({ state: 'ok', detail })
 export const failed = (detail: string): ConditionResult => ({ state: 'failed', detail });
 export const skipped = (detail: string): ConditionResult => ({ state: 'skipped', detail });
 
-/** The first line of why the API cannot be read. */
+/** The first line of the reason why the API is unavailable. */
 export function silent(error: ErrorData | undefined): ConditionResult {
   return failed(error === undefined ? 'the API does not answer' : (error.message.split('\n')[0] ?? error.message));
 }
@@ -61,7 +61,7 @@ export function exceptOn(unchecked: readonly string[], result: ConditionResult):
   return result.state === 'failed' || unchecked.length === 0 ? result : skipped(`not checked on ${someOf(unchecked)}`);
 }
 
-/** Skips a result that lacks the facts of a wanted machine. The condition `machines` reports unreachable ones. */
+/** Turns a result into `skipped` if a required machine has no facts. The `machines` condition reports that machine. */
 export function onAllMachines(
   wanted: readonly MachineSpec[],
   { machines }: Observed,

@@ -5,7 +5,7 @@ import { type Condition, expectNone, onAllMachines } from './condition.ts';
 
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
-/** One image can have this many files. */
+/** A single container image can use this many inodes. */
 const LEAST_INODES = 10_000;
 
 /** etcd needs room for its log, and kubelets of local machines evict pods below 1 GiB. A small /var/log needs less. */
@@ -16,7 +16,7 @@ export function leastFreeBytes({ sizeBytes }: Disk): number {
 export interface FullFileSystem {
   readonly cause: 'space' | 'inodes' | 'read-only';
   readonly mountPoint: string;
-  /** The cluster's directories on it: /var/lib/etcd. */
+  /** The cluster's directories on this file system: /var/lib/etcd. */
   readonly paths: readonly string[];
   /** After the machine's name: `has 20 MiB left below /var/lib/etcd`. */
   readonly what: string;
@@ -45,7 +45,7 @@ interface FullDisk {
   readonly directory: string;
 }
 
-/** An entry for each machine with full file systems. Cause and directory are those of the first. */
+/** One entry per machine with full file systems. Cause and directory come from its first full file system. */
 export function fullDisks({ machines, kube }: Observed): readonly FullDisk[] {
   const full = Object.values(machines).flatMap(({ name, facts }): FullDisk[] => {
     const all = facts ? fullFileSystems(facts) : [];

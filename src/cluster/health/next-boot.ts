@@ -1,4 +1,4 @@
-// What works on a machine only until its next reboot.
+// Finds configuration that works now but will break at the machine's next reboot.
 import { join, relative } from 'node:path/posix';
 import { shellJoin, shellQuote } from '../../core/text.ts';
 import { CATALOGUE, pathsOf } from '../../node/catalogue.ts';
@@ -79,7 +79,7 @@ const refusedSwap: Check = ({ spec, machine, boot }) => {
 
 const isWithin = (path: string, directory: string): boolean => !relative(directory, path).startsWith('..');
 
-/** Logs may be lost. */
+/** The cluster's directories on a disk, except logs, whose loss does no harm. */
 function dataOn({ path, otherPaths = [] }: MachineFacts['disks'][number]): readonly string[] {
   return [path, ...otherPaths].filter((one) => !isWithin(one, '/var/log'));
 }

@@ -29,7 +29,7 @@ function apiFix({ name, reason, service, isOwn }: UnavailableApi): string {
   return `quorate kubectl ${service ? `-n ${service.namespace} get pods -o wide` : `describe apiservice ${name}`}`;
 }
 
-/** Machines with the same risk share a note, whose command is for the first of them. */
+/** Machines with the same risk share one note; its command names the first machine. */
 export function bootNotes(spec: ClusterSpec, { machines }: Observed): readonly Note[] {
   const found = new Map<string, { readonly risk: BootRisk; readonly names: string[] }>();
   for (const machine of spec.machines) {

@@ -23,7 +23,7 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
 export const unfinishedRecovery: SituationRule = (spec, observed) => {
   const name = standInHolder(observed);
   if (name === undefined) return [];
-  // A machine with data is not lost.
+  // A machine that still has etcd data does not count as lost.
   const isLost = (machine: MachineSpec) => observed.machines[machine.name]?.facts?.hasEtcdData !== true;
   const lost = etcdMachines(spec).flatMap((machine) =>
     machine.name === name || !isLost(machine) ? [] : [machine.name],
@@ -53,7 +53,7 @@ export const lostQuorum: SituationRule = (spec, observed) => {
   const found = carriers.map((machine) => `${machine.name}: ${stateOf(observed, machine, answering)}`);
   const names = (machines: readonly MachineSpec[]) => machines.map(({ name }) => name);
   if (spec.machines.every(({ name }) => observed.machines[name]?.state === 'stopped')) return [allOff(found)];
-  // Their disks may have the newest data.
+  // Machines that are off may hold the newest data.
   if (off.length > 0) return [someOff(names(off), found)];
   if (holding.length + silent.length === 0) return [totalLoss(found)];
   // A member that has restarted responds to no client until it has a quorum.
@@ -86,7 +86,7 @@ function someOff(names: readonly string[], found: readonly string[]): Situation 
   };
 }
 
-/** Their disks could not be inspected, so no advice may count their data as lost. */
+/** The disks of unreachable machines cannot be inspected, so no advice may treat their data as lost. */
 function unreachable(names: readonly string[], found: readonly string[]): Situation {
   return {
     id: 'quorum-lost-machines-down',

@@ -11,7 +11,7 @@ type Verdict =
   | { readonly state: 'undecided' }
   | { readonly state: 'failed'; readonly attempt?: ServiceAttempt; readonly isPodsOnly?: boolean };
 
-/** Pods decide if the node has any: a machine that does not forward pod traffic still reaches Services itself. */
+/** Pod results take priority: a machine that does not forward pod traffic can still reach Services itself. */
 function judge({ attempts }: NodeAccess, policies: PolicyReach | undefined): Verdict {
   if (attempts.length === 0) return { state: 'failed' };
   // A machine without a default route, or a pod whose network is being set up.
@@ -55,7 +55,7 @@ function explain(
   return [what, () => `CoreDNS is at ${dnsServiceIP}: start that DNS server, or remove clusterDNS from cluster.yaml`];
 }
 
-/** `w1, w2: cannot resolve …`, one for each way to fail. */
+/** One line per kind of failure: `w1, w2: cannot resolve …`. */
 export function serviceProblems(spec: ClusterSpec, observed: Observed): readonly string[] {
   const groups = new Map<string, { readonly nodes: string[]; readonly next?: (node: string) => string }>();
   for (const { node, error, verdict } of verdictsOf(observed)) {

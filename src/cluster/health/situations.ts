@@ -63,8 +63,8 @@ export type SituationId =
 export type SituationRule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
 
 /**
- * All current situations, the most serious first. `known`: causes that other checks have found. A cause on a machine
- * hides its symptoms there, whose fixes would not help.
+ * All current situations, the most serious first. `known`: causes that other checks have found. A known cause hides its
+ * symptoms on that machine, because fixing the symptoms would not help.
  */
 export function situationsOf(
   spec: ClusterSpec,

@@ -1,4 +1,4 @@
-// What goes wrong while etcd is healthy, with the command that fixes it.
+// Failures that occur while etcd is healthy, each with the command that fixes it.
 
 import { createHash } from 'node:crypto';
 import { findByName } from '../../core/per-object.ts';
@@ -151,7 +151,7 @@ function newGuests(spec: ClusterSpec, observed: Observed): readonly string[] {
 /** For people who removed the taints on purpose. */
 const KEEP_OPEN = '; to keep workloads on control planes, write allowSchedulingOnControlPlanes: true into cluster.yaml';
 
-/** What `quorate up` restores. Not checked while the cluster is being built. */
+/** Drift that `quorate up` repairs. Not checked while the cluster is being built. */
 export const drift: Rule = (spec, observed) => {
   const { kube } = observed;
   if (kube?.record === undefined) return [];
@@ -224,7 +224,7 @@ export const brokenAddons: Rule = (spec, observed) => {
   if (nodesWithoutNetwork(spec, kube?.nodes).length > 0) return [];
   if (kube === undefined || missingObjects(spec, observed).length > 0) return [];
   const cordoned = kube.nodes.filter(({ schedulable }) => !schedulable).map(({ name }) => name);
-  // A machine that is down lacks its pod of each DaemonSet, and has a situation of its own.
+  // A machine that is down is reported separately, so its missing DaemonSet pods do not count here.
   const down = spec.machines.filter(
     (machine) => isNode(machine) && observed.machines[machine.name]?.state !== 'running',
   );

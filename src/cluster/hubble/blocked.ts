@@ -29,7 +29,7 @@ export const BLOCKED_FILTERS: readonly string[] = [
 
 const ENDPOINT = ['namespace', 'labels', 'pod_name', 'workloads'];
 
-/** The fields that are read here: a fifth of each flow. */
+/** The flow fields that are read here, about a fifth of each flow's size. */
 export const BLOCKED_FIELDS: readonly string[] = [
   '--field-mask',
   [

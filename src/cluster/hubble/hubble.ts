@@ -33,7 +33,7 @@ export interface HubbleRun {
 }
 
 export interface Hubble {
-  /** A client that works, or did at the last request. Throws API_UNREACHABLE. */
+  /** The current API client; reconnects if the last request broke it. Throws API_UNREACHABLE. */
   client(): Promise<KubeClient>;
   /** One for each node, by name. Throws HUBBLE_OFF, API_UNREACHABLE, KUBE_FAILED. */
   agents(): Promise<readonly Agent[]>;
@@ -101,7 +101,7 @@ function agentsOf(nodes: readonly string[], pods: readonly V1Pod[]): readonly Ag
       hint: 'run: quorate health',
     });
   }
-  // While an agent is replaced, its node has two.
+  // While an agent pod is being replaced, its node has two agent pods.
   const byNode = new Map<string, V1Pod>();
   for (const pod of pods) {
     const node = pod.spec?.nodeName;

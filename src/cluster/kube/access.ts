@@ -25,7 +25,7 @@ export interface AccessRequest {
   readonly user: string;
   /** The user also gets the permissions of these groups. */
   readonly groups: readonly string[];
-  /** A ClusterRole. Absent: only what `groups` may do. */
+  /** A ClusterRole. Absent: the user has only the permissions of `groups`. */
   readonly role?: string;
   /** Namespaces in which the role applies. Empty: cluster-wide. */
   readonly namespaces: readonly string[];
@@ -88,7 +88,7 @@ export async function listAccess(kube: KubeClient): Promise<AccessReport> {
 
 export interface EndedAccess {
   readonly ended: readonly Access[];
-  /** What the certificates may still do until they expire: bindings of the same user, or of a group of theirs. */
+  /** Permissions that the revoked certificates keep until they expire, through bindings of their user or groups. */
   readonly remaining: readonly ActiveAccess[];
 }
 
@@ -176,7 +176,7 @@ const recordSchema = z.object({
 
 interface FoundBinding {
   readonly binding: V1ClusterRoleBinding | V1RoleBinding;
-  /** Absent for bindings that others made, and for a damaged record: both are listed as standing. */
+  /** Absent for bindings that quorate did not create, and for a damaged record: both are listed in `standing`. */
   readonly record?: z.output<typeof recordSchema>;
   /** The certificate has expired, or its CA has been replaced. */
   readonly isOver: boolean;
@@ -204,7 +204,7 @@ function readRecord(text = ''): FoundBinding['record'] {
   }
 }
 
-/** The bindings of one access have the same name in each of its namespaces. */
+/** All bindings of one grant share a name across its namespaces. */
 function accessIn(bindings: readonly FoundBinding[]): readonly Access[] {
   const found = new Map<string, Access>();
   for (const { binding, record, isOver } of bindings) {
@@ -242,7 +242,7 @@ async function removeBindings(kube: KubeClient, bindings: readonly FoundBinding[
           : rbac.deleteNamespacedRoleBinding({ name, namespace }),
       );
     } catch (error) {
-      // Another operator was faster.
+      // Another operator has already deleted the binding.
       if (httpStatus(error) !== 404) throw error;
     }
   }

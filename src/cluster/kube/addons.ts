@@ -44,7 +44,7 @@ export function addonDigest(object: KubeObject): string {
   return createHash('sha256').update(JSON.stringify(object)).digest('hex');
 }
 
-/** The object with quorate's label and digest on it. */
+/** The object with quorate's label and digest annotation added. */
 export function stampAddon(object: KubeObject): KubeObject {
   return {
     ...object,

@@ -108,7 +108,7 @@ function plainPod(): V1Pod {
 }
 
 /**
- * What the API says in each case (k8s.io/apiserver, plugin/webhook/errors and policy/validating; kubernetes,
+ * Interprets the API's rejection message (k8s.io/apiserver, plugin/webhook/errors and policy/validating; kubernetes,
  * resourcequota/controller.go).
  */
 async function explain(kube: KubeClient, said: string): Promise<PodRefusal | null | undefined> {
@@ -124,7 +124,7 @@ async function explain(kube: KubeClient, said: string): Promise<PodRefusal | nul
   if (binding !== undefined) return refusedBy(said, { resource: 'validatingadmissionpolicybinding', name: binding });
   const [, quota] = /(?:exceeded|failed) quota: ([^,:]+)/.exec(said) ?? [];
   if (quota === undefined) return { reason: said };
-  // The pod that is replaced makes room for the new one.
+  // A quota that is full but not exceeded is fine: the old pod makes room for its replacement.
   if (isOnlyFull(said)) return null;
   return refusedBy(said, { resource: 'resourcequota', name: quota, namespace: NAMESPACE });
 }

@@ -45,7 +45,7 @@ export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Add
   return way;
 }
 
-/** True if API servers answer on their own machines and none of them answers here. Never throws. */
+/** True if API servers respond on their own machines but are unreachable from this host. Never throws. */
 export function isOutside(ctx: Context, fleet: Fleet): Promise<boolean> {
   // Machines that quorate creates are in a network of this host.
   if (fleet.provider !== undefined) return Promise.resolve(false);
@@ -84,7 +84,7 @@ async function findWay(ctx: Context, fleet: Fleet, target: Address): Promise<Api
   return { host: '127.0.0.1', port, servername: SERVER_NAME, failure };
 }
 
-/** Workers first: some load balancers cannot send a control plane back to itself. */
+/** Workers first: some load balancers do not support hairpin connections from a control plane. */
 function clientsOf(fleet: Fleet): readonly Machine[] {
   const workers = fleet.machines.filter(({ role }) => role === 'worker');
   return [...workers.map(({ name }) => fleet.machine(name)), ...fleet.controlPlanes];

@@ -37,7 +37,7 @@ export interface KubeClient {
   readonly objects: KubernetesObjectApi;
   /** True once a request got no answer: connect again, perhaps to another server. */
   isBroken(): boolean;
-  /** Runs a request; its failures become KUBE_FAILED, API_UNREACHABLE or ABORTED, and `what` names it in them. */
+  /** Runs a request, described as `what` in errors. Throws KUBE_FAILED, API_UNREACHABLE or ABORTED. */
   request<T>(what: string, work: () => Promise<T>): Promise<T>;
 }
 

@@ -29,7 +29,7 @@ export interface DrainOptions {
   readonly skipWait?: boolean;
   /** Poll interval in milliseconds. Default 2000. */
   readonly pauseMs?: number;
-  /** Which pods have to go. Default: all that a drain moves. */
+  /** Selects the pods to evict. Default: all pods that a drain evicts. */
   readonly only?: (pod: V1Pod) => boolean;
 }
 

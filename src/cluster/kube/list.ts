@@ -16,7 +16,7 @@ export function listKind<T extends KubernetesObject>(
       const { items } = await kube.objects.list<T>(apiVersion, kind, _, _, _, _, _, labelSelector);
       return items.map((item) => ({ ...item, kind }));
     } catch (error) {
-      // A starting API server lacks groups for a moment, and Cilium's operator defines its kinds one by one.
+      // A starting API server briefly lacks API groups, and Cilium's operator creates its CRDs one by one.
       if (httpStatus(error) === 404 || messageOf(error).startsWith('Unrecognized API version and kind')) return [];
       throw error;
     }

@@ -56,7 +56,9 @@ export interface WrongMarks {
   readonly unwanted: readonly string[];
 }
 
-/** Undefined when nothing is wrong. Marks that others have set stay, unless they contradict the machine's role. */
+/**
+ * Undefined if labels and taints are correct. Those set by others are kept, unless they contradict the machine's role.
+ */
 export function wrongMarks(machine: MachineSpec, node: ObservedNode): WrongMarks | undefined {
   const { labels, taints } = unwantedMarks(machine);
   const missing = [

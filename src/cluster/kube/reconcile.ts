@@ -1,4 +1,4 @@
-// What must match again after a restore: API servers and their endpoints, nodes and their pods.
+// Reads the state that must agree after a restore: API servers and their endpoints, nodes and their pods.
 import type { V1Pod } from '@kubernetes/client-node';
 import { httpStatus, type KubeClient } from './client.ts';
 import { podsOnNode } from './pods.ts';

@@ -10,7 +10,7 @@ import { pagesOf } from './pages.ts';
 const PAGE = 50;
 /** Enough to keep etcd busy, but few compared with the cluster's own requests. */
 const CONCURRENCY = 4;
-/** A conflict means that another client wrote it, with the new key. The next attempt settles it. */
+/** A conflict means that another client wrote the Secret, already with the new key. A retry resolves it. */
 const ATTEMPTS = 5;
 const CONFLICT = 409;
 const NOT_FOUND = 404;

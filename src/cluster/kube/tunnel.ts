@@ -14,9 +14,7 @@ export interface Tunnel {
   readonly failure: () => string | undefined;
 }
 
-/**
- * Each connection is a command on the first of the machines that answers. The tunnel does not keep quorate running.
- */
+/** Each connection runs a command on the first reachable machine. The tunnel does not keep the process alive. */
 export async function openTunnel(ctx: Context, machines: readonly Machine[], target: Address): Promise<Tunnel> {
   // The tunnel outlives the current step, so it must not use that step's signal. Clients close their connections.
   const own: Context = { ...ctx, signal: new AbortController().signal };

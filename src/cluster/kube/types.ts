@@ -36,7 +36,7 @@ export interface ObservedStaticPod {
   readonly waiting?: string;
 }
 
-/** What changes without a run of quorate. */
+/** Cluster state that changes on its own, without a quorate run. */
 export interface KubeState {
   /** Version of the API server that responded. */
   readonly version: string;

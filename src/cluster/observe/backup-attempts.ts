@@ -1,4 +1,4 @@
-// The backups of all control planes together.
+// Combines the backup results of all control planes.
 
 import { BACKUP_SERVICE } from '../../node/backup-units.ts';
 import type { BackupState, MachineFacts, RehearsalState } from '../../node/facts.ts';
@@ -18,12 +18,12 @@ export interface MadeBackup {
 /** A machine whose last attempt failed. */
 export interface FailedBackup {
   readonly machine: string;
-  /** ISO 8601; absent when the attempt ended before it could write that. */
+  /** ISO 8601; absent if the attempt ended before it could record its time. */
   readonly at?: string;
   readonly error: string;
 }
 
-/** Machines that do not answer are left out. */
+/** Unreachable machines are left out. */
 export interface ClusterBackups {
   /** The newest backup of any control plane. */
   readonly newest?: MadeBackup;

@@ -37,7 +37,7 @@ export interface Answers {
 export const DIAL_SCRIPT = renderScript(dialScript);
 const DNS_PORT = 53;
 
-/** Returns a path for every connection of the errand, `unchecked` if it was not probed. Throws ABORTED. */
+/** Returns a result for every connection in the errand, `unchecked` if it was not probed. Throws ABORTED. */
 export async function dial(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers> {
   const { from, kubelets, pods, peers = [] } = errand;
   const answers = await run(ctx, fleet, errand);

@@ -17,7 +17,7 @@ import { observe } from './observe.ts';
 import type { Observed } from './observed.ts';
 import { type ServiceAccess, useServicesOnNodes } from './service-access.ts';
 
-/** A part is absent when it could not be found out. */
+/** A field is absent if its check could not run. */
 export interface ClusterInspection {
   /** By workloadKey: why an add-on lacks ready pods. */
   readonly workloads?: Readonly<Record<string, WorkloadTrouble>>;
@@ -59,7 +59,7 @@ const PARTS: readonly InspectionPart[] = [
   'unenforcedPolicies',
 ];
 
-/** Adds these parts of the inspection, if the API can be read. Throws only ABORTED. */
+/** Adds the requested inspection results, if the API is available. Throws only ABORTED. */
 export async function inspectCluster(
   ctx: Context,
   fleet: Fleet,

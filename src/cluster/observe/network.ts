@@ -13,8 +13,8 @@ import { choosePairs } from './pairs.ts';
 import { tunnelChecks } from './tunnels.ts';
 
 /**
- * Why a node does not reach the pods of another one. agent: the pod network does not run on `at`. entry: the kernel of
- * `from` does not know where those pods are. size: only small packets get through. blocked: nothing does.
+ * Why a node cannot reach another node's pods. agent: the pod network's agent is not running on `at`. entry: the kernel
+ * of `from` has no entry for those pods. size: only small packets get through. blocked: no packets do.
  */
 export type TunnelCause = 'agent' | 'entry' | 'size' | 'blocked';
 
@@ -25,7 +25,7 @@ export interface DialledPath {
   readonly to: string;
   /** kubelet: the kubelet's port. pod: a CoreDNS pod. tunnel: the other node's own address in the pod network. */
   readonly what: 'kubelet' | 'pod' | 'tunnel';
-  /** pods-only: the machine itself gets through, and its pods do not. unchecked: `from` could not try. */
+  /** pods-only: only the pods are blocked; the machine itself gets through. unchecked: `from` could not probe. */
   readonly answer: 'reached' | 'silent' | 'pods-only' | 'unchecked';
   /** Set for a tunnel that does not respond. */
   readonly cause?: TunnelCause;

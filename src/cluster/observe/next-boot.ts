@@ -73,7 +73,7 @@ export function parseNextBoot(output: string): NextBoot | undefined {
   };
 }
 
-/** Files in sysctl.d apply in the order of their names, and the others after them. */
+/** Files in sysctl.d apply in name order; other files apply after them. */
 const turnOf = ({ file }: ConfigLine): string => (file.includes('/sysctl.d/') ? `0${basename(file)}` : `1${file}`);
 
 /** fstab and mountinfo write a space as \040. */

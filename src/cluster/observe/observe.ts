@@ -174,8 +174,8 @@ async function observeMachines(
 }
 
 /**
- * Removes the facts of another cluster, whose etcd and certificates must not be mistaken for ours. A host of another
- * quorate cluster keeps them unless --wipe-foreign names it: cluster.yaml may be meant for that cluster.
+ * Drops the facts of a foreign cluster, so that its etcd and certificates are not mistaken for ours. Hosts of another
+ * quorate cluster keep their facts unless --wipe-foreign names them: cluster.yaml may be meant for that cluster.
  */
 function ownFacts(fleet: Fleet, name: string, facts: MachineFacts): MachineFacts {
   // Machines that quorate creates never belong to another cluster.

@@ -29,7 +29,7 @@ interface FileProblem {
   readonly hint: string;
 }
 
-/** A file on the operator's host: the SHA-256 of what machines get from it, or why it cannot be read. */
+/** A file on the operator's host: the SHA-256 of the content sent to machines, or why it cannot be read. */
 export type OperatorFile = { readonly sha256: string } | FileProblem;
 
 /** The whole cluster at one moment. An absent part was not observed, or did not respond. */
@@ -39,7 +39,7 @@ export interface Observed {
   readonly machines: Readonly<Record<string, ObservedMachine>>;
   /** Machines that have been removed from cluster.yaml and are still in the cluster. */
   readonly leaving: readonly MachineSpec[];
-  /** Machines whose data of another cluster may be deleted. */
+  /** Machines on which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
   /** true: this host needs no preparation. */
   readonly hostPrepared: boolean;
@@ -47,7 +47,7 @@ export interface Observed {
   readonly backupCredentials?: OperatorFile;
   /** The bucket's private CA, if cluster.yaml names one. */
   readonly backupAuthority?: OperatorFile;
-  /** Credentials and certificates of registries. Secrets are in a Map, so no JSON shows them. */
+  /** Registry credentials and CA certificates. Secrets are in a Map, so that JSON output never includes them. */
   readonly registryAccess?: RegistryAccess | FileProblem;
   /** The operator's alertmanager.yml; absent when it cannot be read. `problem`: why Alertmanager rejects it. */
   readonly alertmanagerConfig?: { readonly sha256: string; readonly problem?: string };

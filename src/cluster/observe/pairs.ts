@@ -1,4 +1,4 @@
-// Which nodes try a connection to which others.
+// Chooses the pairs of nodes whose connection is probed.
 
 /** Up to this many nodes, every pair is tried each time: 120 connections at most. */
 const ALL_PAIRS_UP_TO = 16;

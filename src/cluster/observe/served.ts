@@ -19,7 +19,7 @@ export interface KubeconfigFacts {
 
 /** The certificates that a machine serves and uses. */
 export interface ServingFacts {
-  /** PEM by target; a port that does not answer is not there. */
+  /** PEM by target; ports that do not respond are absent. */
   readonly presented: Readonly<Record<string, string>>;
   readonly kubeconfigs: readonly KubeconfigFacts[];
   /** Running components of READ_AT_START. fresh: started after its file was last written. */

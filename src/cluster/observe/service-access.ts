@@ -53,7 +53,7 @@ export async function useServicesOnNodes(
 
 async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAccess> {
   const { cni, apiServiceIP, dnsDomain } = fleet.spec.networking;
-  // Where policies are enforced, they would drop these packets and report them in the name of the user's pod.
+  // Where policies are enforced, they would drop probes sent from a user's pod and attribute the drops to that pod.
   const when = cni === 'flannel' ? 'always' : 'fallback';
   const argv = ['sh', '-c', SERVICES_SCRIPT, 'use', when, `${apiServiceIP}:443`, `kubernetes.default.svc.${dnsDomain}`];
   try {
@@ -72,7 +72,7 @@ export function parseAttempt(line: string): readonly ServiceAttempt[] {
   return [{ origin: origin === 'pod' ? 'pod' : 'machine', service, dns, servers: servers.split(',').filter(Boolean) }];
 }
 
-/** Such an address works in the pod of CoreDNS, and in no other. */
+/** Fails a DNS test that used only loopback servers: such an address works only inside the CoreDNS pod. */
 export function withoutLoopback(attempt: ServiceAttempt): ServiceAttempt {
   const isLoopback = attempt.dns === 'ok' && attempt.servers.every((address) => address.startsWith('127.'));
   return isLoopback ? { ...attempt, dns: 'a loopback address' } : attempt;

@@ -1,4 +1,4 @@
-// Whether nodes reach each other's pods. Each pod network has an address on every node that answers without any pod.
+// Whether nodes reach each other's pods. Probes the address that each node has in the pod network, so needs no pod.
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { ciliumChecks } from './cilium-tunnels.ts';

@@ -10,7 +10,7 @@ export interface Note {
   readonly text: string;
   /** The next command. */
   readonly fix?: string;
-  /** The page of the manual that goes on from here. */
+  /** The manual page with details. */
   readonly more: string;
 }
 
@@ -19,7 +19,7 @@ const SHOWN = 3;
 
 const NOT_ENFORCED = { id: 'policies-not-enforced', more: 'docs/guides/network-policies.md' } as const;
 
-/** About a running cluster. */
+/** Notes about a running cluster. */
 export function notesOf({ closer }: Observed): readonly Note[] {
   const unenforced = Object.entries(closer?.unenforcedPolicies ?? {}).sort(([a], [b]) => a.localeCompare(b));
   if (unenforced.length === 0) return [];
@@ -30,7 +30,7 @@ export function notesOf({ closer }: Observed): readonly Note[] {
   return [{ ...NOT_ENFORCED, text: `flannel does not enforce your NetworkPolicies: ${total} in ${where}` }];
 }
 
-/** About a cluster file, before there is a cluster. */
+/** Notes about a cluster.yaml whose cluster does not exist yet. */
 export function notesOfSpec(spec: ClusterSpec): readonly Note[] {
   const isOpen = spec.networking.cni === 'flannel';
   return [

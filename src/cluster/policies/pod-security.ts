@@ -7,7 +7,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 
 const LABEL = 'pod-security.kubernetes.io/enforce';
-/** Namespaces that are asked about at the same time. */
+/** Namespaces checked in parallel. */
 const ASKED_AT_ONCE = 8;
 
 /** The level that API servers enforce in namespaces without a label, and the exempt namespaces. */
@@ -34,8 +34,8 @@ interface RefusedPods {
 }
 
 /**
- * The running pods that could not be created again at the level of cluster.yaml. Changes nothing. Empty where the API
- * servers enforce it already. Throws API_UNREACHABLE, KUBE_FAILED.
+ * Running pods that the level in cluster.yaml would reject if they were recreated. Changes nothing. Empty if the API
+ * servers already enforce that level. Throws API_UNREACHABLE, KUBE_FAILED.
  */
 export async function refusedPods(kube: KubeClient, spec: ClusterSpec): Promise<readonly RefusedPods[]> {
   const { level, exempt } = enforcedLevel(spec);
@@ -70,11 +70,11 @@ async function tryLevel(kube: KubeClient, name: string, level: string): Promise<
       kube.api(library.CoreV1Api).patchNamespace({ name, body, dryRun: 'All' }, { ...options, middleware }),
     );
   } catch (error) {
-    // A webhook without dry runs, for example. The other namespaces can be judged.
+    // For example a webhook that rejects dry runs. The other namespaces can still be checked.
     if (!hasCode(error, 'KUBE_FAILED')) throw error;
     return [`cannot be checked: ${firstLine(messageOf(error))}`];
   }
-  // The first line only repeats the namespace. One that is exempt until the change cannot be judged.
+  // The first warning only repeats the namespace. A namespace that is still exempt cannot be checked.
   return warnings
     .filter((text) => !text.startsWith('existing pods in namespace '))
     .map((text) =>

@@ -6,9 +6,9 @@ import type { KubeClient } from '../kube/client.ts';
 import { hasEnforcer } from './unenforced.ts';
 
 export interface PolicyReach {
-  /** A policy may restrict any pod. */
+  /** Policies are enforced, so any pod might be restricted. */
   readonly areEnforced: boolean;
-  /** A policy may allow only pods to reach CoreDNS. */
+  /** A policy might block traffic to CoreDNS that does not come from a pod. */
   readonly mayGuardDns: boolean;
 }
 

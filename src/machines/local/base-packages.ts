@@ -122,7 +122,7 @@ ExecStart=/usr/lib/quorate/boot
 WantedBy=sysinit.target
 `;
 
-/** The kernel log is the host's; the machine's own must survive its restarts and not fill the disk. */
+/** The kernel log belongs to the host. The machine's journal must survive restarts and must not fill the disk. */
 const JOURNALD_CONF = `[Journal]
 Storage=persistent
 SystemMaxUse=50M

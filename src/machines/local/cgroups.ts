@@ -28,7 +28,7 @@ export function ownGroups(facts: HostFacts, cluster: string, machine?: string): 
     .map(({ path }) => join(path, ...below));
 }
 
-/** Every group that may have processes of the machine, that of its unit included. */
+/** Every cgroup that may contain processes of the machine, including its systemd unit's cgroup. */
 export function allGroups(facts: HostFacts, cluster: string, machine: string): readonly string[] {
   const own = ownGroups(facts, cluster, machine);
   if (!facts.hasSystemd) return own;
@@ -42,8 +42,8 @@ function systemdTrees(cgroup: CgroupLayout): readonly string[] {
 }
 
 /**
- * The CPU share of all machines together. A session or service of this host has 1024 (v1) or 100 (v2); with that,
- * five machines would share what one shell gets, and a busy operator would look like a failing cluster.
+ * CPU weight of all machines together. With the default of 1024 (v1) or 100 (v2), five machines would share the CPU of
+ * a single shell, and a busy host would look like a failing cluster.
  */
 const SHARES_OF_ALL = {
   v1: { file: 'cpu.shares', value: '4096' },

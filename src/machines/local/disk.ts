@@ -8,7 +8,7 @@ import type { NodeImage } from './node-image.ts';
 import { type MachineRecord, writeMachineRecord } from './records.ts';
 import { deleteTrees, requireDeletable } from './trees.ts';
 
-/** Creates a machine's disk. The record is written last: a disk without one is incomplete and is created again. */
+/** Creates a machine's disk. The record is written last: a disk without a record is incomplete and is recreated. */
 export async function makeDisk(
   ctx: Context,
   cluster: string,

@@ -32,7 +32,7 @@ ${table} {
 /** Replaces an older table in the same transaction. */
 export async function ensureNat(ctx: Context, bridge: string, subnet: string): Promise<void> {
   await runCommand(ctx, ['nft', '-f', '-'], { stdin: natRules(bridge, subnet) });
-  // Also while the policy is ACCEPT: Docker may start later.
+  // Needed even while the FORWARD policy is ACCEPT: Docker may start later.
   for (const rule of await missingRules(ctx, bridge)) await iptables(ctx, ['-I', 'FORWARD', ...rule]);
 }
 

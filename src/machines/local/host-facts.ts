@@ -17,7 +17,7 @@ interface CgroupHierarchy {
   readonly path: string;
 }
 
-/** The source of a v2 tree that quorate mounts where a host has none. */
+/** Mount source of the cgroup v2 tree that quorate mounts on hosts without one. */
 export const OWN_TREE = 'quorate';
 
 export interface HostFacts {

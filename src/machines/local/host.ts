@@ -80,7 +80,7 @@ async function newBridgeName(ctx: Context, spec: ClusterSpec): Promise<string> {
   return bridge;
 }
 
-/** True if neither setUpHost nor the images have anything to do. */
+/** True if this host is set up and the machine images are ready. */
 export async function isHostSetUp(ctx: Context, spec: ClusterSpec): Promise<boolean> {
   const record = await readClusterRecord(spec.name);
   if (record === undefined || !isSameSpec(record.spec, spec)) return false;

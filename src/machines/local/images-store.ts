@@ -26,7 +26,7 @@ const START_DEADLINE_MS = 20_000;
 /** containerd's CRI plugin would set the first of these labels. */
 const IMAGE_LABELS: readonly string[] = ['io.cri-containerd.image=managed', `${PINNED_LABEL}=pinned`];
 
-/** Parts of a store that belong to one containerd. */
+/** Files that are specific to one containerd instance, and so not shared between clones. */
 const OWN_TO_ONE: readonly string[] = ['io.containerd.grpc.v1.introspection', 'tmpmounts'];
 
 /** Disables everything that an import does not need. `version = 3` is the format since containerd 2.0. */
@@ -95,7 +95,7 @@ export async function buildStore(
   for (const name of OWN_TO_ONE) await rm(join(root, name), { recursive: true, force: true });
 }
 
-/** Its mount namespace removes the mounts of unpacking when it exits. */
+/** Runs containerd in its own mount namespace, so that its temporary mounts disappear when it exits. */
 function runDaemon(ctx: Context, containerd: string, config: string): Promise<unknown> {
   const argv = ['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--propagation', 'slave'];
   const run = runCommand(ctx, [...argv, containerd, '--config', config, '--log-level', 'warn'], {
@@ -125,7 +125,7 @@ async function labelImages(ctr: Ctr, images: readonly CachedImage[]): Promise<vo
   const present = new Set((await ctr(['images', 'list', '--quiet'])).stdout.split('\n'));
   for (const { artifact, path } of images) {
     if (!present.has(artifact.reference))
-      throw new QuorateError('ARTIFACT_CORRUPT', `${path} does not hold the image ${artifact.reference}`);
+      throw new QuorateError('ARTIFACT_CORRUPT', `${path} does not contain the image ${artifact.reference}`);
     await ctr(['images', 'label', artifact.reference, ...IMAGE_LABELS]);
   }
 }

@@ -25,7 +25,7 @@ export async function areImagesReady(spec: ClusterSpec): Promise<boolean> {
   return !(await Promise.all(ready)).includes(false);
 }
 
-/** Makes images for new machines, and protects those of existing ones from a deletion of the cache. */
+/** Builds images for new machines, and moves the images of existing machines out of the deletable cache. */
 export async function prepareImages(ctx: Context, spec: ClusterSpec, nodeImage: MakeNodeImage): Promise<void> {
   const machines = await localMachines(spec);
   for (const [{ local }, record] of machines) {

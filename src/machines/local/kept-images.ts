@@ -1,5 +1,5 @@
-// Machines mount parts of their images, and the cache may be deleted at any time. So images that machines use are in
-// the state directory, and the others in the cache.
+// Machines mount their image's layers, but the cache may be deleted at any time. So images in use live in the state
+// directory, and unused images in the cache.
 import { mkdir, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { runCommand } from '../../core/command.ts';

@@ -61,8 +61,8 @@ async function execIn(
 const JOIN_GROUP = 'echo 0 > "$1/cgroup.procs"; shift; exec "$@"';
 
 /**
- * argv before that of enterArgv. Without kube-proxy, Cilium translates addresses of Services where programs connect,
- * for those in the machine's control group.
+ * A prefix for enterArgv that joins the machine's cgroup. Without kube-proxy, Cilium translates Service addresses at
+ * connect(), and only for processes in that cgroup.
  */
 export async function joinArgv({ networking }: ClusterSpec, leader: number): Promise<readonly string[]> {
   if (!networking.cilium?.kubeProxyReplacement) return [];
@@ -72,15 +72,15 @@ export async function joinArgv({ networking }: ClusterSpec, leader: number): Pro
 }
 
 /**
- * Only a child is in the PID namespace. The child of nsenter(1) would never be reaped after init stops it at
- * shutdown, and the machine would not stop; a shell just waits. On a terminal, Ctrl-C reaches only the command.
+ * Only a child process enters the PID namespace. A direct child of nsenter(1) would never be reaped after init stops it
+ * at shutdown, and the machine would hang; a shell waits for its child. On a terminal, Ctrl-C reaches only the command.
  */
 const AS_CHILD: readonly string[] = ['/bin/sh', '-c', 'trap : INT QUIT; "$@"; exit $?', 'sh'];
 
 /**
- * Ends the command with the shell outside, whose signals do not cross into the machine. The kernel sends SIGTERM when
- * that shell dies; timeout(1), without a limit, forwards it to the process group, and sends SIGKILL five seconds
- * later. If the shell died before setpriv ran, the parent is the machine's init.
+ * Ends the command when the shell on this host dies, because that shell's signals do not reach the machine. The kernel
+ * sends SIGTERM; timeout(1), with no limit, forwards it to the process group and sends SIGKILL five seconds later. If
+ * the shell died before setpriv ran, the parent is the machine's init.
  */
 const DIE_WITH_SHELL: readonly string[] = [
   ...['setpriv', '--pdeathsig', 'TERM'],

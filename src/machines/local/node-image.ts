@@ -15,7 +15,7 @@ import { findPart } from './kept-images.ts';
 import { digest, imagesStoreDir, layerDir } from './layout.ts';
 import { deleteTrees, deleteUnfinished } from './trees.ts';
 
-/** Machines share its read-only layer with binaries, and start with a copy of its store. */
+/** Machines share the image's read-only layer of binaries, and start with a copy of its containerd store. */
 export interface NodeImage {
   /** A digest of its content. */
   readonly id: string;
@@ -48,7 +48,7 @@ export async function bakeNodeImage(ctx: Context, cached: readonly CachedArtifac
   });
 }
 
-/** The layer is renamed last. Machines may still have it after the store was deleted with the cache. */
+/** The layer is renamed into place last. It can outlive the store, which is deleted with the cache. */
 async function findImage(id: string): Promise<NodeImage | undefined> {
   const image = { id, storeDir: imagesStoreDir(id) };
   const isWhole = (await exists(image.storeDir)) && (await findPart('layers', id)) !== undefined;
@@ -76,7 +76,7 @@ async function bake(ctx: Context, id: string, cached: readonly CachedArtifact[])
   return { id, storeDir };
 }
 
-/** Leftovers of killed runs, and a store without a layer. Machines have their own links. */
+/** Deletes leftovers of killed runs, and a store whose layer is missing. Machines keep their own hard links. */
 async function clearLeftovers(ctx: Context, id: string): Promise<void> {
   for (const path of [layerDir(id), imagesStoreDir(id)]) await deleteUnfinished(ctx, dirname(path));
   await deleteTrees(ctx, imagesStoreDir(id));

@@ -93,7 +93,7 @@ interface BootState {
   readonly detail: string;
 }
 
-/** From systemctl(1), is-system-running. `degraded` is up: some unit failed, which its owner can examine there. */
+/** See is-system-running in systemctl(1). `degraded` counts as up: the user can examine the failed unit there. */
 async function bootState(ctx: Context, layout: MachineLayout): Promise<BootState> {
   const supervisor = await liveSupervisor(layout.supervisor);
   if (supervisor === undefined) {

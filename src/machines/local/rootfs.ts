@@ -128,7 +128,7 @@ async function hostAptOptions(ctx: Context): Promise<string> {
     .join('\n');
 }
 
-/** Turns a Debian tree into a machine image without anything that machines must not share. */
+/** Turns a Debian tree into a machine image, and removes everything that must be unique per machine. */
 async function customise(root: string): Promise<void> {
   const units = join(root, 'etc/systemd/system');
   for (const name of await readdirOrEmpty(join(root, 'etc/ssh')))

@@ -19,9 +19,7 @@ export async function liveSupervisor(file: string): Promise<Supervisor | undefin
   return recorded !== undefined && (await isProcessAlive(recorded)) ? recorded : undefined;
 }
 
-/**
- * The machine's init. Undefined until it has started: before, the same process is systemd-nspawn in this host's root.
- */
+/** The machine's init; undefined until init starts. Until then that process is systemd-nspawn, in this host's root. */
 export async function findLeader(supervisor: Supervisor): Promise<number | undefined> {
   for (const pid of await childrenOf(supervisor.pid))
     if (isInit((await readTextOrUndefined(`/proc/${pid}/status`)) ?? '')) return pid;

@@ -14,13 +14,13 @@ const PERSIST_S = 60;
 
 interface ClientOptions {
   /**
-   * auto: becomes the shared connection if there is none. no: only uses it; otherwise 40 commands that find it closed
+   * auto: opens the shared connection if there is none. no: only reuses it; otherwise 40 commands that find it closed
    * would race to open it.
    */
   readonly sharing: 'auto' | 'no';
   /** Keeps the user's StrictHostKeyChecking=yes. */
   readonly knownHostsOnly?: boolean;
-  /** Requests a terminal if there is one here. */
+  /** Requests a remote terminal if this process has a terminal. */
   readonly terminal?: boolean;
 }
 
@@ -78,7 +78,7 @@ function targetArguments(target: SshTarget): readonly string[] {
   return [
     ...(config === undefined ? [] : ['-F', config]),
     ...['-l', target.user],
-    // Without the default, an alias in the user's configuration can have its own port.
+    // Omits the default port, so that an alias in the user's ssh_config can set its own.
     ...(target.port === DEFAULTS.sshPort ? [] : ['-p', String(target.port)]),
     ...(target.keyPath === undefined ? [] : ['-i', target.keyPath, ...settings({ IdentitiesOnly: 'yes' })]),
     ...settings({ ControlPath: socketPath(target).replaceAll('%', '%%') }),

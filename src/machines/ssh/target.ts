@@ -35,7 +35,7 @@ export function sshConfigFile(env: NodeJS.ProcessEnv = process.env): string | un
   return env.QUORATE_SSH_CONFIG || undefined;
 }
 
-/** ControlPath. All commands of this user share one connection for each way to reach a machine. */
+/** ControlPath. All of this user's commands share one connection per SSH target. */
 export function socketPath(target: SshTarget, runtime: string = runtimeDir()): string {
   const { host, user, port, keyPath } = target;
   const identity = JSON.stringify([host, user, port, keyPath, sshConfigFile()]);

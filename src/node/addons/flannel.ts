@@ -11,7 +11,7 @@ const NAMESPACE = 'kube-flannel';
 const LABELS = { app: 'flannel', 'k8s-app': 'flannel', tier: 'node' };
 const HEALTH_PORT = 8081;
 const CONFIG_DIR = '/etc/kube-flannel/';
-/** Last on the PATH, for nodes that joined by hand without iptables: flanneld only insists on a version number. */
+/** A stub iptables, last on the PATH, for manually joined nodes without iptables: flanneld only needs a version. */
 const NO_IPTABLES = '#!/usr/bin/echo v1.8.0\n';
 const SYSTEM_DIRS = [...NFT_AND_IPTABLES_DIRS, { name: 'bin', path: '/usr/bin', mountPath: '/usr/bin' }];
 

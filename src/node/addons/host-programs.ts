@@ -1,5 +1,5 @@
-// Lets a pod run the machine's own `nft` and `iptables`, with their libraries and loader. An image's nft crashes on
-// sets that a later release has written (kubernetes #136786), and all tables of a machine are read together.
+// Lets a pod run the machine's own `nft` and `iptables`, with their libraries and loader. An image's nft reads all
+// tables of the machine, and crashes on sets that a newer nft has written (kubernetes #136786).
 
 interface HostDirectory {
   readonly name: string;

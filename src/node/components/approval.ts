@@ -1,5 +1,4 @@
-// Serving certificates of kubelets: Kubernetes signs such requests but approves none. A timer on the control planes
-// does.
+// Kubernetes signs the CSRs for kubelet serving certificates but never approves them. A control plane timer does.
 import { parseIPv4 } from '../../spec/cidr.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, PLACES, timerUnit, unitPath } from '../component.ts';
@@ -10,10 +9,7 @@ import approve from '../scripts/approve-kubelet-serving-certificates.sh';
 
 export const APPROVE_PATH = `${SCRIPTS_DIR}/approve-kubelet-serving-certificates`;
 
-/**
- * `name address`, one machine a line. A cloud controller manager also gives nodes their public address, which follows
- * then.
- */
+/** One `name address` line per machine. With a cloud controller manager, the node's public address is appended. */
 export function machineList({ machines, cloud }: ClusterSpec, guests: readonly MachineSpec[] = []): string {
   const hasPublic = cloud?.provider === 'external';
   const lines = [...machines, ...guests].map(({ name, address, ssh }) => {
@@ -38,10 +34,7 @@ TimeoutStartSec=45
 `;
 }
 
-/**
- * quorate-approve-kubelet-serving.timer: kubelets renew months ahead; a minute's delay only matters to a new node,
- * which `up` looks after.
- */
+/** Kubelets renew months ahead, so a minute's delay matters only for new nodes, whose CSRs `up` approves. */
 export function approveTimer(): string {
   return timerUnit('approve serving certificates of kubelets', [
     'OnBootSec=1min',

@@ -86,7 +86,7 @@ function backupScript(spec: ClusterSpec): string {
 function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
   const { directory, retention, s3 } = spec.etcd.snapshots;
   const isExternal = spec.etcd.topology === 'external';
-  // With external etcd any member, with the API server's certificate.
+  // With external etcd, any member is used, with the API server's client certificate.
   const hosts = isExternal ? etcdMachines(spec).map(({ address }) => address) : ['127.0.0.1'];
   const client = isExternal ? 'apiserver-etcd-client' : 'etcd/healthcheck-client';
   const values = {
@@ -115,9 +115,7 @@ function remoteOf({ bucket, prefix }: S3Spec): string {
   return `s3:${bucket}${prefix === '' ? '' : `/${prefix}`}`;
 }
 
-/**
- * The script names the file with credentials (env_auth). Writing may be allowed without permission to create a bucket.
- */
+/** The script passes the credentials file (env_auth). The credentials may allow writes but not creating a bucket. */
 function rcloneConfig({ endpoint, region }: S3Spec): string {
   return `# Written by quorate.
 [s3]

@@ -14,7 +14,7 @@ export const DEFRAG_MIN_BYTES = 100 * 1024 ** 2;
 /** More than this part of the file has to be unused, percent. */
 export const DEFRAG_MIN_PERCENT = 45;
 
-/** For 8 GiB on the slowest disk that etcd is made for. */
+/** Enough for 8 GiB on the slowest disk that etcd supports. */
 const DEADLINE_S = 960;
 const SCRIPT_PATH = `${SCRIPTS_DIR}/defragment-etcd`;
 const TIMER = 'quorate-defragment-etcd.timer';

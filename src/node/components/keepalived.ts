@@ -60,7 +60,7 @@ export function keepalivedConfig(spec: ClusterSpec, machine: MachineSpec, facts:
     routers.findIndex((router) => router.name === machine.name),
   );
   const { type } = spec.loadBalancer;
-  // Without a peer nobody takes the address over, so a slow check must not give it up.
+  // A single load balancer has no peer to take over, so a slow check must not release the virtual IP.
   const [seconds, rise] = peers.length === 0 ? [10, 1] : [1, 2];
   return `# Written by quorate.
 global_defs {

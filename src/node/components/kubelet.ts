@@ -79,7 +79,7 @@ export function kubeletConfiguration(spec: ClusterSpec, machine: MachineSpec, fa
     ...(differsIn('disk', machine) ? SHARED_DISK : {}),
     ...(machine.role === 'control-plane' ? controlPlaneSettings(spec) : {}),
     ...(taints.length > 0 ? { registerWithTaints: taints } : {}),
-    // Cloud controller managers delete a new node that they cannot find in the cloud.
+    // Cloud controller managers delete a new node if they cannot find its instance.
     ...(spec.cloud && machine.providerID ? { providerID: machine.providerID } : {}),
   };
   return merged(own, settingsOf(spec), withDefaults(machine.kubelet));

@@ -104,7 +104,7 @@ ExecStopPost=${RELOAD_RULES}
 /** kube-proxy writes deleted rules again only after an hour, or when it restarts. */
 const RESTART_PROXY = `nft -t list chain ${PROXY_TABLE} services 2>/dev/null | grep -q vmap || pkill -x --ns 1 --nslist net kube-proxy || true`;
 
-/** nft normalizes rules when it lists them, so observations compare its listings and not the files. */
+/** nft normalizes rules, so drift is detected by comparing `nft list` output, not the rule files. */
 const keepListing = (family: string, table: string): string =>
   `ExecStartPost=-/bin/sh -c 'nft -s list table ${family} ${table} > ${LOADED_TABLES_DIR}/${family}-${table}'\n`;
 
@@ -127,8 +127,8 @@ function internalPorts(spec: ClusterSpec): string {
 }
 
 /**
- * Only control planes and etcd machines reach etcd, only machines and pods the metrics and node ports, and only load
- * balancers speak VRRP. Port 6443, NodePorts and all other ports stay open.
+ * etcd is open only to control planes and etcd machines; metrics and node ports only to machines and pods; VRRP only to
+ * load balancers. Port 6443, NodePorts and all other ports stay open.
  */
 export function firewallRules(spec: ClusterSpec): string {
   const balancers = loadBalancers(spec);

@@ -73,7 +73,7 @@ function quoted(argument: string): string {
   return `'${argument.replaceAll('$', '$$$$')}'`;
 }
 
-/** The version in the description restarts the unit when the program changes. */
+/** The description includes the version, so that a new binary changes the unit and restarts it. */
 function exporterUnit({ spec, machine }: NodeInput): string {
   const flags = [
     `--web.listen-address=${machine.address}:${NODE_EXPORTER_PORT}`,

@@ -25,7 +25,7 @@ export const registries: Component = {
 function registryFiles(spec: ClusterSpec) {
   const { credentialsFile, caFiles = {} } = spec.registries ?? {};
   return [
-    // Before the files that name them.
+    // CA files are written before the files that refer to them.
     ...Object.keys(caFiles).map((name) =>
       textFile(authorityPath(name), ({ registryAccess }: Input) => registryAccess?.authorities.get(name)),
     ),

@@ -52,10 +52,7 @@ function renewScript({ spec, machine }: NodeInput): string {
   });
 }
 
-/**
- * Ports of this machine with the file that each has to present, and the API servers that have to be ready before it
- * begins.
- */
+/** The machine's ports with the certificate that each must serve, and the API servers that must be ready first. */
 function renewEnvironment({ spec, machine }: NodeInput): string {
   const ports = servingPorts(spec, machine).flatMap(({ target, path }) =>
     path?.startsWith(PKI_DIR) ? [`${target}=${path}`] : [],
@@ -83,7 +80,7 @@ TimeoutStartSec=600
 `;
 }
 
-/** Machines take turns. If one is unhealthy afterwards, the next one waits. */
+/** Machines renew in turn. If a machine is unhealthy afterwards, the next machine waits. */
 const SLOT_HOURS = 2;
 
 function renewTimer(slot: number): string {

@@ -35,7 +35,7 @@ export function alertmanagerConfig(spec: ClusterSpec, own: string = SILENT_CONFI
   return document.toString({ lineWidth: 0, verifyAliasOrder: false });
 }
 
-/** Marks the Secret and the pods that read it. `own` is the hex SHA-256 of the operator's file. */
+/** Digest for the Secret and the pods that read it. `own` is the hex SHA-256 of the operator's file. */
 export function configDigest(spec: ClusterSpec, own: string = sha256(SILENT_CONFIG)): string {
   return sha256(`${own}\n${toYaml(inhibitions(spec))}`);
 }

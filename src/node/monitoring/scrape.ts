@@ -20,10 +20,7 @@ import { ciliumJobs, operatorDnsName } from './cilium.ts';
 import { ALERTMANAGER_PORT, JOBS, MONITORING_NAMESPACE, PROMETHEUS_PORT } from './names.ts';
 import { ruleGroups } from './rules.ts';
 
-/**
- * For all jobs and rules. A controller-manager takes over within 18 s, which must not look like the 30 s of its
- * alert.
- */
+/** For all jobs and rules. A controller-manager failover takes up to 18 s, and must not trigger the 30 s alert. */
 export const SCRAPE_INTERVAL = '10s';
 
 const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';

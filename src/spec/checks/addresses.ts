@@ -30,7 +30,7 @@ export function* checkEndpoint(view: SpecView): Iterable<Finding> {
   }
 }
 
-/** loadBalancer.virtualIP is for endpoints that are names. */
+/** loadBalancer.virtualIP applies only if the endpoint is a DNS name. */
 function* checkVirtualIP(view: SpecView, host: string): Iterable<Finding> {
   const written = view.spec.loadBalancer?.virtualIP;
   if (typeof written !== 'string' || written === host) return;
@@ -43,7 +43,7 @@ function* checkVirtualIP(view: SpecView, host: string): Iterable<Finding> {
   }
 }
 
-/** Only an external load balancer can have a name without an address. */
+/** Only an external load balancer allows a DNS name as endpoint without a virtual IP. */
 function* checkEndpointName(view: SpecView, host: string): Iterable<Finding> {
   const isLocal = view.machines.some(({ driver }) => driver === 'local');
   if (isExternal(view) && !isLocal) return;

@@ -46,7 +46,7 @@ export interface SpecView {
 
 export type Check = (view: SpecView) => Iterable<Finding>;
 
-/** The field of a driver has the same name. */
+/** Each driver's field in cluster.yaml is named after the driver. */
 const DRIVERS: readonly DriverKind[] = ['local', 'ssh', 'fake'];
 export const MACHINES: SpecPath = ['spec', 'machines'];
 export const ENDPOINT: SpecPath = ['spec', 'controlPlaneEndpoint'];

@@ -1,4 +1,4 @@
-// spec.proxy: the machines' way to the Internet.
+// spec.proxy: HTTP proxies for the machines.
 import * as z from 'zod';
 import * as syntax from '../syntax.ts';
 import { about, matching } from './field.ts';

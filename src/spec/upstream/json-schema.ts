@@ -1,5 +1,5 @@
-// Flags, gates and fields of Kubernetes in the JSON Schema of cluster.yaml, so that editors complete them. It has those
-// of all minors, because it does not know the cluster's version, and none that quorate sets.
+// Adds Kubernetes' flags, gates and fields to the JSON Schema of cluster.yaml, for completion in editors. Covers all
+// minor versions, because the schema does not know the cluster's version, and omits what quorate sets itself.
 import { OWNED_FIELDS, OWNED_FLAGS } from '../checks/components/owned.ts';
 import { UPSTREAM } from './table.ts';
 

@@ -3,7 +3,7 @@
 import { parseVersion } from '../versions.ts';
 import table from './table.json' with { type: 'json' };
 
-/** Kinds by name, with the minors that have them if not all do: `int`, `int 35-`, `text -35, int 36-`. */
+/** Value type by name, with a range of minor versions if not in all: `int`, `int 35-`, `text -35, int 36-`. */
 export type Entries = Readonly<Record<string, string>>;
 
 export interface UpstreamTable {

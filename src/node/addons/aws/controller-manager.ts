@@ -37,7 +37,7 @@ function container({ name, kubernetesVersion }: ClusterSpec): object {
     args: [
       '--cloud-provider=aws',
       `--cluster-name=${name}`,
-      // quorate sets provider IDs and zones. Names that this controller adds to nodes would not be in certificates.
+      // quorate sets provider IDs and zones itself. cloud-node-controller would add host names that no certificate has.
       '--controllers=*,-cloud-node-controller',
       '--configure-cloud-routes=false',
       '--bind-address=127.0.0.1',

@@ -10,8 +10,8 @@ const LABELS = { 'k8s-app': 'cilium' };
 const HEALTH_PORT = 9879;
 
 /**
- * Runs on the machine itself. systemd mounts both file systems on most hosts, but not in containers. The tree that a
- * local machine sees begins at its own control group, so its agent changes no other machine's connections.
+ * Runs on the host. systemd mounts cgroup2 and bpffs on most hosts, but not in containers. A local machine's cgroup
+ * tree is rooted at its own cgroup, so its agent cannot affect other machines' connections.
  */
 const MOUNT_COMMAND = `mkdir -p ${CGROUP_ROOT} ${BPF_ROOT}
 mountpoint -q ${CGROUP_ROOT} || mount -t cgroup2 none ${CGROUP_ROOT}
@@ -82,7 +82,7 @@ function pluginContainer(image: string): object {
     name: 'install-cni-binaries',
     image,
     imagePullPolicy: 'IfNotPresent',
-    // Renamed into place: the kubelet may be running the old one.
+    // Renamed into place: the kubelet may be running the old plugin binary.
     command: ['sh', '-ec', 'cp /opt/cni/bin/cilium-cni /host/.cilium-cni && mv /host/.cilium-cni /host/cilium-cni'],
     securityContext: { capabilities: { drop: ['ALL'] } },
     volumeMounts: [{ name: 'cni-bin', mountPath: '/host' }],

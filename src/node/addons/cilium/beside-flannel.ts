@@ -1,11 +1,11 @@
-// How Cilium works beside flannel, while nodes change from one to the other. Both give pods addresses of their node's
-// podCIDR. Agents run only on nodes that have changed; between these and the others, packets take flannel's routes.
+// How Cilium coexists with flannel while nodes migrate. Both assign pod addresses from the node's podCIDR. Cilium
+// agents run only on migrated nodes; traffic between migrated and other nodes uses flannel's routes.
 import type { CiliumSettings, ClusterSpec } from '../../../spec/types.ts';
 
 /** On nodes whose pods get their network from Cilium. */
 export const CILIUM_NODE_LABEL = { 'quorate/pod-network': 'cilium' } as const;
 
-/** flannel's routes have metric 0. Cilium's take over when these are deleted. */
+/** flannel's routes have metric 0, so Cilium's routes take over once flannel's are deleted. */
 const ROUTE_METRIC = 100;
 
 /** Permanent settings of a cluster that migrated from flannel. */

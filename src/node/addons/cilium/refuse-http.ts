@@ -1,5 +1,5 @@
-// Refuses policies that need Envoy in clusters whose image of Cilium has none: the agents would accept them, and then
-// block every connection to these pods.
+// Rejects policies that need Envoy if the Cilium image lacks it: the agents would accept such a policy, and then block
+// every connection to the selected pods.
 import type { KubeObject } from '../../object.ts';
 
 const API = 'admissionregistration.k8s.io/v1';
@@ -8,7 +8,7 @@ const NAME = 'quorate-http-rules';
 /** Fields of toPorts that Cilium hands to Envoy (pkg/policy/api/l4.go). Its own proxy serves DNS. */
 const NEEDS_ENVOY = ['rules.?http', 'serverNames', 'terminatingTLS', 'originatingTLS', 'listener'];
 
-/** True for a policy without such a field. CRDs allow one rule in `spec`, several in `specs`. */
+/** True for a policy without NEEDS_ENVOY fields. The CRDs allow one rule in `spec`, several in `specs`. */
 function withoutEnvoy(direction: 'ingress' | 'egress'): string {
   const uses = NEEDS_ENVOY.map((field) => `port.?${field}.hasValue()`).join(' || ');
   const ports = `side.?toPorts.orValue([]).exists(port, ${uses})`;

@@ -8,7 +8,7 @@ import { type ExportedJob, exportedJobs } from './targets.ts';
 
 const SYSTEM = 'kube-system';
 const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** The stack has its own rules about Prometheus. */
+/** kube-prometheus-stack has its own rules about Prometheus. */
 const OWN_GROUP = 'quorate-monitoring';
 const PORT_NAME = 'metrics';
 
@@ -65,7 +65,7 @@ function serviceMonitor(job: ExportedJob, { release, namespace }: OperatorOption
     kind: 'ServiceMonitor',
     metadata: { name: nameOf(job), namespace, labels: { release } },
     spec: {
-      // The node has the label of the zone.
+      // The zone comes from the node's labels.
       attachMetadata: { node: true },
       namespaceSelector: { matchNames: [SYSTEM] },
       selector: { matchLabels: { 'app.kubernetes.io/name': nameOf(job) } },

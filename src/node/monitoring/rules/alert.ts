@@ -1,7 +1,7 @@
 // How the files of this folder write alerts, and how Prometheus gets them.
 import type { AlertRule, Severity } from '../rules.ts';
 
-/** In a clone and in the installed package. Released alerts link to these pages, so they keep their names. */
+/** Same path in the repository and the installed package. Released alerts link to these pages: do not rename them. */
 const RUNBOOKS_DIR = 'docs/runbooks';
 
 export interface AlertText {

@@ -57,15 +57,15 @@ function certificateRules(): readonly AlertRule[] {
   ];
 }
 
-/** Without a first success the age counts from `beginning`, so that a new cluster has time. */
+/** Until the first success, the age counts from `beginning`, so that a new cluster does not alert at once. */
 function longerAgo(metric: string, beginning: string, seconds: number): string {
   return `time() - (max(${metric}) or ${beginning}) > ${seconds}`;
 }
 
-/** When the oldest etcd member started. Empty without machine metrics, which also show the backups. */
+/** When the oldest etcd member started. Empty without machine metrics, because backups cannot be seen then. */
 const ETCD_STARTED = `min(process_start_time_seconds{job="${JOBS.etcd}"}) and on () count(${MACHINE_METRICS.certificateNotAfter}) > 0`;
 
-/** When the cluster was created: etcd members restart with each upgrade, too often for this alert. */
+/** When the cluster was created. etcd's start time would not do: every upgrade resets it. */
 const AUTHORITY_MADE = `min(${MACHINE_METRICS.certificateNotAfter}{name="ca"}) - ${AUTHORITY_TTL_MS / 1000}`;
 
 function backupMissing(seconds: number): AlertRule {
@@ -95,7 +95,7 @@ function rehearsalRules(): readonly AlertRule[] {
   return [
     alert('RehearsalFailed', {
       severity: 'warning',
-      // All control planes report the result. One that was down then still reports an older one.
+      // All control planes report the result, but a machine that was down at the time reports an older result.
       expr: `avg(${MACHINE_METRICS.rehearsalOk}) < 0.5`,
       summary: 'The last test restore of a backup failed',
       description: 'This backup could not restore the cluster. Start with: quorate etcd snapshot rehearse latest.',

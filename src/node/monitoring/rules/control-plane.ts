@@ -27,7 +27,8 @@ function apiDown(count: number): readonly AlertRule[] {
     alert('ApiServersDown', {
       severity: 'critical',
       for: '1m',
-      // Fires when two are down, or the only one. Counts those that are up: a missing target is down as well.
+      // Fires when two API servers are down, or the only one is. Counts servers that are up, so missing targets are
+      // down.
       expr: `${countOf(`up{${API}} == 1`)} < ${Math.max(1, count - 1)}`,
       summary: `Only {{ $value }} of ${count} API servers are up`,
       description: `Down: ${down}. Without an API server, kubectl fails and nothing in the cluster can change. Start with: quorate status.`,

@@ -84,7 +84,7 @@ function memberRules(voters: number): readonly AlertRule[] {
 function memberCutOff(): AlertRule {
   return alert('EtcdMemberCutOff', {
     severity: 'warning',
-    // Not before EtcdSurvivesNoFailure, which suppresses it.
+    // Must not fire before EtcdSurvivesNoFailure, which inhibits this alert.
     for: '2m',
     expr: `${HAS_LEADER} == 0 and on () max(${HAS_LEADER}) == 1`,
     summary: 'The etcd member on {{ $labels.instance }} is cut off from the leader',

@@ -5,7 +5,7 @@ import { JOBS } from '../names.ts';
 import type { AlertRule, RecordingRule } from '../rules.ts';
 import { alert } from './alert.ts';
 
-/** Programs that stay on one machine: if none of them answers, the machine is down. */
+/** Jobs that are tied to one machine: if none of them responds, the machine is down. */
 const ON_MACHINES = [
   JOBS.node,
   JOBS.kubelet,

@@ -123,7 +123,7 @@ function fixOf(fields: Fields, name: string, type: string, minor: number): strin
   if (flag.isElsewhere) return `move it: ${flag.reason}`;
   const meant = fieldOfFlag(name, type, minor)?.path.join('.') ?? didYouMean(name, free);
   if (meant !== undefined) return `did you mean ${meant}?`;
-  // Such as extraConfig of Talos.
+  // For wrapper fields such as Talos' extraConfig.
   if (isMap(value) && Object.keys(value).some((key) => known.includes(key))) {
     return `move its fields (${Object.keys(value).join(', ')}) up by one level`;
   }

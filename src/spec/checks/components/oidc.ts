@@ -70,7 +70,7 @@ function providerOf(flags: OidcFlags): Fields {
   };
 }
 
-/** One pair in each flag: its value may have commas. */
+/** Each flag holds exactly one pair, because the value may contain commas. */
 function requiredClaims(flags: OidcFlags): ReadonlyMap<string, string> {
   return new Map(textsOf(flags, 'required-claim').map(pairOf));
 }
