@@ -4,12 +4,12 @@ set -eu
 pod=etcd-$1
 shift
 mkdir -p "$ETCD_DATA_DIR"
-# A new file: etcd's user owns the directory, and could have put a link there.
+# Create a new file: the etcd user owns the directory, and could have planted a symlink.
 new=$(mktemp "$FIRST_START_PATH.XXXXXX")
 printf '%s\n' "$@" > "$new"
 sync "$new"
 mv -fT "$new" "$FIRST_START_PATH"
-# The kubelet runs an init container once in each pod sandbox, so a sandbox that is left has to end.
+# The kubelet runs an init container once per pod sandbox, so a leftover sandbox has to be stopped.
 [ -S "$CONTAINERD_SOCKET" ] || exit 0
 for id in $(ctr -n k8s.io containers ls -q "labels.\"io.kubernetes.pod.name\"==$pod"); do
   ctr -n k8s.io tasks kill -s KILL "$id" 2>/dev/null || true

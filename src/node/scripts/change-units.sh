@@ -3,7 +3,7 @@
 # argument.
 # shellcheck disable=SC2086 # lists
 set -eu
-# HAProxy and keepalived ship SysV scripts too. Keeping those in step would take seconds.
+# HAProxy and keepalived ship SysV scripts too. Synchronizing them would take seconds.
 export SYSTEMCTL_SKIP_SYSV=1
 [ -z "$4" ] || systemctl --no-reload enable $4 || {
   systemctl --no-reload unmask $4

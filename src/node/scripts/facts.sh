@@ -39,7 +39,7 @@ while read -r a b _ _ hard _; do [ "$a $b" = 'Max open' ] && fact nofile "$hard"
 [ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH"
 foreign
 
-# A member whose disk was emptied exits with this message: its leader counts on entries that it had confirmed (raft,
+# A member whose disk was wiped exits with this message: the leader expects entries that it had acknowledged (raft,
 # commitTo). Its new log does not count as data.
 has_lost_log() {
   if [ -f "$UNITS_DIR/etcd.service" ]; then
@@ -62,7 +62,7 @@ for file in /proc/[0-9]*/comm; do
   case $program in
     etcd | kube-apiserver) printf 'running\t%s\n' "$program" ;;
     kube-scheduler) started kube-scheduler "${file%comm}stat" ;;
-    # Containers on the machine may have their own.
+    # Containers on the machine may run processes with the same names.
     kube-proxy) [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started kube-proxy "${file%comm}stat" ;;
     # The kernel cuts names after 15 characters.
     kube-controller) started kube-controller-manager "${file%comm}stat" ;;
@@ -100,7 +100,7 @@ backup_disk() {
 
 # shellcheck disable=SC2086 # a list
 [ -n "$paths" ] && find $paths -xdev -type f -printf 'stat\t%m\t%T@\t%p\n'
-# Without checksums: they may have gigabytes.
+# No checksums here: these files may be gigabytes in size.
 for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 'stat\t%m\t%T@\t%p\n'; done
 # One awk marks the lines of several programs.
 {
@@ -127,7 +127,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   [ -S "$HAPROXY_STATS_SOCKET" ] && command -v socat >/dev/null && echo @haproxy &&
     echo 'show stat' | timeout $((3 * TIME_FACTOR)) socat -t $((2 * TIME_FACTOR)) stdio "$HAPROXY_STATS_SOCKET" 2>/dev/null
 } | awk '
-  # The last mount at a place hides the others. After an error, ext4 says emergency_ro.
+  # The last mount on a path hides earlier mounts. After an error, ext4 reports emergency_ro.
   BEGIN { while ((getline < "/proc/mounts") > 0) { mode[$2] = $4 ~ /(^|,)(emergency_)?ro(,|$)/ ? "ro" : "rw" } }
   /^@/ { kind = substr($0, 2); next }
   kind == "disk" && /^\// {

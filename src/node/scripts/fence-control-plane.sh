@@ -34,7 +34,7 @@ stamp=$(read_revision 2>/dev/null < "$RESTORED_PATH")
 [ -z "$stamp" ] || echo "restored $stamp"
 [ "$1" = yes ] && [ -d /var/lib/etcd/member ] || exit 0
 found=$(etcdutl snapshot status /var/lib/etcd/member/snap/db -w json 2>/dev/null | read_revision)
-# A copy that was started in the meantime is data worth keeping.
+# A restored copy that etcd has run on since is worth keeping.
 if [ -e "$UNPROVED_MARK" ] && [ -n "$found" ] && [ "$found" -le "${stamp:-0}" ]; then
   delete_trees /var/lib/etcd/member
   exit

@@ -9,7 +9,7 @@ shift 2
 device=flannel.1
 perl -e "$ASK_BY_ARP" "$device" "$@" &
 
-# The node itself is a line as well, so that the same lines are right everywhere.
+# Include this node's own line, so that all nodes have the same digest.
 entries=$({
   ip -d -o link show dev $device
   ip route show dev $device

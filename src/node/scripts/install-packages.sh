@@ -47,7 +47,7 @@ else
   apt --no-install-recommends install "$@"
   rm -f -- "$@"
 fi
-# quorate enables them when it has configured them.
+# quorate enables the services after it has configured them.
 for package in $packages; do
   case $package in haproxy|nginx|keepalived) systemctl disable --quiet "$package.service" ;; esac
 done

@@ -13,7 +13,7 @@ echo @package
 # shellcheck disable=SC2016 # fields of dpkg-query
 dpkg-query -W -f '${db:Status-Abbrev} ${Package} ${Version}\n' "$@" 2>/dev/null
 echo @changed
-# It names files that differ from their package's list, with c for configuration. Small systems have no documentation.
+# dpkg lists files that differ from their package; c marks configuration files. Minimal systems omit documentation.
 for package in "$@"; do
   dpkg --verify "$package" 2>/dev/null | grep -vE ' /usr/share/(doc|info|locale|man)/' | sed "s|^|$package |"
 done

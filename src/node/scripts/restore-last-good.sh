@@ -11,7 +11,7 @@ is_changed() {
   manifest=etc/kubernetes/manifests/$1.yaml
   is_kept "$manifest" && ! tar -xOf "$dir/files.tar" "$manifest" | cmp -s - "$manifest"
 }
-# Programs of workloads may have the same names, but not the machine's network.
+# Workload processes may have the same names, but run in another network namespace.
 on_host() { "$@" --ns 1 --nslist net >/dev/null; }
 stop_program() {
   on_host pkill -TERM -x "$1" || return 0
@@ -27,7 +27,7 @@ if is_kept etc/systemd/system/kubelet.service; then
   trap 'systemctl start kubelet.service' EXIT
   systemctl stop kubelet.service
 fi
-# A new kubelet removes old pods only once its API server answers, and that one needs their ports.
+# A new kubelet removes old pods only once its API server responds, but that API server needs their ports.
 if is_changed etcd || is_changed kube-apiserver; then stop_program kube-apiserver; fi
 if is_changed etcd; then stop_program etcd; fi
 

@@ -3,7 +3,7 @@
 # in its place, so a killed run leaves all of it or none.
 set -eu
 . lib/delete.sh
-# The snapshot is not encrypted, so it does not outlive a failure either. The next run uploads it again.
+# The snapshot is not encrypted, so it is deleted even after a failure. The next run uploads it again.
 trap 'delete_trees "${SNAPSHOT_PATH%/*}" /var/lib/etcd/restoring' EXIT
 trap 'exit 1' HUP INT TERM
 stamp=$1

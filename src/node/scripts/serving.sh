@@ -28,7 +28,7 @@ now=$(date +%s)
 echo "$READ_AT_START" | while read -r program path; do
   for pid in $(pgrep -f "^$program "); do
     age=$(ps -o etimes= -p "$pid") || continue
-    # ps knows whole seconds only.
+    # ps reports whole seconds only.
     [ $((now - age + 1)) -ge "$(stat -c %Y "$path" 2>/dev/null || echo 0)" ] && state=fresh || state=stale
     printf 'program\t%s\t%s\n' "$program" "$state"
   done

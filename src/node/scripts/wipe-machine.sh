@@ -24,7 +24,7 @@ refuse() {
   exit 47
 }
 
-# Uninstallers know their processes best, but delete through mounts. So the volumes of pods are unmounted first.
+# Uninstall scripts stop their own processes best, but delete through mounts. So unmount pod volumes first.
 remove_foreign() {
   for unit in k3s k3s-agent rke2-server rke2-agent k0scontroller k0sworker kubelet etcd; do
     systemctl disable --now "$unit" 2>/dev/null
@@ -36,7 +36,7 @@ remove_foreign() {
     if command -v "$uninstall" >/dev/null; then "$uninstall"; fi
   done
   if command -v k0s >/dev/null; then k0s stop; k0s reset; fi
-  # kubeadm empties whatever these lead to.
+  # kubeadm follows these paths and empties their targets.
   if command -v kubeadm >/dev/null && ! may_be_shared /var/lib/kubelet && ! may_be_shared "$ETCD_DATA_DIR"; then
     timeout $((120 * TIME_FACTOR)) kubeadm reset --force
   fi
@@ -86,7 +86,7 @@ cluster=
 if [ "$2" != foreign ]; then
   if [ -n "$cluster" ] && [ "$cluster" != "$1" ]; then echo "cluster $cluster ($CLUSTER_PATH)"; exit 46; fi
   if [ -n "$(foreign)" ]; then foreign | awk -F '\t' '{ print $2 " (" $3 ")" }'; exit 46; fi
-  # Without a mark nothing here is quorate's: containers and a containerd may belong to others.
+  # Without quorate's marker file, nothing here is quorate's: containers and a containerd may belong to others.
   if [ ! -e "$CLUSTER_PATH" ] && [ ! -e "$BINARIES_STAMP" ]; then exit 0; fi
 elif [ -n "$(foreign)" ]; then
   remove_foreign
@@ -152,7 +152,7 @@ for table in 'inet quorate' 'ip quorate_masquerade' 'ip kube-proxy' 'ip6 kube-pr
   # shellcheck disable=SC2086 # two words
   nft delete table $table 2>/dev/null
 done
-# Of the kubelet, and of kube-proxy in iptables mode.
+# Rules of the kubelet, and of kube-proxy in iptables mode.
 drop_rules KUBE-
 for link in cni0 flannel.1; do ip link delete "$link" 2>/dev/null; done
 drop_flannel_address
@@ -177,7 +177,7 @@ done
 dpkg-query --search "$TEXTFILE_METRICS_DIR" >/dev/null 2>&1 ||
   rmdir "$TEXTFILE_METRICS_DIR" "${TEXTFILE_METRICS_DIR%/*}" 2>/dev/null
 systemctl daemon-reload
-# The owner's containerd, where a package has one.
+# The user's own containerd, if a package installed one.
 [ -z "$others" ] || systemctl enable --now containerd 2>/dev/null
 
 if [ -n "$(ours /etc/kubernetes "$ETCD_DATA_DIR")" ]; then echo 'some cluster files could not be removed' >&2; exit 1; fi

@@ -14,7 +14,7 @@ shift 2
   trap 'rm -f -- $temporaries' EXIT
   trap 'exit 1' HUP INT TERM
   for dir in $dirs; do [ -d "$dir" ] || mkdir -p -- "$dir"; done
-  # Killed runs have left these.
+  # Temporary files left by killed runs.
   find $dirs -maxdepth 1 -name "$TEMPORARY_PREFIX*" -type f -mmin +10 -delete
   tar -x -p -m -f - -C /
   sync -- $temporaries

@@ -1,4 +1,4 @@
-# What other distributions leave on a disk: a name and patterns. Installed programs alone are no cluster's data.
+# What other distributions leave on a disk: a name and patterns. Installed binaries alone do not count.
 left_by_others='
 k3s /var/lib/rancher/k3s /etc/rancher/k3s
 RKE2 /var/lib/rancher/rke2 /etc/rancher/rke2
