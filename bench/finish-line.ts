@@ -9,7 +9,7 @@ import type { Fleet } from '../src/machines/fleet.ts';
 import { certificatePath, keyPath } from '../src/pki/names.ts';
 import { type ClusterSpec, controlPlanes, machinesOf } from '../src/spec/types.ts';
 import { ask, askJson, type Credentials, readCredentials } from './api.ts';
-import { processorMs } from './host.ts';
+import { cpuTimeMs } from './host.ts';
 
 /** kubeadm and quorate both write it on the first control plane. */
 const KUBECONFIG = '/etc/kubernetes/super-admin.conf';
@@ -49,7 +49,7 @@ interface Probe {
 
 /** Watches a cluster that is being built until it crosses the line. Throws WAIT_TIMED_OUT, ABORTED. */
 export async function watchFinish(ctx: Context, fleet: Fleet, startMs: number): Promise<Finish> {
-  const spentBefore = processorMs();
+  const spentBefore = cpuTimeMs();
   const credentials = await waitForCredentials(ctx, fleet, startMs);
   const probe: Probe = { ctx, fleet, spec: fleet.spec, credentials };
   const firstMs: Partial<Record<ConditionName, number>> = {};
@@ -59,7 +59,7 @@ export async function watchFinish(ctx: Context, fleet: Fleet, startMs: number): 
     const held = await heldConditions(probe, open.length === 0 ? CONDITIONS : open);
     const now = Date.now() - startMs;
     if (open.length === 0 && held.length === CONDITIONS.length) {
-      const spent = processorMs() - spentBefore;
+      const spent = cpuTimeMs() - spentBefore;
       return { totalMs: now, firstMs: firstMs as Record<ConditionName, number>, processorMs: spent };
     }
     for (const name of held) firstMs[name] ??= now;

@@ -31,13 +31,13 @@ const SAMPLE_MS = 2_000;
 
 /** How many processor cores are busy just now: what runs beside a measurement that is about to begin. */
 export async function busyCores(ctx: Context): Promise<number> {
-  const before = processorMs();
+  const before = cpuTimeMs();
   await sleep(SAMPLE_MS, ctx);
-  return (processorMs() - before) / SAMPLE_MS;
+  return (cpuTimeMs() - before) / SAMPLE_MS;
 }
 
 /** Processor time that this host has spent since it started, all cores together. */
-export function processorMs(): number {
+export function cpuTimeMs(): number {
   return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 }
 

@@ -3,7 +3,7 @@ import { readMachineFacts } from '../src/cluster/observe/machine-facts.ts';
 import type { Context } from '../src/core/context.ts';
 import { installPodNetwork, kubeadmInit, kubeadmJoin, writeInitConfig } from '../src/lab/kubeadm/commands.ts';
 import { type JoinSecrets, newJoinSecrets } from '../src/lab/kubeadm/config.ts';
-import { COMMAND_MS, prepareForKubeadm } from '../src/lab/kubeadm/machine.ts';
+import { COMMAND_TIMEOUT_MS, prepareForKubeadm } from '../src/lab/kubeadm/machine.ts';
 import type { Fleet } from '../src/machines/fleet.ts';
 import { controlPlanes, type MachineSpec, machinesOf } from '../src/spec/types.ts';
 import { type Finish, watchFinish } from './finish-line.ts';
@@ -42,7 +42,7 @@ async function prepare(ctx: Context, fleet: Fleet, machine: MachineSpec): Promis
   const host = fleet.machine(machine.name);
   await host.writeFiles(ctx, balancerFiles(fleet.spec, machine, await readMachineFacts(ctx, host)));
   const units = ['haproxy.service', 'keepalived.service'];
-  await host.exec(ctx, ['systemctl', 'enable', '--now', ...units], { timeoutMs: COMMAND_MS });
+  await host.exec(ctx, ['systemctl', 'enable', '--now', ...units], { timeoutMs: COMMAND_TIMEOUT_MS });
 }
 
 async function buildCluster(

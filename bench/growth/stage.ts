@@ -52,12 +52,12 @@ async function fullFacts(
 
 /** Different ones on every worker: reading the same one again and again would be too easy. */
 async function kubeletCertificates({ name }: MachineSpec, material: SharedMaterial): Promise<Record<string, string>> {
-  const issue = await loadCa(material.authorities.ca);
+  const issue = await loadCa(material.cas.ca);
   const subject = { commonName: `system:node:${name}`, organizations: ['system:nodes'], ttlMs: YEAR_MS };
   const request = { ...subject, sans: [], usages: ['client' as const] };
   const [client, serving] = await Promise.all([issue(request, Date.now()), issue(request, Date.now())]);
   return {
-    [certificatePath('ca')]: material.authorities.ca.certificate,
+    [certificatePath('ca')]: material.cas.ca.certificate,
     [KUBELET_CLIENT_LINK.path]: client.certificate,
     '/var/lib/kubelet/pki/kubelet-server-current.pem': serving.certificate,
   };
@@ -65,7 +65,7 @@ async function kubeletCertificates({ name }: MachineSpec, material: SharedMateri
 
 /** One API server for each control plane, and the load balancer at the endpoint. */
 async function serve(spec: ClusterSpec, fleet: HealthyFleet): Promise<() => Promise<void>> {
-  const answer = healthyApi(spec, kubeOf(fleet.observed), fleet.material.authorities.ca.certificate);
+  const answer = healthyApi(spec, kubeOf(fleet.observed), fleet.material.cas.ca.certificate);
   const [first] = controlPlanes(spec);
   const places = [...controlPlanes(spec), ...(first ? [{ name: first.name, address: spec.endpoint.host }] : [])];
   const closers: (() => Promise<void>)[] = [];

@@ -1,7 +1,7 @@
 // An image with the tools of the measurement, from Debian's packages.
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { packagePrograms } from '../../src/artifacts/build/debian-programs.ts';
+import { extractPackagePrograms } from '../../src/artifacts/build/debian-programs.ts';
 import { layerEntries } from '../../src/artifacts/build/images.ts';
 import { withCacheLock } from '../../src/artifacts/cache.ts';
 import { goArch } from '../../src/artifacts/components.ts';
@@ -16,7 +16,7 @@ const PACKAGES = ['iperf3', 'sockperf'];
 export async function writeImage(ctx: Context, path: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
   await withCacheLock(ctx, async () => {
-    const layer = layerEntries(await packagePrograms(ctx, 'network-bench', PACKAGES));
+    const layer = layerEntries(await extractPackagePrograms(ctx, 'network-bench', PACKAGES));
     const config = { reference: IMAGE, architecture: goArch(), entrypoint: [], cmd: ['iperf3', '-s'] };
     await writeFile(path, tarStream((await imageArchive(config, layer)).entries));
   });

@@ -28,8 +28,8 @@ export function renderArtifactsPage(): string {
       'quorate builds components from source if it cannot download them. These builds differ from the official ones:',
       [
         `- CoreDNS, flannel and metrics-server use the library versions of Kubernetes. [Why](../adr/0016-source-builds.md)`,
-        `- CoreDNS lacks the plugins ${projects.COREDNS_WITHOUT.map(code).join(', ')}.`,
-        `- flannel lacks the backends ${projects.FLANNEL_WITHOUT.map(code).join(', ')}.`,
+        `- CoreDNS lacks the plugins ${projects.COREDNS_EXCLUDED_PLUGINS.map(code).join(', ')}.`,
+        `- flannel lacks the backends ${projects.FLANNEL_EXCLUDED_BACKENDS.map(code).join(', ')}.`,
         '- Cilium has no Envoy, so HTTP rules in policies do not work. [Why](../adr/0019-cilium-image.md)',
         '- Prometheus and Alertmanager have an API but no web UI. Prometheus finds targets only by file, static list and DNS.',
       ].join('\n'),

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import type { Command } from 'commander';
-import type { Frame } from '../../src/cli/command.ts';
+import type { CommandRuntime } from '../../src/cli/command.ts';
 import type { Io } from '../../src/cli/io.ts';
 import { buildProgram } from '../../src/cli/program.ts';
 import { fence, page } from './markdown.ts';
@@ -11,7 +11,7 @@ export async function renderCliPage(): Promise<string> {
   const written: string[] = [];
   const stream = { write: (text: string) => written.push(text), columns: WIDTH };
   const io: Io = { stdin: new PassThrough(), stdout: stream, stderr: stream, env: {} };
-  const frame: Frame = { io, exitCode: 0 };
+  const frame: CommandRuntime = { io, exitCode: 0 };
   const program = await buildProgram(frame, 'all');
   const helpOf = (command: Command) => {
     written.length = 0;

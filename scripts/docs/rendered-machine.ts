@@ -1,7 +1,7 @@
 // What the controls of `quorate security check` would see of a machine with the files that quorate renders for it.
 import { posix } from 'node:path';
 import { parse } from 'yaml';
-import { flagsOf, type Program, type ProgramName, type SecurityFacts } from '../../src/security/machine.ts';
+import { type Program, type ProgramName, parseFlags, type SecurityFacts } from '../../src/security/machine.ts';
 
 export interface PlainFile {
   readonly path: string;
@@ -20,7 +20,7 @@ export function renderedMachine(name: string, files: readonly PlainFile[], objec
     hostname: name,
     files: files.map(({ path, mode }) => ({ path, mode, owner: 'root:root' })),
     programs: Object.fromEntries([...pods, ...kubeletOf(textOf), ...kubeProxyOf(objects)]),
-    authorities: {},
+    caDigests: {},
     providers: [],
   };
 }
@@ -31,7 +31,7 @@ function programOf(
   [program = '', ...words]: readonly string[],
   textOf: (path: string) => string | undefined,
 ): [ProgramName, Program] {
-  const flags = flagsOf(words);
+  const flags = parseFlags(words);
   const configs = CONFIG_FLAGS.flatMap((flag) => {
     const text = textOf(flags[flag]?.at(-1) ?? '');
     return text === undefined ? [] : [[flag, { content: parse(text), isStale: false }]];

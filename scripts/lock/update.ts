@@ -5,7 +5,7 @@ import { allArtifacts, supportedKubernetesVersions } from '../../src/artifacts/c
 import { type ReleaseNetwork, releaseNetwork } from '../../src/artifacts/download/http.ts';
 import { verifyImageSignature } from '../../src/artifacts/download/image-signature.ts';
 import { downloadEach } from '../../src/artifacts/download/interrupted.ts';
-import { placesOf } from '../../src/artifacts/download/places.ts';
+import { imageLocations } from '../../src/artifacts/download/places.ts';
 import { openRepository } from '../../src/artifacts/download/registry.ts';
 import { downloadPublished } from '../../src/artifacts/download/releases.ts';
 import type { Lock } from '../../src/artifacts/lock.ts';
@@ -83,7 +83,7 @@ async function verifyImage(
   network: ReleaseNetwork,
   image: ImageArtifact,
 ): Promise<Lock['images'][string]> {
-  const [place] = placesOf(image.reference);
+  const [place] = imageLocations(image.reference);
   if (place === undefined) throw new RangeError(`${image.reference} has no registry`);
   const repository = openRepository(network, place);
   const manifests: Record<string, string> = {};

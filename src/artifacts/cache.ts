@@ -7,7 +7,7 @@ import { writeAtomic } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { sha256File } from '../core/file.ts';
-import { type WhenBusy, withLock } from '../core/lock.ts';
+import { type LockBusyPolicy, withLock } from '../core/lock.ts';
 import { cacheDir } from '../core/paths.ts';
 import { bytes } from '../core/terminal/format.ts';
 import type { Artifact, FipsModule } from './types.ts';
@@ -91,7 +91,7 @@ export type CacheState =
  * Checks size and modification time. If only the time differs, as in a copied cache, the content decides. An image is
  * valid if it was made by one of `recipes`.
  */
-export async function lookUp(key: FileKey, recipes: readonly string[] = []): Promise<CacheState> {
+export async function lookUpCache(key: FileKey, recipes: readonly string[] = []): Promise<CacheState> {
   const path = cachePath(key);
   const [record, info] = await Promise.all([readRecord(path), stat(path).catch(() => undefined)]);
   if (!record || !info?.isFile()) return { state: 'missing' };
@@ -130,9 +130,9 @@ async function makeOwn({ file }: FileKey, path: string): Promise<void> {
   await chmod(path, /\.tar(\.gz)?$/.test(file) ? 0o644 : 0o755);
 }
 
-/** Like lookUp, and always reads the content. */
-export async function checkContent(key: FileKey, recipes?: readonly string[]): Promise<CacheState> {
-  const found = await lookUp(key, recipes);
+/** Like lookUpCache, and always reads the content. */
+export async function verifyCacheEntry(key: FileKey, recipes?: readonly string[]): Promise<CacheState> {
+  const found = await lookUpCache(key, recipes);
   if (found.state !== 'cached') return found;
   const { path, ...record } = found.entry;
   return await compareContent(path, record, record.mtimeMs);
@@ -149,13 +149,13 @@ async function compareContent(path: string, record: FileRecord, mtimeMs: number)
 }
 
 /** Moves a finished file from the staging directory into the cache. Throws DISK_FULL. */
-export async function store(
+export async function storeInCache(
   key: FileKey,
   temporary: string,
   { sha256, tookMs, ...origin }: Pick<FileRecord, 'source' | 'tookMs' | 'recipe' | 'signedBy'> & { sha256?: string },
 ): Promise<CacheEntry> {
   const path = cachePath(key);
-  return await orDiskFull(path, async () => {
+  return await mapDiskFullError(path, async () => {
     await makeOwn(key, temporary);
     const digest = sha256 ?? (await sha256File(temporary));
     await mkdir(dirname(path), { recursive: true });
@@ -190,10 +190,10 @@ async function writeRecord(path: string, record: FileRecord): Promise<void> {
  * An empty directory for unfinished files, which the caller removes. The process id is part of its name: a compiler
  * that outlived its parent may still write to an earlier one.
  */
-export async function makeStaging(name: string): Promise<string> {
+export async function makeStagingDir(name: string): Promise<string> {
   const directory = join(stagingDir(), `${name}.${process.pid}`);
   await rm(directory, { recursive: true, force: true });
-  await orDiskFull(directory, () => mkdir(directory, { recursive: true }));
+  await mapDiskFullError(directory, () => mkdir(directory, { recursive: true }));
   return directory;
 }
 
@@ -201,18 +201,22 @@ export async function makeStaging(name: string): Promise<string> {
  * Runs `work` as the only process that adds to the cache. Others wait, or throw LOCKED with `busy: 'fail'`. Unfinished
  * files are removed before and after. Throws DISK_FULL and ABORTED too.
  */
-export async function withCacheLock<T>(ctx: Context, work: () => Promise<T>, busy: WhenBusy = 'wait'): Promise<T> {
+export async function withCacheLock<T>(
+  ctx: Context,
+  work: () => Promise<T>,
+  busy: LockBusyPolicy = 'wait',
+): Promise<T> {
   const clearStaging = () => rm(stagingDir(), { recursive: true, force: true });
   const locked = async () => {
     await clearStaging();
     return await work().finally(clearStaging);
   };
   const path = join(artifactsDir(), '.lock');
-  return await orDiskFull(artifactsDir(), () => withLock(ctx, path, 'the artifact cache', locked, busy));
+  return await mapDiskFullError(artifactsDir(), () => withLock(ctx, path, 'the artifact cache', locked, busy));
 }
 
 /** Turns ENOSPC, EDQUOT and what commands say about a full disk into DISK_FULL. */
-export async function orDiskFull<T>(path: string, work: () => Promise<T>): Promise<T> {
+export async function mapDiskFullError<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -41,7 +41,7 @@ const NETWORK_IMAGES: Readonly<Record<string, readonly ImageName[]>> = {
 };
 
 /** The part of a ClusterSpec that decides which artifacts a cluster needs. */
-export interface ClusterNeeds {
+export interface ArtifactRequirements {
   readonly kubernetesVersion: string;
   readonly monitoring?: { readonly enabled: boolean };
   readonly fips?: boolean;
@@ -59,7 +59,7 @@ export function imageReference(name: ImageName, kubernetesVersion: string): stri
 }
 
 /** Everything that the machines of a cluster need, binaries first. Throws SPEC_UNSUPPORTED. */
-export function requiredArtifacts(needs: ClusterNeeds): readonly Artifact[] {
+export function requiredArtifacts(needs: ArtifactRequirements): readonly Artifact[] {
   const { kubernetesVersion, monitoring, networking, fips } = needs;
   const versions = componentVersions(kubernetesVersion);
   const isMonitored = monitoring?.enabled === true;
@@ -139,7 +139,7 @@ export function rehearsalPrograms(kubernetesVersion: string): readonly BinaryArt
 }
 
 /** Adds the binaries that decrypt and rehearse backups. */
-export function withRehearsal(artifacts: readonly Artifact[], kubernetesVersion: string): readonly Artifact[] {
+export function withRehearsalPrograms(artifacts: readonly Artifact[], kubernetesVersion: string): readonly Artifact[] {
   const isNew = ({ name }: Artifact) => !artifacts.some((known) => known.kind === 'binary' && known.name === name);
   const isFips = artifacts.some(({ fips }) => fips !== undefined);
   return [...artifacts, ...withFips(rehearsalPrograms(kubernetesVersion), isFips).filter(isNew)];

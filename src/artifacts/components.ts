@@ -2,7 +2,7 @@
 import { QuorateError } from '../core/errors.ts';
 import { KUBERNETES_VERSIONS, testedRelease, whyUnsupported } from '../spec/releases.ts';
 import { isOlder } from '../spec/versions.ts';
-import { type KubeadmParts, learnedParts } from './releases/store.ts';
+import { cachedKubeadmVersions, type KubeadmVersions } from './releases/store.ts';
 
 /** Versions as upstream's tags spell them. */
 export interface ComponentVersions {
@@ -82,12 +82,12 @@ export function componentVersions(kubernetesVersion: string): ComponentVersions 
   if (listed !== undefined) return { kubernetes: kubernetesVersion, ...COMPONENTS, ...listed.parts };
   requireSupported(kubernetesVersion);
   const before = { ...COMPONENTS, ...releaseOf(releaseBefore(kubernetesVersion))?.parts };
-  return { kubernetes: kubernetesVersion, ...before, ...newerParts(before, learnedParts(kubernetesVersion)) };
+  return { kubernetes: kubernetesVersion, ...before, ...newerParts(before, cachedKubeadmVersions(kubernetesVersion)) };
 }
 
 /** True if the component versions of a release are known for certain. */
 export function isKnownRelease(kubernetesVersion: string): boolean {
-  return releaseOf(kubernetesVersion) !== undefined || learnedParts(kubernetesVersion) !== undefined;
+  return releaseOf(kubernetesVersion) !== undefined || cachedKubeadmVersions(kubernetesVersion) !== undefined;
 }
 
 /** The h1: hash of k8s.io/kubernetes; undefined for a release that is not listed. */
@@ -116,8 +116,8 @@ function releaseBefore(version: string): string {
 }
 
 /** A patch release never downgrades a component. */
-function newerParts(before: Parts, learned: KubeadmParts | undefined): Partial<Parts> {
-  const parts = Object.entries(learned ?? {}) as [keyof KubeadmParts, string][];
+function newerParts(before: Parts, learned: KubeadmVersions | undefined): Partial<Parts> {
+  const parts = Object.entries(learned ?? {}) as [keyof KubeadmVersions, string][];
   return Object.fromEntries(parts.filter(([name, version]) => isOlder(before[name], version)));
 }
 

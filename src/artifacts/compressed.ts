@@ -6,8 +6,8 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import type { Context } from '../core/context.ts';
 import { throwIfAborted } from '../core/wait.ts';
-import { type FileKey, fileKey, lookUp, makeStaging, store, withCacheLock } from './cache.ts';
-import { isPackedHere } from './oci.ts';
+import { type FileKey, fileKey, lookUpCache, makeStagingDir, storeInCache, withCacheLock } from './cache.ts';
+import { isLocallyBuilt } from './oci.ts';
 import type { CachedArtifact } from './types.ts';
 
 /** Below this, a copy would save less than a second. */
@@ -25,7 +25,7 @@ let last: Promise<unknown> = Promise.resolve();
  * it is small or compressed already, or the cache is full or busy. Throws ABORTED.
  */
 export async function compressedArchive(ctx: Context, cached: CachedArtifact): Promise<string | undefined> {
-  if (cached.sizeBytes < MIN_BYTES || !(await isPackedHere(cached.path))) return undefined;
+  if (cached.sizeBytes < MIN_BYTES || !(await isLocallyBuilt(cached.path))) return undefined;
   const running = pending.get(cached.sha256);
   if (running !== undefined) return await running;
   const copy = findOrMake(ctx, cached).finally(() => pending.delete(cached.sha256));
@@ -37,7 +37,7 @@ async function findOrMake(ctx: Context, cached: CachedArtifact): Promise<string 
   const archive = fileKey(cached.artifact);
   const key = { ...archive, file: `${archive.file}.gz` };
   const find = async () => {
-    const found = await lookUp(key, [cached.sha256]);
+    const found = await lookUpCache(key, [cached.sha256]);
     return found.state === 'cached' ? found.entry.path : undefined;
   };
   // A build can hold the cache lock for many minutes, far longer than compression would save.
@@ -56,7 +56,7 @@ async function findOrMake(ctx: Context, cached: CachedArtifact): Promise<string 
 
 async function make(ctx: Context, { path, sha256 }: CachedArtifact, key: FileKey): Promise<string> {
   const start = Date.now();
-  const temporary = join(await makeStaging(`compress-${key.name}`), key.file);
+  const temporary = join(await makeStagingDir(`compress-${key.name}`), key.file);
   const options = { highWaterMark: 1024 * 1024 };
   await pipeline(
     createReadStream(path, options),
@@ -65,5 +65,5 @@ async function make(ctx: Context, { path, sha256 }: CachedArtifact, key: FileKey
     { signal: ctx.signal },
   );
   const record = { source: 'pack' as const, tookMs: Date.now() - start, recipe: sha256 };
-  return (await store(key, temporary, record)).path;
+  return (await storeInCache(key, temporary, record)).path;
 }

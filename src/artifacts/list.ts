@@ -3,8 +3,8 @@ import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { throwIfAborted } from '../core/wait.ts';
-import { packingHash } from './build/index.ts';
-import { type CacheState, checkContent, fileKey, lookUp, type Origin } from './cache.ts';
+import { imageRecipeHash } from './build/index.ts';
+import { type CacheState, fileKey, lookUpCache, type Origin, verifyCacheEntry } from './cache.ts';
 import { pulledRecipe } from './download/images.ts';
 import { withProgress } from './progress.ts';
 import type { Artifact, CachedArtifact } from './types.ts';
@@ -45,7 +45,7 @@ export async function verifyArtifacts(
   const states = await mapLimit(artifacts, 2, async (artifact) => {
     throwIfAborted(ctx);
     return await withProgress(ctx, artifact.name, 'cache', { detail: 'reading' }, () =>
-      checkContent(fileKey(artifact), recipesOf(artifact)),
+      verifyCacheEntry(fileKey(artifact), recipesOf(artifact)),
     );
   });
   const corrupt = states.flatMap((state) => (state.state === 'corrupt' ? [`${state.path}: ${state.reason}`] : []));
@@ -69,7 +69,7 @@ export async function verifyArtifacts(
 }
 
 export async function lookUpArtifact(artifact: Artifact): Promise<CacheState> {
-  return await lookUp(fileKey(artifact), recipesOf(artifact));
+  return await lookUpCache(fileKey(artifact), recipesOf(artifact));
 }
 
 export function cachedArtifact(artifact: Artifact, state: CacheState | undefined): CachedArtifact | undefined {
@@ -80,5 +80,5 @@ export function cachedArtifact(artifact: Artifact, state: CacheState | undefined
 
 /** A cached image is valid whether it was packed here or pulled from upstream. */
 function recipesOf(artifact: Artifact): readonly string[] {
-  return artifact.kind === 'image' ? [packingHash(artifact), pulledRecipe(artifact)] : [];
+  return artifact.kind === 'image' ? [imageRecipeHash(artifact), pulledRecipe(artifact)] : [];
 }

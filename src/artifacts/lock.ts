@@ -37,7 +37,7 @@ export function readLock(path: string): Lock {
 }
 
 /** A fatal error for the pull: either the server or the lock file is wrong. */
-export function differsFromLock(subject: string, actual: string, locked: string): QuorateError {
+export function lockMismatchError(subject: string, actual: string, locked: string): QuorateError {
   return new QuorateError('ARTIFACT_CORRUPT', `${subject} has the digest ${actual}, the lock file pins ${locked}`, {
     hint: 'check your proxy or mirror; if upstream has replaced the release, update quorate',
     data: { subject, actual, locked },

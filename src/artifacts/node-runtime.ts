@@ -2,7 +2,7 @@
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
-import { cachePath, lookUp, makeStaging, store, withCacheLock } from './cache.ts';
+import { cachePath, lookUpCache, makeStagingDir, storeInCache, withCacheLock } from './cache.ts';
 import { type ReleaseNetwork, releaseNetwork } from './download/http.ts';
 import { downloadPublished } from './download/releases.ts';
 import { unpack } from './download/unpack.ts';
@@ -41,19 +41,19 @@ export async function nodeRuntime(
   if (!isSplit) return { path: execPath, version, url };
   const key = { name: 'node', version, file: 'node' };
   await withCacheLock(ctx, async () => {
-    if ((await lookUp(key)).state === 'cached') return;
+    if ((await lookUpCache(key)).state === 'cached') return;
     const start = Date.now();
     await withProgress(ctx, 'node', 'download', { detail: base }, async (update) => {
       const published = { url, checksumUrl: `${release}/SHASUMS256.txt` };
       const { path } = await downloadPublished(ctx, network, published, {
         onProgress: (fraction) => update({ detail: base, ...(fraction === undefined ? {} : { fraction }) }),
       });
-      const staging = await makeStaging('node');
+      const staging = await makeStagingDir('node');
       const entry = `${base}/bin/node`;
       await unpack(ctx, path, staging, [entry]);
       const unpacked = join(staging, 'node');
       await rename(join(staging, entry), unpacked);
-      await store(key, unpacked, { source: 'download', tookMs: Date.now() - start });
+      await storeInCache(key, unpacked, { source: 'download', tookMs: Date.now() - start });
       await rm(path, { force: true });
     });
   });

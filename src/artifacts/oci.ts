@@ -9,7 +9,7 @@ import { z } from 'zod';
 import type { Context } from '../core/context.ts';
 import { TAR_OWNER } from '../core/tar.ts';
 import { throwIfAborted } from '../core/wait.ts';
-import { type CacheEntry, fileKey, makeStaging, orDiskFull, store } from './cache.ts';
+import { type CacheEntry, fileKey, makeStagingDir, mapDiskFullError, storeInCache } from './cache.ts';
 import type { ImageArtifact } from './types.ts';
 
 export interface ImageConfig {
@@ -206,7 +206,7 @@ export async function archiveDigest(path: string): Promise<string | undefined> {
 }
 
 /** Whether quorate packed the image in an archive, and not upstream. Undefined if there is none. */
-export async function isPackedHere(path: string): Promise<boolean | undefined> {
+export async function isLocallyBuilt(path: string): Promise<boolean | undefined> {
   return await readArchive(path, async (file) => {
     const manifest = manifestSchema.parse(await readJson(file, blobPath({ digest: (await digestOf(file)) ?? '' })));
     const { history = [] } = configSchema.parse(await readJson(file, blobPath(manifest.config)));
@@ -257,13 +257,13 @@ export async function storeArchive(
   ctx: Context,
   artifact: ImageArtifact,
   entries: readonly TarEntry[],
-  record: Omit<Parameters<typeof store>[2], 'sha256'>,
+  record: Omit<Parameters<typeof storeInCache>[2], 'sha256'>,
 ): Promise<CacheEntry> {
-  const staging = await makeStaging(`image-${artifact.name}`);
+  const staging = await makeStagingDir(`image-${artifact.name}`);
   try {
     const path = join(staging, 'image.tar');
-    const sha256 = await orDiskFull(path, () => writeStream(ctx, path, tarStream(entries)));
-    return await store(fileKey(artifact), path, { ...record, sha256 });
+    const sha256 = await mapDiskFullError(path, () => writeStream(ctx, path, tarStream(entries)));
+    return await storeInCache(fileKey(artifact), path, { ...record, sha256 });
   } finally {
     await rm(staging, { recursive: true, force: true });
   }

@@ -5,26 +5,33 @@ import { QuorateError } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { RegistriesSpec } from '../spec/types.ts';
-import { buildSource, missingHostTools, packingHash, prepareImage, sourceCode } from './build/index.ts';
-import { SUMS } from './bundle/format.ts';
-import { type Bundle, type BundleOpener, bundleSource, contains, sizeOf, takeFromBundle } from './bundle/open.ts';
+import { buildSource, fetchSourceCode, imageRecipeHash, missingHostTools, prepareImage } from './build/index.ts';
+import { CHECKSUMS_FILE } from './bundle/format.ts';
+import {
+  type Bundle,
+  type BundleOpener,
+  bundleContains,
+  bundledSize,
+  bundleSource,
+  cacheFromBundle,
+} from './bundle/open.ts';
 import {
   artifactsDir,
   binaryKey,
   cachePath,
   fileKey,
-  lookUp,
+  lookUpCache,
   type Origin,
   requireSpace,
   withCacheLock,
 } from './cache.ts';
 import { type ReleaseNetwork, releaseNetwork } from './download/http.ts';
 import { type ImageSource, registrySource } from './download/images.ts';
-import { placesOf } from './download/places.ts';
+import { imageLocations } from './download/places.ts';
 import { readRegistryAccess } from './download/registry-access.ts';
 import { downloadSource } from './download/releases.ts';
 import { cachedArtifact, listArtifacts, lookUpArtifact } from './list.ts';
-import { type BinaryRecipe, recipeOfBinary, recipesOfImage, unknownArtifact } from './recipes.ts';
+import { type BinaryRecipe, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
 import { type BinarySource, groupBy } from './source.ts';
 import type { Artifact, CachedArtifact, ImageArtifact } from './types.ts';
 
@@ -102,7 +109,7 @@ async function fill(
   for (const artifact of missing)
     if (artifact.kind === 'image') packers.set(artifact, await preparePacker(ctx, artifact, network));
   const wanted = new Map(missing.flatMap(binariesFor).map((recipe) => [cachePath(binaryKey(recipe)), recipe]));
-  await obtainBinaries(
+  await fetchBinaries(
     ctx,
     [...wanted.values()],
     [
@@ -120,15 +127,15 @@ async function preparePacker(ctx: Context, artifact: ImageArtifact, network: Rel
   const [first] = binaries;
   const pack = await prepareImage(ctx, artifact, image, async () => {
     if (first === undefined) throw new RangeError(`${artifact.name} has no source code`);
-    return await sourceCode(ctx, first.project, network);
+    return await fetchSourceCode(ctx, first.project, network);
   });
   return () => pack(new Map(binaries.map((binary) => [binary.name, cachePath(binaryKey(binary))])));
 }
 
 async function bytesToCopy(artifacts: readonly Artifact[], bundle: Bundle): Promise<number> {
-  const listed = await listArtifacts(artifacts.filter((artifact) => contains(bundle, artifact)));
+  const listed = await listArtifacts(artifacts.filter((artifact) => bundleContains(bundle, artifact)));
   const missing = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
-  return await sizeOf(bundle, missing);
+  return await bundledSize(bundle, missing);
 }
 
 /** Artifacts that are neither in the cache nor in the bundle. */
@@ -142,14 +149,18 @@ async function withoutCached(
   for (const artifact of artifacts) {
     const start = Date.now();
     const found = await lookUpArtifact(artifact);
-    const isInBundle = bundle !== undefined && contains(bundle, artifact);
+    const isInBundle = bundle !== undefined && bundleContains(bundle, artifact);
     if (found.state === 'corrupt' && (isInBundle || artifact.kind === 'image')) {
       warnOfCorrupt(ctx, artifact, found.reason);
     }
-    const isGood = found.state === 'cached' && !(withoutPacked && found.entry.source === 'pack');
-    if (isGood) ready(ctx, artifact, 'cache', start);
+    const isUsable = found.state === 'cached' && !(withoutPacked && found.entry.source === 'pack');
+    if (isUsable) ready(ctx, artifact, 'cache', start);
     else if (isInBundle) {
-      await takeFromBundle(bundle, fileKey(artifact), artifact.kind === 'image' ? packingHash(artifact) : undefined);
+      await cacheFromBundle(
+        bundle,
+        fileKey(artifact),
+        artifact.kind === 'image' ? imageRecipeHash(artifact) : undefined,
+      );
       ready(ctx, artifact, 'bundle', start);
     } else missing.push(artifact);
   }
@@ -207,14 +218,14 @@ function binariesFor(artifact: Artifact): readonly BinaryRecipe[] {
  * Asks the sources in order; each is asked for what earlier sources lacked. The caller holds the lock of the cache.
  * Throws ARTIFACT_UNAVAILABLE with the reasons of every source.
  */
-export async function obtainBinaries(
+export async function fetchBinaries(
   ctx: Context,
   wanted: readonly BinaryRecipe[],
   sources: readonly BinarySource[],
 ): Promise<void> {
   let missing: BinaryRecipe[] = [];
   for (const recipe of wanted) {
-    const found = await lookUp(binaryKey(recipe));
+    const found = await lookUpCache(binaryKey(recipe));
     if (found.state === 'corrupt') warnOfCorrupt(ctx, recipe, found.reason);
     if (found.state !== 'cached') missing.push(recipe);
   }
@@ -254,7 +265,7 @@ function nextStep(reasons: string): string {
     ...(packages === undefined ? [] : [`run: apt-get install ${packages}`]),
   ];
   const first = steps.length > 0 ? steps.join(' and ') : 'check the network and GOPROXY';
-  const isIncomplete = reasons.includes(`${SUMS} does not list`);
+  const isIncomplete = reasons.includes(`${CHECKSUMS_FILE} does not list`);
   const other = isIncomplete
     ? "make the bundle again beside this cluster's cluster.yaml"
     : 'pass --bundle DIR made on another host';
@@ -269,7 +280,7 @@ async function finish(ctx: Context, artifact: Artifact, pack?: Packer): Promise<
     return ready(ctx, artifact, 'pack', start);
   }
   const found = await lookUpArtifact(artifact);
-  if (found.state !== 'cached') throw unknownArtifact(artifact);
+  if (found.state !== 'cached') throw unknownArtifactError(artifact);
   ready(ctx, artifact, found.entry.source, start - found.entry.tookMs);
 }
 
@@ -281,7 +292,7 @@ function ready(ctx: Context, artifact: Artifact, source: Origin | 'cache', since
 export function upstreamUrls(artifacts: readonly Artifact[], registries?: RegistriesSpec): readonly string[] {
   const urls = artifacts.flatMap((artifact) =>
     artifact.kind === 'image'
-      ? placesOf(artifact.reference, registries).map(({ url }) => `${new URL(url).origin}/v2/`)
+      ? imageLocations(artifact.reference, registries).map(({ url }) => `${new URL(url).origin}/v2/`)
       : (recipeOfBinary(artifact).release?.checksumUrl ?? []),
   );
   return [...new Map(urls.map((url) => [new URL(url).host, url])).values()];

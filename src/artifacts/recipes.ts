@@ -13,7 +13,7 @@ import {
   VERSITYGW_VERSION,
 } from './catalog.ts';
 import { goArch } from './components.ts';
-import { learnedReleases } from './releases/store.ts';
+import { discoveredReleases } from './releases/store.ts';
 import { containerdSigning, type FileSigning, KUBERNETES_SIGNING, RUNC_SIGNING } from './signatures/signers.ts';
 import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact } from './types.ts';
 
@@ -212,11 +212,11 @@ export function recipeOfBinary(artifact: BinaryArtifact): BinaryRecipe {
 /** How an image is packed, and the recipes of its binaries. Throws ARTIFACT_UNAVAILABLE. */
 export function recipesOfImage(artifact: ImageArtifact): { image: ImageRecipe; binaries: readonly BinaryRecipe[] } {
   const image = imageRecipe(artifact.name);
-  if (!image) throw unknownArtifact(artifact);
+  if (!image) throw unknownArtifactError(artifact);
   return { image, binaries: image.files.map(({ binary }) => recipeNamed(artifact, binary)) };
 }
 
-export function unknownArtifact({ name, version }: Artifact): QuorateError {
+export function unknownArtifactError({ name, version }: Artifact): QuorateError {
   return new QuorateError('ARTIFACT_UNAVAILABLE', `${name} ${version} is not in the catalog`, {
     hint: 'run: quorate artifacts list',
   });
@@ -229,14 +229,14 @@ export function unknownArtifact({ name, version }: Artifact): QuorateError {
 function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {
   // Kubernetes' own programs and images have its version.
   const own = whyUnsupported(artifact.version) === undefined ? [artifact.version] : [];
-  const release = [...own, ...supportedKubernetesVersions(), ...learnedReleases()].find((version) =>
+  const release = [...own, ...supportedKubernetesVersions(), ...discoveredReleases()].find((version) =>
     [...allArtifacts(version), ...rehearsalPrograms(version)].some(
       ({ kind, name, version: known }) =>
         kind === artifact.kind && name === artifact.name && known === artifact.version,
     ),
   );
   const found = release === undefined ? undefined : binaryRecipes(release).find(({ name }) => name === binary);
-  if (!found) throw unknownArtifact(artifact);
+  if (!found) throw unknownArtifactError(artifact);
   const { fips } = artifact;
   // Upstream publishes no FIPS builds.
   return fips === undefined

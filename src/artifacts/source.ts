@@ -4,12 +4,12 @@ import { hasCode } from '../core/errors.ts';
 import type { BinaryRecipe } from './recipes.ts';
 
 /** The reason for each binary that a source could not provide. All others are cached. */
-export type Failures = ReadonlyMap<BinaryRecipe, string>;
+export type SourceFailures = ReadonlyMap<BinaryRecipe, string>;
 
 export interface BinarySource {
   readonly name: 'bundle' | 'download' | 'build';
   /** Caches as many binaries as possible. Throws only errors that would fail every other source too. */
-  obtain(ctx: Context, wanted: readonly BinaryRecipe[]): Promise<Failures>;
+  obtain(ctx: Context, wanted: readonly BinaryRecipe[]): Promise<SourceFailures>;
 }
 
 /** True for errors that end the whole pull: trying the next source would not help. */

@@ -2,7 +2,7 @@
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { requiredArtifacts, withRehearsal } from './catalog.ts';
+import { requiredArtifacts, withRehearsalPrograms } from './catalog.ts';
 import { listArtifacts } from './list.ts';
 import { type PullOptions, pullArtifacts } from './pull.ts';
 
@@ -17,19 +17,19 @@ export interface ComponentOrigins {
   readonly notCached: number;
 }
 
-export interface StockOptions extends Pick<PullOptions, 'bundle'> {
+export interface PrefetchOptions extends Pick<PullOptions, 'bundle'> {
   /** False after a run that changed nothing. */
   readonly mayBuild: boolean;
 }
 
 /** Warns about artifacts that are unavailable: the cluster runs without them. Throws only ABORTED. */
-export async function stockCache(
+export async function prefetchArtifacts(
   ctx: Context,
   spec: ClusterSpec,
-  { bundle, mayBuild }: StockOptions,
+  { bundle, mayBuild }: PrefetchOptions,
 ): Promise<ComponentOrigins> {
   const required = requiredArtifacts(spec);
-  const listed = await listArtifacts(withRehearsal(required, spec.kubernetesVersion));
+  const listed = await listArtifacts(withRehearsalPrograms(required, spec.kubernetesVersion));
   const missing = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
   // A host with an empty cache must not compile all of Kubernetes for a cluster that runs already.
   const neverBuilds = !mayBuild || missing.some((artifact) => required.includes(artifact));

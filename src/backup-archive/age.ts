@@ -3,7 +3,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
 import { decodeText } from '../core/user-text.ts';
-import { type Cipher, type Decryption, damagedArchive, lockedArchive, runDecryptor } from './cipher.ts';
+import { type Cipher, type Decryption, damagedArchiveError, lockedArchiveError, runDecryptor } from './cipher.ts';
 
 /** The first line of every binary age file (C2SP age.md). */
 const INTRO = 'age-encryption.org/v1\n';
@@ -17,7 +17,7 @@ export const age: Cipher = {
   lock,
   isLocked,
   unlock,
-  unseal,
+  decrypt: decryptFile,
 };
 
 /** Takes about a second of a core (scrypt). */
@@ -44,15 +44,17 @@ async function unlock(content: Uint8Array, passphrase: string): Promise<string> 
 }
 
 /** age authenticates every 64 KiB and the end. */
-async function unseal(ctx: Context, unsealing: Decryption): Promise<void> {
-  const { from, to, identities, directory } = unsealing;
+async function decryptFile(ctx: Context, decryption: Decryption): Promise<void> {
+  const { from, to, identities, directory } = decryption;
   const keys = join(directory, 'identities');
   await writeFile(keys, `${identities.join('\n')}\n`, { mode: 0o600 });
-  const { exitCode, stderr } = await runDecryptor(ctx, unsealing, ['age', '--decrypt', '--identity', keys], {
+  const { exitCode, stderr } = await runDecryptor(ctx, decryption, ['age', '--decrypt', '--identity', keys], {
     stdin: { file: from },
     stdoutFile: to,
   }).finally(() => rm(keys));
   if (exitCode === 0) return;
   const said = /^age: error: (.*)$/m.exec(stderr)?.[1] ?? stderr.trim().slice(-200);
-  throw /no identity matched/.test(said) ? lockedArchive(unsealing) : damagedArchive(unsealing, `age says "${said}"`);
+  throw /no identity matched/.test(said)
+    ? lockedArchiveError(decryption)
+    : damagedArchiveError(decryption, `age says "${said}"`);
 }

@@ -6,7 +6,7 @@ import { type ExecOptions, type ExecResult, runCommand } from '../core/command.t
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { expandHome, workDir } from '../core/paths.ts';
-import { openScratch } from '../core/scratch.ts';
+import { createScratchDir } from '../core/scratch.ts';
 import { lastLine } from '../core/text.ts';
 import { scaledFlags } from '../core/time-factor.ts';
 import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
@@ -25,7 +25,7 @@ const limits = () => [
 ];
 
 /** An archive as a machine or the bucket lists it. */
-export interface Listed {
+export interface ListedArchive {
   /** Without suffix. */
   readonly name: string;
   /** The text of the label. */
@@ -45,10 +45,10 @@ export function rcloneEnvironment(
   env: NodeJS.ProcessEnv = process.env,
 ): Readonly<Record<string, string | undefined>> {
   const foreign = Object.keys(env).filter((name) => FOREIGN.test(name));
-  const authority = s3.caFile === undefined ? env.AWS_CA_BUNDLE : expandHome(s3.caFile);
+  const caBundle = s3.caFile === undefined ? env.AWS_CA_BUNDLE : expandHome(s3.caFile);
   return {
     ...Object.fromEntries(foreign.map((name) => [name, undefined])),
-    ...(authority ? { RCLONE_CA_CERT: authority } : {}),
+    ...(caBundle ? { RCLONE_CA_CERT: caBundle } : {}),
     RCLONE_CONFIG: '/dev/null',
     RCLONE_CONFIG_QUORATE_TYPE: 's3',
     RCLONE_CONFIG_QUORATE_PROVIDER: 'Other',
@@ -73,7 +73,7 @@ async function rclone(
   args: readonly string[],
   options: ExecOptions = {},
 ): Promise<ExecResult> {
-  const files = await openScratch(workDir(), 'bucket');
+  const files = await createScratchDir(workDir(), 'bucket');
   try {
     const env = rcloneEnvironment(await plainFiles(ctx, s3, files.path));
     return await runCommand(ctx, ['rclone', ...limits(), ...args], { timeoutMs: LIST_TIMEOUT_MS, ...options, env });
@@ -89,7 +89,7 @@ async function rclone(
       );
     }
     if (!hasCode(error, 'COMMAND_FAILED', 'COMMAND_TIMED_OUT')) throw error;
-    const { reason, hint } = explain(messageOf(error));
+    const { reason, hint } = rcloneErrorReason(messageOf(error));
     throw new QuorateError('STORE_UNREACHABLE', `bucket ${s3.bucket} at ${s3.endpoint}: ${reason}`, {
       hint,
       cause: error,
@@ -102,13 +102,13 @@ async function rclone(
 /** The bucket settings with normalized copies of the user's files, which rclone can read in any encoding. */
 async function plainFiles(ctx: Context, s3: S3Spec, directory: string): Promise<S3Spec> {
   const credentials = await readCredentials(s3, ctx);
-  const authority = await readCa(s3);
+  const caBundle = await readCa(s3);
   const credentialsFile = join(directory, 'credentials');
   const caFile = join(directory, 'authority');
   await writeFile(credentialsFile, credentials, { mode: 0o600 });
-  if (authority !== undefined) await writeFile(caFile, authority);
+  if (caBundle !== undefined) await writeFile(caFile, caBundle);
   const { profile: _profile, caFile: _caFile, ...rest } = s3;
-  return { ...rest, credentialsFile, ...(authority === undefined ? {} : { caFile }) };
+  return { ...rest, credentialsFile, ...(caBundle === undefined ? {} : { caFile }) };
 }
 
 /** What to check in etcd.snapshots.s3, by rclone's message. */
@@ -127,7 +127,7 @@ const ADVICE: readonly (readonly [pattern: RegExp, hint: string])[] = [
 ];
 
 /** The reason in rclone's output, in one line: its last dated message, or the cause after it. */
-export function explain(text: string): { readonly reason: string; readonly hint?: string } {
+export function rcloneErrorReason(text: string): { readonly reason: string; readonly hint?: string } {
   const dated = [...text.matchAll(/^\d{4}\/\d\d\/\d\d \S+ (.*)$/gm)].at(-1)?.[1];
   const cause = [...text.matchAll(/^\s*caused by: (.*)$/gm)].at(-1)?.[1];
   // The command and the URL are in the message already.
@@ -138,19 +138,19 @@ export function explain(text: string): { readonly reason: string; readonly hint?
   return { reason, hint };
 }
 
-export async function listBucket(ctx: Context, s3: S3Spec, cluster: string): Promise<readonly Listed[]> {
-  const scratch = await openScratch(workDir(), 'labels');
+export async function listBucket(ctx: Context, s3: S3Spec, cluster: string): Promise<readonly ListedArchive[]> {
+  const scratch = await createScratchDir(workDir(), 'labels');
   try {
     const labels = join(scratch.path, 'labels');
     await mkdir(labels);
-    const only = (suffix: string) => ['--include', `/${globOf(cluster)}${suffix}`];
+    const only = (suffix: string) => ['--include', `/${archiveGlob(cluster)}${suffix}`];
     const format = ['--files-only', '--format', 'sp', '--separator', ' '];
     const { stdout } = await rclone(ctx, s3, ['lsf', remoteOf(s3), ...format, ...ARCHIVE_SUFFIXES.flatMap(only)]);
     await rclone(ctx, s3, ['copy', remoteOf(s3), labels, '--max-depth', '1', ...only(LABEL_SUFFIX)]);
     const sizes = new Map(
       stdout.split('\n').map((line) => [withoutSuffix(line.slice(line.indexOf(' ') + 1)), Number.parseInt(line, 10)]),
     );
-    const listed: Listed[] = [];
+    const listed: ListedArchive[] = [];
     for (const file of (await readdir(labels)).sort()) {
       const name = file.slice(0, -LABEL_SUFFIX.length);
       const sizeBytes = sizes.get(name);
@@ -165,7 +165,7 @@ export async function listBucket(ctx: Context, s3: S3Spec, cluster: string): Pro
 }
 
 /** CLUSTER-20261121T114500Z-MACHINE. Names of clusters contain no special character. */
-export function globOf(cluster: string): string {
+export function archiveGlob(cluster: string): string {
   return `${cluster}-????????T??????Z-*`;
 }
 

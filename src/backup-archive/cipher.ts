@@ -23,7 +23,7 @@ export interface Cipher extends CipherKeys {
   /** The first bytes of every archive. */
   readonly intro: string;
   /** Throws ARCHIVE_LOCKED, ARCHIVE_DAMAGED, HOST_TOOL_MISSING, DISK_FULL. */
-  unseal(ctx: Context, unsealing: Decryption): Promise<void>;
+  decrypt(ctx: Context, decryption: Decryption): Promise<void>;
 }
 
 export interface Decryption {
@@ -45,11 +45,11 @@ const BASE_TIMEOUT_MS = 60_000;
 /** Runs a decryption program. Throws HOST_TOOL_MISSING and DISK_FULL; other failures are in the result. */
 export async function runDecryptor(
   ctx: Context,
-  unsealing: Decryption,
+  decryption: Decryption,
   argv: readonly [string, ...string[]],
   streams: Pick<ExecOptions, 'stdin' | 'stdoutFile'>,
 ): Promise<ExecResult> {
-  const timeoutMs = BASE_TIMEOUT_MS + unsealing.sizeBytes / BYTES_PER_MS;
+  const timeoutMs = BASE_TIMEOUT_MS + decryption.sizeBytes / BYTES_PER_MS;
   const result = await runCommand(ctx, argv, { ...streams, timeoutMs, allowFailure: true }).catch((cause: unknown) => {
     if (hasCode(cause, 'COMMAND_NOT_FOUND')) {
       throw new QuorateError(
@@ -65,19 +65,19 @@ export async function runDecryptor(
     const text = `the archive was not decrypted within ${formatDuration(scaled(timeoutMs))}`;
     throw new QuorateError('COMMAND_TIMED_OUT', text, { cause });
   });
-  if (/no space left on device/i.test(result.stderr)) throw diskFull(unsealing);
+  if (/no space left on device/i.test(result.stderr)) throw diskFullError(decryption);
   return result;
 }
 
-export function diskFull({ from, directory }: Decryption): QuorateError {
+export function diskFullError({ from, directory }: Decryption): QuorateError {
   return new QuorateError('DISK_FULL', `there is no space left in ${directory} to decrypt ${from}`);
 }
 
-export function damagedArchive({ from }: Decryption, why: string): QuorateError {
+export function damagedArchiveError({ from }: Decryption, why: string): QuorateError {
   return new QuorateError('ARCHIVE_DAMAGED', `${from} is damaged or truncated: ${why}`);
 }
 
-export function lockedArchive({ from, recipients }: Decryption, why = 'no identity matches'): QuorateError {
+export function lockedArchiveError({ from, recipients }: Decryption, why = 'no identity matches'): QuorateError {
   const forWhom = recipients.length === 0 ? '' : `. It is encrypted to ${recipients.join(', ')}`;
   return new QuorateError('ARCHIVE_LOCKED', `${from} cannot be decrypted: ${why}${forWhom}`, {
     hint:

@@ -3,9 +3,16 @@ import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { Context } from '../core/context.ts';
-import { type Cipher, type Decryption, damagedArchive, diskFull, lockedArchive, runDecryptor } from './cipher.ts';
+import {
+  type Cipher,
+  type Decryption,
+  damagedArchiveError,
+  diskFullError,
+  lockedArchiveError,
+  runDecryptor,
+} from './cipher.ts';
 import { cmsKeys } from './cms-keys.ts';
-import { valuesIn } from './der.ts';
+import { decodeValues } from './der.ts';
 import { readTar } from './read-tar.ts';
 
 /** A part is held in memory. Machines write much smaller ones. */
@@ -18,49 +25,52 @@ const TAG_BYTES = 16;
 
 const partName = (index: number): string => `part-${String(index).padStart(6, '0')}.cms`;
 
-export const cms: Cipher = { ...cmsKeys, intro: `${partName(0)}\0`, unseal };
+export const cms: Cipher = { ...cmsKeys, intro: `${partName(0)}\0`, decrypt };
 
 /** GCM authenticates each part. The digests in meta.json prove that the parts belong together (open.ts). */
-async function unseal(ctx: Context, unsealing: Decryption): Promise<void> {
+async function decrypt(ctx: Context, decryption: Decryption): Promise<void> {
   let index = 0;
   // Two empty blocks end a tar.
   let blocks = 2;
-  await readTar(unsealing.from, async ({ name, size, content }) => {
-    if (name !== partName(index)) throw damagedArchive(unsealing, `it lacks ${partName(index)}`);
-    if (size > MAX_PART_BYTES) throw damagedArchive(unsealing, `${name} has ${size} bytes: too large for a part`);
-    const plain = await openPart(ctx, unsealing, name, await buffer(content));
+  await readTar(decryption.from, async ({ name, size, content }) => {
+    if (name !== partName(index)) throw damagedArchiveError(decryption, `it lacks ${partName(index)}`);
+    if (size > MAX_PART_BYTES) throw damagedArchiveError(decryption, `${name} has ${size} bytes: too large for a part`);
+    const plain = await openPart(ctx, decryption, name, await buffer(content));
     if (plain === undefined) {
-      throw index === 0 ? lockedArchive(unsealing) : damagedArchive(unsealing, `${name} is encrypted to another key`);
+      throw index === 0
+        ? lockedArchiveError(decryption)
+        : damagedArchiveError(decryption, `${name} is encrypted to another key`);
     }
-    await appendFile(unsealing.to, plain, { mode: 0o600 });
+    await appendFile(decryption.to, plain, { mode: 0o600 });
     index += 1;
     blocks += 1 + Math.ceil(size / TAR_BLOCK_BYTES);
   }).catch((error: NodeJS.ErrnoException) => {
-    throw error.code === 'ENOSPC' ? diskFull(unsealing) : error;
+    throw error.code === 'ENOSPC' ? diskFullError(decryption) : error;
   });
-  if (index === 0 || unsealing.sizeBytes !== blocks * TAR_BLOCK_BYTES) {
-    throw damagedArchive(unsealing, 'its size does not match its parts');
+  if (index === 0 || decryption.sizeBytes !== blocks * TAR_BLOCK_BYTES) {
+    throw damagedArchiveError(decryption, 'its size does not match its parts');
   }
 }
 
 /** Decrypts one part; undefined if no identity matches. */
-async function openPart(ctx: Context, unsealing: Decryption, name: string, part: Buffer): Promise<Buffer | undefined> {
+async function openPart(ctx: Context, decryption: Decryption, name: string, part: Buffer): Promise<Buffer | undefined> {
   const expectedBytes = authenticatedBytes(part);
-  if (expectedBytes === undefined) throw damagedArchive(unsealing, `${name} is not a CMS message with AES-256-GCM`);
-  const [key, output] = [join(unsealing.directory, 'identity'), join(unsealing.directory, 'part')];
+  if (expectedBytes === undefined)
+    throw damagedArchiveError(decryption, `${name} is not a CMS message with AES-256-GCM`);
+  const [key, output] = [join(decryption.directory, 'identity'), join(decryption.directory, 'part')];
   const argv = ['openssl', 'cms', '-decrypt', '-binary', '-inform', 'DER', '-inkey', key] as const;
   try {
-    for (const identity of unsealing.identities) {
+    for (const identity of decryption.identities) {
       await writeFile(key, `${identity}\n`, { mode: 0o600 });
-      const { exitCode, stderr } = await runDecryptor(ctx, unsealing, argv, { stdin: part, stdoutFile: output });
+      const { exitCode, stderr } = await runDecryptor(ctx, decryption, argv, { stdin: part, stdoutFile: output });
       if (exitCode === 0) {
         const plain = await readFile(output);
         // openssl does not notice when its last write fails.
-        if (plain.length < expectedBytes) throw diskFull(unsealing);
+        if (plain.length < expectedBytes) throw diskFullError(decryption);
         return plain;
       }
       const isAboutKey = stderr.includes('using private key') || stderr.includes(key);
-      if (!isAboutKey) throw damagedArchive(unsealing, `${name}: openssl says "${stderr.split('\n')[0]}"`);
+      if (!isAboutKey) throw damagedArchiveError(decryption, `${name}: openssl says "${stderr.split('\n')[0]}"`);
     }
     return undefined;
   } finally {
@@ -70,11 +80,11 @@ async function openPart(ctx: Context, unsealing: Decryption, name: string, part:
 
 /** The content's size, if a full-length GCM tag covers it. openssl also decrypts with a short or missing tag. */
 function authenticatedBytes(part: Buffer): number | undefined {
-  const [type, body] = valuesIn(valuesIn(part, 1)[0], 2);
-  const [_version, _recipients, encrypted, tag] = valuesIn(valuesIn(body, 1)[0], 4);
-  const [_contentType, algorithm, content] = valuesIn(encrypted, 3);
-  const [cipher, parameters] = valuesIn(algorithm, 2);
-  const [nonce] = valuesIn(parameters, 2);
+  const [type, body] = decodeValues(decodeValues(part, 1)[0], 2);
+  const [_version, _recipients, encrypted, tag] = decodeValues(decodeValues(body, 1)[0], 4);
+  const [_contentType, algorithm, content] = decodeValues(encrypted, 3);
+  const [cipher, parameters] = decodeValues(algorithm, 2);
+  const [nonce] = decodeValues(parameters, 2);
   const isGcm = type?.toString('hex') === AUTH_ENVELOPED_DATA && cipher?.toString('hex') === AES_256_GCM;
   return isGcm && nonce?.length === NONCE_BYTES && tag?.length === TAG_BYTES ? content?.length : undefined;
 }

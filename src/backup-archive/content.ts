@@ -1,15 +1,15 @@
 // One hash over all keys of etcd, and the number of objects (ADR 0012). A restore changes neither.
-import { LARGE_REQUEST } from '../cluster/etcd/deadline.ts';
+import { LARGE_REQUEST_OPTIONS } from '../cluster/etcd/deadline.ts';
 import { etcdctl } from '../cluster/etcd/etcdctl.ts';
 import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { lastLine, shellJoin } from '../core/text.ts';
 import type { Machine } from '../machines/machine.ts';
-import { CONTENT_AWK, CONTENT_QUERY } from '../node/etcd-keys.ts';
+import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../node/etcd-keys.ts';
 
 /** Covers all keys without a lease. */
-export interface Content {
+export interface KeyspaceSummary {
   /** Lower-case hex SHA-256 (format.ts, contentHash). */
   readonly contentHash: string;
   readonly keys: number;
@@ -19,31 +19,35 @@ export interface Content {
 
 /** `etcdctl`: its argv up to the command. Revision 0 is the current one. */
 function contentCommand(etcdctl: readonly string[], revision = 0): readonly string[] {
-  const ask = `ask=${shellJoin(etcdctl)} ${CONTENT_QUERY}`;
-  return ['env', 'LC_ALL=C', ask, `revision=${revision}`, 'awk', CONTENT_AWK];
+  const ask = `ask=${shellJoin(etcdctl)} ${KEYSPACE_QUERY}`;
+  return ['env', 'LC_ALL=C', ask, `revision=${revision}`, 'awk', KEYSPACE_SUMMARY_AWK];
 }
 
 /** Computed on the machine, so that millions of keys never travel. Throws ETCD_UNAVAILABLE for an incomplete list. */
-export async function readContent(ctx: Context, machine: Machine, revision?: number): Promise<Content> {
-  const { stdout, stderr } = await machine.exec(ctx, contentCommand(etcdctl(), revision), LARGE_REQUEST);
+export async function readKeyspaceSummary(ctx: Context, machine: Machine, revision?: number): Promise<KeyspaceSummary> {
+  const { stdout, stderr } = await machine.exec(ctx, contentCommand(etcdctl(), revision), LARGE_REQUEST_OPTIONS);
   return requireContent(stdout, stderr, machine.name);
 }
 
-/** Like readContent, with etcdctl on this host. */
-export async function readContentHere(ctx: Context, client: readonly string[], revision: number): Promise<Content> {
-  const { stdout, stderr } = await runCommand(ctx, contentCommand(client, revision), LARGE_REQUEST);
+/** Like readKeyspaceSummary, with etcdctl on this host. */
+export async function readLocalKeyspaceSummary(
+  ctx: Context,
+  client: readonly string[],
+  revision: number,
+): Promise<KeyspaceSummary> {
+  const { stdout, stderr } = await runCommand(ctx, contentCommand(client, revision), LARGE_REQUEST_OPTIONS);
   return requireContent(stdout, stderr, 'this host');
 }
 
-function requireContent(stdout: string, stderr: string, where: string): Content {
+function requireContent(stdout: string, stderr: string, where: string): KeyspaceSummary {
   const content = parseContent(stdout);
   if (content !== undefined) return content;
   const why = lastLine(stderr) || 'the list of keys is not complete';
   throw new QuorateError('ETCD_UNAVAILABLE', `cannot read the etcd keys on ${where}: ${why}`);
 }
 
-/** Parses the output of CONTENT_AWK; undefined when the list was incomplete. */
-function parseContent(text: string): Content | undefined {
+/** Parses the output of KEYSPACE_SUMMARY_AWK; undefined when the list was incomplete. */
+function parseContent(text: string): KeyspaceSummary | undefined {
   const lines = text.split('\n');
   const hash = lines.map((line) => /^([0-9a-f]{64}) /.exec(line)?.[1]).find((found) => found !== undefined);
   const keys = lines.map((line) => /^keys\t(\d+)$/.exec(line)?.[1]).find((found) => found !== undefined);
@@ -65,16 +69,19 @@ export function resourceName(stored: string): string {
 }
 
 /** `pods: 12 instead of 13` for each resource that differs. */
-export function differences(wanted: Content['objects'], found: Content['objects']): readonly string[] {
+export function countDifferences(
+  wanted: KeyspaceSummary['objects'],
+  found: KeyspaceSummary['objects'],
+): readonly string[] {
   return [...new Set([...Object.keys(wanted), ...Object.keys(found)])]
     .filter((name) => wanted[name] !== found[name])
     .sort()
     .map((name) => `${resourceName(name)}: ${found[name] ?? 0} instead of ${wanted[name] ?? 0}`);
 }
 
-export function contentDifferences(wanted: Content, found: Content): readonly string[] {
+export function keyspaceDifferences(wanted: KeyspaceSummary, found: KeyspaceSummary): readonly string[] {
   return [
-    ...differences(wanted.objects, found.objects),
+    ...countDifferences(wanted.objects, found.objects),
     ...(wanted.keys === found.keys ? [] : [`${found.keys} keys instead of ${wanted.keys}`]),
     ...(wanted.contentHash === found.contentHash ? [] : ['a different content hash']),
   ];

@@ -1,7 +1,7 @@
 // The subset of ASN.1 DER (ITU-T X.690) that backups need.
 
 /** The content of each DER value in `bytes`. Empty if the values do not fill `bytes` exactly, or exceed `most`. */
-export function valuesIn(bytes: Buffer | undefined, most: number): readonly Buffer[] {
+export function decodeValues(bytes: Buffer | undefined, most: number): readonly Buffer[] {
   const values: Buffer[] = [];
   for (let rest = bytes ?? Buffer.alloc(0); rest.length > 0; ) {
     const first = rest[1] ?? 0;

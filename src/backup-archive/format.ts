@@ -112,7 +112,7 @@ const SHARED = [
 ] as const;
 
 /** A label is not encrypted, so anyone could have changed it. Throws ARCHIVE_DAMAGED. */
-export function requireSameFacts(label: ArchiveLabel, meta: ArchiveMeta): void {
+export function requireLabelMatchesMeta(label: ArchiveLabel, meta: ArchiveMeta): void {
   const field = SHARED.find((name) => label[name] !== meta[name]);
   if (field === undefined) return;
   throw new QuorateError(
@@ -122,7 +122,7 @@ export function requireSameFacts(label: ArchiveLabel, meta: ArchiveMeta): void {
 }
 
 /** What the caller requires of an archive. */
-export interface Expected {
+export interface ExpectedArchive {
   /** metadata.name of cluster.yaml. */
   readonly cluster?: string;
   /** The etcd that will read the snapshot, without v. Only its minor version matters. */
@@ -130,13 +130,13 @@ export interface Expected {
 }
 
 /** Throws WRONG_CLUSTER and ARCHIVE_VERSION. */
-export function requireFit(meta: ArchiveMeta, { cluster, etcdVersion }: Expected): void {
+export function requireCompatibleArchive(meta: ArchiveMeta, { cluster, etcdVersion }: ExpectedArchive): void {
   if (cluster !== undefined && meta.cluster !== cluster) {
     throw new QuorateError('WRONG_CLUSTER', `the archive is from cluster ${meta.cluster}, not ${cluster}`, {
       data: { archive: meta.cluster, wanted: cluster },
     });
   }
-  const [made, reader] = [minorOf(meta.etcdVersion), minorOf(etcdVersion ?? meta.etcdVersion)];
+  const [made, reader] = [minorVersionNumber(meta.etcdVersion), minorVersionNumber(etcdVersion ?? meta.etcdVersion)];
   if (made === reader) return;
   const why =
     made < reader
@@ -153,7 +153,7 @@ export function requireFit(meta: ArchiveMeta, { cluster, etcdVersion }: Expected
 }
 
 /** 3.6.16 is 3006. */
-export function minorOf(version: string): number {
+export function minorVersionNumber(version: string): number {
   const [major = 0, minor = 0] = version.replace(/^v/, '').split('.').map(Number);
   return major * 1000 + minor;
 }

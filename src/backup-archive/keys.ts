@@ -12,25 +12,25 @@ import { ALL_CIPHERS, CIPHERS, cipherOfIdentity } from './ciphers.ts';
 type Secrets = Pick<Context, 'redactor'>;
 
 /** The path of a cluster's identities. Each cipher has its own file, so that age and openssl can read it. */
-export function identityPath(cluster: string, seal: CipherName): string {
-  return join(stateDir(), 'keys', cluster + CIPHERS[seal].keyFileSuffix);
+export function identityPath(cluster: string, cipher: CipherName): string {
+  return join(stateDir(), 'keys', cluster + CIPHERS[cipher].keyFileSuffix);
 }
 
 /** Empty if the file does not exist. */
-export async function findIdentities(cluster: string, seal: CipherName, ctx?: Secrets): Promise<readonly string[]> {
-  const bytes = await readFile(identityPath(cluster, seal)).catch((error: NodeJS.ErrnoException) => {
+export async function findIdentities(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<readonly string[]> {
+  const bytes = await readFile(identityPath(cluster, cipher)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return Buffer.alloc(0);
     throw error;
   });
-  const identities = CIPHERS[seal].identitiesIn(decodeText(bytes).text);
+  const identities = CIPHERS[cipher].identitiesIn(decodeText(bytes).text);
   for (const identity of identities) ctx?.redactor.add(identity);
   return identities;
 }
 
 /** Older backups of a cluster may have another cipher than its new ones. */
 export async function findAllIdentities(cluster: string, ctx?: Secrets): Promise<readonly string[]> {
-  const seals = Object.keys(CIPHERS) as CipherName[];
-  return (await Promise.all(seals.map((seal) => findIdentities(cluster, seal, ctx)))).flat();
+  const ciphers = Object.keys(CIPHERS) as CipherName[];
+  return (await Promise.all(ciphers.map((cipher) => findIdentities(cluster, cipher, ctx)))).flat();
 }
 
 /** The public half of an identity. */
@@ -48,17 +48,17 @@ export interface BackupIdentity {
  * The cluster's identity on this host, created if missing. It is written to disk before use: a lost key loses its
  * backups. Concurrent processes get the same identity.
  */
-export async function makeIdentity(cluster: string, seal: CipherName, ctx?: Secrets): Promise<BackupIdentity> {
-  const [known] = await findIdentities(cluster, seal, ctx);
+export async function ensureIdentity(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<BackupIdentity> {
+  const [known] = await findIdentities(cluster, cipher, ctx);
   if (known !== undefined) return { identity: known, recipient: await recipientOf(known), isNew: false };
-  const identity = await CIPHERS[seal].newIdentity();
+  const identity = await CIPHERS[cipher].newIdentity();
   ctx?.redactor.add(identity);
   const recipient = await recipientOf(identity);
   const text = `# Opens the backups of the cluster ${cluster}; made ${new Date().toISOString()}. Keep it safe.\n# public key: ${recipient}\n${identity}\n`;
-  if (await writeOnce(identityPath(cluster, seal), text)) return { identity, recipient, isNew: true };
-  const [winner] = await findIdentities(cluster, seal, ctx);
+  if (await writeOnce(identityPath(cluster, cipher), text)) return { identity, recipient, isNew: true };
+  const [winner] = await findIdentities(cluster, cipher, ctx);
   if (winner !== undefined) return { identity: winner, recipient: await recipientOf(winner), isNew: false };
-  throw new QuorateError('SEALING_KEY_UNUSABLE', `${identityPath(cluster, seal)} contains no identity`);
+  throw new QuorateError('SEALING_KEY_UNUSABLE', `${identityPath(cluster, cipher)} contains no identity`);
 }
 
 /** Writes a private file atomically. Returns false if the file already exists. */
@@ -83,23 +83,23 @@ async function writeOnce(path: string, text: string): Promise<boolean> {
 }
 
 /** Returns text that `age -d` or `openssl pkey` can decrypt too. */
-export async function lockIdentity(identity: string, passphrase: string): Promise<string> {
+export async function encryptIdentity(identity: string, passphrase: string): Promise<string> {
   return cipherOfIdentity(identity).lock(identity, passphrase);
 }
 
 /** Decrypts a key file with the first passphrase that works. Throws SEALING_KEY_UNUSABLE. */
-export async function unlockIdentity(
+export async function decryptIdentity(
   ctx: Secrets,
   locked: string | Uint8Array,
   passphrases: readonly string[],
 ): Promise<string> {
   const content = typeof locked === 'string' ? Buffer.from(locked) : locked;
-  const seal = ALL_CIPHERS.find(({ isLocked }) => isLocked(content));
+  const cipher = ALL_CIPHERS.find(({ isLocked }) => isLocked(content));
   let cause: unknown;
   for (const passphrase of passphrases) {
     ctx.redactor.add(passphrase);
     try {
-      const [identity] = identitiesIn((await seal?.unlock(content, passphrase)) ?? '');
+      const [identity] = identitiesIn((await cipher?.unlock(content, passphrase)) ?? '');
       if (identity === undefined) break;
       ctx.redactor.add(identity);
       return identity;
@@ -116,11 +116,11 @@ export async function unlockIdentity(
 
 /** The identities in the text of a key file. */
 export function identitiesIn(text: string): readonly string[] {
-  return ALL_CIPHERS.flatMap((seal) => seal.identitiesIn(text));
+  return ALL_CIPHERS.flatMap((cipher) => cipher.identitiesIn(text));
 }
 
 /** Whether a key file is itself encrypted, as text or binary. */
-export function isLockedFile(content: Uint8Array): boolean {
+export function isEncryptedKeyFile(content: Uint8Array): boolean {
   return ALL_CIPHERS.some(({ isLocked }) => isLocked(content));
 }
 
@@ -134,31 +134,31 @@ export interface UncopiedKey {
 }
 
 /** The marker file beside the key. It lists the copied keys' recipients, so a newer key counts as not copied. */
-function copiedMark(cluster: string, seal: CipherName): string {
-  return `${identityPath(cluster, seal)}.copied`;
+function copiedMark(cluster: string, cipher: CipherName): string {
+  return `${identityPath(cluster, cipher)}.copied`;
 }
 
-export async function findUncopiedKey(cluster: string, seal: CipherName): Promise<UncopiedKey | undefined> {
-  const [identity] = await findIdentities(cluster, seal).catch(() => []);
+export async function findUncopiedKey(cluster: string, cipher: CipherName): Promise<UncopiedKey | undefined> {
+  const [identity] = await findIdentities(cluster, cipher).catch(() => []);
   if (identity === undefined) return undefined;
-  const mark = await readFile(copiedMark(cluster, seal), 'utf8').catch(() => '');
+  const mark = await readFile(copiedMark(cluster, cipher), 'utf8').catch(() => '');
   if (mark.includes(await recipientOf(identity))) return undefined;
   const command = 'quorate etcd snapshot key';
-  return { path: identityPath(cluster, seal), export: `${command} export FILE`, confirm: `${command} confirm` };
+  return { path: identityPath(cluster, cipher), export: `${command} export FILE`, confirm: `${command} confirm` };
 }
 
 /** Records that copies of the keys are kept elsewhere. Throws SEALING_KEY_UNUSABLE without a key on this host. */
-export async function confirmKeyCopy(cluster: string, seal: CipherName): Promise<void> {
-  const recipients = await Promise.all((await requireIdentities(cluster, seal)).map(recipientOf));
+export async function confirmKeyCopy(cluster: string, cipher: CipherName): Promise<void> {
+  const recipients = await Promise.all((await requireIdentities(cluster, cipher)).map(recipientOf));
   const text = `# Copies of these keys are kept elsewhere, says their owner (${new Date().toISOString()}).\n`;
-  await writeFile(copiedMark(cluster, seal), `${text}${recipients.join('\n')}\n`, { mode: 0o600 });
+  await writeFile(copiedMark(cluster, cipher), `${text}${recipients.join('\n')}\n`, { mode: 0o600 });
 }
 
 /** Copies the keys to a new private file. Returns its absolute path. Throws FILE_EXISTS, SEALING_KEY_UNUSABLE. */
-export async function exportKey(cluster: string, seal: CipherName, file: string, ctx?: Secrets): Promise<string> {
-  await requireIdentities(cluster, seal, ctx);
+export async function exportKey(cluster: string, cipher: CipherName, file: string, ctx?: Secrets): Promise<string> {
+  await requireIdentities(cluster, cipher, ctx);
   const target = resolve(file);
-  const content = await readFile(identityPath(cluster, seal));
+  const content = await readFile(identityPath(cluster, cipher));
   try {
     await mkdir(dirname(target), { recursive: true });
     await writeFile(target, content, { mode: 0o600, flag: 'wx' });
@@ -170,16 +170,16 @@ export async function exportKey(cluster: string, seal: CipherName, file: string,
       hint: 'name a file that this user may write',
     });
   }
-  await confirmKeyCopy(cluster, seal);
+  await confirmKeyCopy(cluster, cipher);
   return target;
 }
 
-async function requireIdentities(cluster: string, seal: CipherName, ctx?: Secrets): Promise<readonly string[]> {
-  const identities = await findIdentities(cluster, seal, ctx);
+async function requireIdentities(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<readonly string[]> {
+  const identities = await findIdentities(cluster, cipher, ctx);
   if (identities.length > 0) return identities;
   throw new QuorateError(
     'SEALING_KEY_UNUSABLE',
-    `${identityPath(cluster, seal)}: no key of ${cluster} is on this host`,
+    `${identityPath(cluster, cipher)}: no key of ${cluster} is on this host`,
     {
       hint: 'run this on the host that built the cluster, or make a key here: quorate etcd snapshot key create',
     },

@@ -9,7 +9,7 @@ import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { sha256File } from '../core/file.ts';
-import { openScratch } from '../core/scratch.ts';
+import { createScratchDir } from '../core/scratch.ts';
 import { lastLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { cipherOfArchive, decryptArchive } from './ciphers.ts';
@@ -17,17 +17,17 @@ import {
   type ArchiveLabel,
   type ArchiveMeta,
   CLUSTER_ENTRY,
-  type Expected,
+  type ExpectedArchive,
   LABEL_SUFFIX,
   META_ENTRY,
   parseLabel,
   parseMeta,
-  requireFit,
-  requireSameFacts,
+  requireCompatibleArchive,
+  requireLabelMatchesMeta,
   SNAPSHOT_ENTRY,
   withoutSuffix,
 } from './format.ts';
-import { unlockIdentity } from './keys.ts';
+import { decryptIdentity } from './keys.ts';
 import { readTar, type TarMember } from './read-tar.ts';
 
 /** Everything but the snapshot is small: certificates, keys and manifests of some kilobytes, some dozens of them. */
@@ -51,7 +51,7 @@ export interface OpenArchiveOptions {
   readonly identities: readonly string[];
   /** Each passphrase is tried on the identity in the label. */
   readonly passphrases?: readonly string[];
-  readonly expected?: Expected;
+  readonly expected?: ExpectedArchive;
   /** The path of etcdutl on this host. */
   readonly etcdutl: string;
   /** Needs room for twice the archive's size. */
@@ -64,16 +64,16 @@ export interface OpenArchiveOptions {
  */
 export async function openArchive(ctx: Context, path: string, options: OpenArchiveOptions): Promise<OpenArchive> {
   const sizeBytes = await sizeOf(path);
-  const seal = await cipherOfArchive(path);
-  const label = await readLabelBeside(path);
-  if (label !== undefined) await requireAsLabelled(ctx, path, sizeBytes, label);
+  const cipher = await cipherOfArchive(path);
+  const label = await readArchiveLabel(path);
+  if (label !== undefined) await verifyAgainstLabel(ctx, path, sizeBytes, label);
   const identities = await identitiesFor(ctx, label, options);
-  const scratch = await openScratch(options.workDir, 'archive');
+  const scratch = await createScratchDir(options.workDir, 'archive');
   try {
     await requireSpace(scratch.path, 2 * sizeBytes);
     const tar = join(scratch.path, 'archive.tar');
     const recipients = label?.recipients ?? [];
-    await decryptArchive(ctx, seal, {
+    await decryptArchive(ctx, cipher, {
       from: path,
       to: tar,
       identities,
@@ -94,7 +94,7 @@ export async function openArchive(ctx: Context, path: string, options: OpenArchi
 }
 
 /** undefined: there is no label. Throws ARCHIVE_DAMAGED for one that cannot be read. */
-export async function readLabelBeside(path: string): Promise<ArchiveLabel | undefined> {
+export async function readArchiveLabel(path: string): Promise<ArchiveLabel | undefined> {
   const stem = withoutSuffix(path);
   if (stem === undefined) return undefined;
   const where = stem + LABEL_SUFFIX;
@@ -112,7 +112,7 @@ async function sizeOf(path: string): Promise<number> {
 }
 
 /** Finds damage without a key. Throws ARCHIVE_DAMAGED when size or SHA-256 differ from the label. */
-export async function requireAsLabelled(
+export async function verifyAgainstLabel(
   ctx: Context,
   path: string,
   sizeBytes: number,
@@ -138,7 +138,7 @@ async function identitiesFor(
   const locked = label?.lockedIdentity;
   if (locked !== undefined) {
     try {
-      return [...identities, await unlockIdentity(ctx, locked, passphrases)];
+      return [...identities, await decryptIdentity(ctx, locked, passphrases)];
     } catch (cause) {
       throw new QuorateError('ARCHIVE_LOCKED', 'the passphrase does not unlock the identity in the label', {
         hint: 'check the passphrase; a trailing newline is ignored',
@@ -170,7 +170,7 @@ async function unpack(
   tar: string,
   snapshotPath: string,
   label: ArchiveLabel | undefined,
-  expected: Expected,
+  expected: ExpectedArchive,
 ): Promise<Pick<OpenArchive, 'meta' | 'files'>> {
   let meta: ArchiveMeta | undefined;
   const files = new Map<string, Uint8Array>();
@@ -181,8 +181,8 @@ async function unpack(
     if (meta === undefined) {
       if (name !== META_ENTRY) throw damaged(`the archive begins with ${name}, not with ${META_ENTRY}`);
       meta = parseMeta((await readSmall(member)).toString());
-      requireFit(meta, expected);
-      if (label !== undefined) requireSameFacts(label, meta);
+      requireCompatibleArchive(meta, expected);
+      if (label !== undefined) requireLabelMatchesMeta(label, meta);
       return;
     }
     const { files: sums, snapshotBytes } = meta;

@@ -35,13 +35,13 @@ export async function runBackupUnit(
   machine: Machine,
   deadlineMs: Timeout = DEADLINE_MS,
 ): Promise<BackupState> {
-  const before = await look(ctx, machine);
+  const before = await readUnitStatus(ctx, machine);
   await machine.exec(ctx, ['systemctl', 'start', '--no-block', BACKUP_SERVICE]);
   await sleep(SETTLE_MS, ctx);
   let state: BackupState | undefined;
   const condition = `the backup on ${machine.name} is complete`;
   await waitFor(ctx, { condition, deadlineMs, intervalMs: POLL_MS }, async () => {
-    const now = await look(ctx, machine);
+    const now = await readUnitStatus(ctx, machine);
     if (isRunning(now)) return 'in progress';
     state = now.state;
     return state?.outcome === 'running' ? 'its result is not recorded yet' : true;
@@ -56,18 +56,18 @@ export async function runBackupUnit(
   });
 }
 
-interface Look {
+interface UnitStatus {
   /** systemd's ActiveState. */
   readonly unit: string;
   /** What the script has written; absent before the first backup. */
   readonly state?: BackupState;
 }
 
-function isRunning({ unit }: Look): boolean {
+function isRunning({ unit }: UnitStatus): boolean {
   return unit === 'activating' || unit === 'deactivating';
 }
 
-async function look(ctx: Context, machine: Machine): Promise<Look> {
+async function readUnitStatus(ctx: Context, machine: Machine): Promise<UnitStatus> {
   const script = `systemctl show ${BACKUP_SERVICE} --property=ActiveState --value
 cat ${BACKUP_STATE_DIR}/state.json 2> /dev/null || true`;
   const { stdout } = await machine.exec(ctx, ['sh', '-c', script]);

@@ -13,9 +13,9 @@ import { renderScript } from '../node/script.ts';
 import listBackups from '../node/scripts/list-backups.sh';
 import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Listed, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
+import { type ListedArchive, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
 import { type ArchiveLabel, LABEL_SUFFIX, parseLabel, withoutSuffix } from './format.ts';
-import { requireAsLabelled } from './open.ts';
+import { verifyAgainstLabel } from './open.ts';
 
 /** The bucket's name in `places`; all other entries are machine names. */
 export const BUCKET = 's3';
@@ -53,14 +53,16 @@ export const LIST_SCRIPT = renderScript(listBackups, { ARCHIVE_SUFFIXES: ARCHIVE
 /** All archives of a cluster that can be reached. Problems are listed, not thrown. Throws ABORTED. */
 export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveList> {
   const { spec } = fleet;
-  const places: { place: string; list: () => Promise<readonly Listed[]> }[] = fleet.controlPlanes.map((machine) => ({
-    place: machine.name,
-    list: () => listMachine(ctx, machine, spec),
-  }));
+  const places: { place: string; list: () => Promise<readonly ListedArchive[]> }[] = fleet.controlPlanes.map(
+    (machine) => ({
+      place: machine.name,
+      list: () => listMachine(ctx, machine, spec),
+    }),
+  );
   const { s3 } = spec.etcd.snapshots;
   if (s3 !== undefined) places.push({ place: BUCKET, list: () => listBucket(ctx, s3, spec.name) });
   const answers = await Promise.all(
-    places.map(async ({ place, list }): Promise<PlaceAnswer> => {
+    places.map(async ({ place, list }): Promise<LocationListing> => {
       try {
         return { place, listed: await list() };
       } catch (error) {
@@ -71,17 +73,17 @@ export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveL
     }),
   );
   throwIfAborted(ctx);
-  return merge(answers, spec.name);
+  return mergeListings(answers, spec.name);
 }
 
-async function listMachine(ctx: Context, machine: Machine, spec: ClusterSpec): Promise<readonly Listed[]> {
+async function listMachine(ctx: Context, machine: Machine, spec: ClusterSpec): Promise<readonly ListedArchive[]> {
   const argv = ['sh', '-c', LIST_SCRIPT, 'sh', spec.etcd.snapshots.directory, spec.name];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: LIST_TIMEOUT_MS });
   return parseListing(stdout);
 }
 
 /** Parses the output of LIST_SCRIPT. */
-export function parseListing(text: string): readonly Listed[] {
+export function parseListing(text: string): readonly ListedArchive[] {
   return [...text.matchAll(/^(\d+) (\S+) (.*)$/gm)].map(([, size, name = '', label = '']) => ({
     name,
     label,
@@ -89,15 +91,15 @@ export function parseListing(text: string): readonly Listed[] {
   }));
 }
 
-export interface PlaceAnswer {
+export interface LocationListing {
   readonly place: string;
-  readonly listed?: readonly Listed[];
+  readonly listed?: readonly ListedArchive[];
   readonly problem?: string;
   readonly hint?: string;
 }
 
 /** Copies that do not match their label are problems, not archives. */
-export function merge(answers: readonly PlaceAnswer[], cluster: string): ArchiveList {
+export function mergeListings(answers: readonly LocationListing[], cluster: string): ArchiveList {
   const found = new Map<string, { label: ArchiveLabel; places: string[] }>();
   const problems: StoreProblem[] = [];
   for (const { place, listed = [], problem, hint } of answers) {
@@ -181,7 +183,7 @@ export async function fetchArchive(
 }
 
 /** The first archive that matches its label's checksum on a machine, or that exists only in the bucket. */
-export async function firstIntact(
+export async function firstIntactArchive(
   ctx: Context,
   fleet: Fleet,
   archives: readonly StoredArchive[],
@@ -230,7 +232,7 @@ async function fetchFrom(
     } else if (snapshots.s3 !== undefined) {
       await readFromBucket(ctx, snapshots.s3, label.archive, partial, timeoutMs);
     }
-    await requireAsLabelled(ctx, partial, (await fileSize(partial)) ?? 0, label);
+    await verifyAgainstLabel(ctx, partial, (await fileSize(partial)) ?? 0, label);
     await rename(partial, path);
   } catch (error) {
     await rm(partial, { force: true });

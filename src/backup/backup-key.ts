@@ -1,11 +1,11 @@
 // The backup key (ADR 0012): who can decrypt backups, and the passphrase-protected identity stored with them.
 
 import {
+  encryptIdentity,
+  ensureIdentity,
   findIdentities,
   findUncopiedKey,
   identityPath,
-  lockIdentity,
-  makeIdentity,
   recipientOf,
   type UncopiedKey,
 } from '../backup-archive/keys.ts';
@@ -16,7 +16,7 @@ import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { lockedIdentityPath, recipientsFile } from '../node/components/backup.ts';
+import { encryptedIdentityPath, recipientsFile } from '../node/components/backup.ts';
 import { rootFile } from '../node/file.ts';
 import { RECIPIENTS_PATH } from '../node/paths.ts';
 import { CIPHER_FORMATS, cipherNameOf } from '../spec/backup-ciphers.ts';
@@ -27,7 +27,7 @@ import type { ClusterSpec } from '../spec/types.ts';
  * keys, or if backups carry a passphrase-protected copy.
  */
 export async function uncopiedKey(spec: ClusterSpec, { machines }: Observed): Promise<UncopiedKey | undefined> {
-  const isLocked = Object.values(machines).some(({ facts }) => facts?.files[lockedIdentityPath(spec)] !== undefined);
+  const isLocked = Object.values(machines).some(({ facts }) => facts?.files[encryptedIdentityPath(spec)] !== undefined);
   return isLocked || spec.etcd.snapshots.recipients.length > 0
     ? undefined
     : findUncopiedKey(spec.name, cipherNameOf(spec));
@@ -77,7 +77,7 @@ async function askMachines(ctx: Context, fleet: Fleet) {
     fleet.controlPlanes.map(async (machine) => {
       try {
         const recipients = recipientsIn(fleet.spec, await machine.readFile(ctx, RECIPIENTS_PATH));
-        const locked = await machine.readFile(ctx, lockedIdentityPath(fleet.spec));
+        const locked = await machine.readFile(ctx, encryptedIdentityPath(fleet.spec));
         answers.push({ recipients, isLocked: (locked?.length ?? 0) > 0 });
       } catch (error) {
         if (hasCode(error, 'ABORTED')) throw error;
@@ -129,9 +129,9 @@ export async function setBackupKey(
       const key = await chooseKey(locked, fleet, machines);
       // Write the passphrase-protected identity first: a backup made in between is still encrypted to the old
       // recipients.
-      const identity = passphrase === undefined ? undefined : await lockIdentity(key.identity, passphrase);
+      const identity = passphrase === undefined ? undefined : await encryptIdentity(key.identity, passphrase);
       const files = [
-        ...(identity === undefined ? [] : [rootFile(lockedIdentityPath(spec), `${identity.trim()}\n`)]),
+        ...(identity === undefined ? [] : [rootFile(encryptedIdentityPath(spec), `${identity.trim()}\n`)]),
         recipientsFile(key.recipients),
       ];
       for (const name of machines) await fleet.machine(name).writeFiles(locked, files);
@@ -151,14 +151,14 @@ export async function setBackupKey(
 /** Picks this host's identity if it is a recipient; otherwise creates an identity and adds it as a recipient. */
 async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[]) {
   const { name, etcd } = fleet.spec;
-  const seal = cipherNameOf(fleet.spec);
+  const cipher = cipherNameOf(fleet.spec);
   const listed = etcd.snapshots.recipients;
   const before = listed.length > 0 ? listed : await recipientsOn(ctx, fleet, machines);
-  for (const identity of await findIdentities(name, seal, ctx)) {
+  for (const identity of await findIdentities(name, cipher, ctx)) {
     const recipient = await recipientOf(identity);
     if (before.includes(recipient)) return { identity, recipient, recipients: before };
   }
-  const path = identityPath(name, seal);
+  const path = identityPath(name, cipher);
   if (listed.length > 0) {
     throw new QuorateError(
       'SEALING_KEY_UNUSABLE',
@@ -168,7 +168,7 @@ async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[]
       },
     );
   }
-  const { identity, recipient, isNew } = await makeIdentity(name, seal, ctx);
+  const { identity, recipient, isNew } = await ensureIdentity(name, cipher, ctx);
   if (isNew) ctx.emit('warning', { text: `${path} on this host decrypts the backups of ${name}: keep it safe` });
   return { identity, recipient, recipients: [...before, recipient] };
 }

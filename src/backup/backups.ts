@@ -7,7 +7,7 @@ import {
   BUCKET,
   chooseArchive,
   fetchArchive,
-  firstIntact,
+  firstIntactArchive,
   listArchives,
   removeArchives,
   type StoredArchive,
@@ -132,7 +132,7 @@ export interface PruneRules {
 }
 
 /** The archives to remove. `archives` is sorted newest first, and the newest is always kept. */
-export function expired(
+export function expiredArchives(
   archives: readonly StoredArchive[],
   { olderThanMs = Infinity, keep = Infinity }: PruneRules,
   nowMs: number,
@@ -150,7 +150,7 @@ export async function withoutLastCopies(
   old: readonly StoredArchive[],
 ): Promise<readonly StoredArchive[]> {
   if (old.length === 0) return old;
-  const intact = await firstIntact(ctx, fleet, archives);
+  const intact = await firstIntactArchive(ctx, fleet, archives);
   const inBucket = archives.find(({ places }) => places.includes(BUCKET));
   const whyKept = (archive: StoredArchive): string | undefined => {
     if (intact === undefined) return 'no backup matches the checksum in its label';
@@ -180,7 +180,7 @@ export async function pruneBackups(ctx: Context, spec: ClusterSpec, options: Pru
   return changeCluster(ctx, spec, { verb: 'etcd snapshot prune' }, async () => {
     const fleet = openFleet(ctx, spec, options);
     const { archives, problems } = await listArchives(ctx, fleet);
-    const old = await withoutLastCopies(ctx, fleet, archives, expired(archives, options, Date.now()));
+    const old = await withoutLastCopies(ctx, fleet, archives, expiredArchives(archives, options, Date.now()));
     if (old.length === 0) return { removed: [], kept: archives.length, problems };
     await options.confirm(old);
     const failures: StoreProblem[] = [];

@@ -1,6 +1,6 @@
 // Reads the user's files that decrypt backups: identities and passphrases.
 import { readFile } from 'node:fs/promises';
-import { findAllIdentities, identitiesIn, isLockedFile, unlockIdentity } from '../backup-archive/keys.ts';
+import { decryptIdentity, findAllIdentities, identitiesIn, isEncryptedKeyFile } from '../backup-archive/keys.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { decodeText, readUserText } from '../core/user-text.ts';
@@ -12,21 +12,21 @@ export interface KeyFiles {
   readonly passphraseFile?: string;
 }
 
-export interface Keys {
+export interface DecryptionKeys {
   readonly identities: readonly string[];
   /** Possible decodings of the passphrase file, the likeliest first. */
   readonly passphrases: readonly string[];
 }
 
 /** Throws USAGE for a file that cannot be read or contains no key, SEALING_KEY_UNUSABLE for a wrong passphrase. */
-export async function readKeys(ctx: Context, cluster: string, files: KeyFiles): Promise<Keys> {
+export async function readKeys(ctx: Context, cluster: string, files: KeyFiles): Promise<DecryptionKeys> {
   const { identityFile: path, passphraseFile } = files;
   const passphrases = passphraseFile === undefined ? [] : await possiblePassphrases(ctx, passphraseFile);
   if (path === undefined) return { identities: await findAllIdentities(cluster, ctx), passphrases };
   const content = await orUsage(path, readFile(path));
-  if (isLockedFile(content)) {
+  if (isEncryptedKeyFile(content)) {
     if (passphrases.length > 0) {
-      return { identities: [await unlockIdentity(ctx, content, passphrases)], passphrases: [] };
+      return { identities: [await decryptIdentity(ctx, content, passphrases)], passphrases: [] };
     }
     throw new QuorateError('USAGE', `${path} is locked with a passphrase`, { hint: 'add --passphrase-file FILE' });
   }

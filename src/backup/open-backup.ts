@@ -3,12 +3,12 @@ import { stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { type ArchiveLabel, withoutSuffix } from '../backup-archive/format.ts';
-import { type OpenArchive, openArchive, readLabelBeside } from '../backup-archive/open.ts';
+import { type OpenArchive, openArchive, readArchiveLabel } from '../backup-archive/open.ts';
 import { chooseArchive, fetchArchive, listArchives, type StoredArchive } from '../backup-archive/store.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { workDir } from '../core/paths.ts';
-import { openScratch } from '../core/scratch.ts';
+import { createScratchDir } from '../core/scratch.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { type KeyFiles, readKeys } from './key-files.ts';
 import { etcdutlFor } from './programs.ts';
@@ -36,7 +36,7 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
   return {
     name: basename(withoutSuffix(path) ?? path),
     path,
-    label: await readLabelBeside(path).catch(() => undefined),
+    label: await readArchiveLabel(path).catch(() => undefined),
   };
 }
 
@@ -60,7 +60,7 @@ export async function withOpenBackup<T>(
   work: (backup: OpenBackup) => Promise<T>,
   cluster: string = fleet.spec.name,
 ): Promise<T> {
-  const scratch = await openScratch(workDir(), 'fetched');
+  const scratch = await createScratchDir(workDir(), 'fetched');
   try {
     const path = 'path' in found ? found.path : await fetchArchive(ctx, fleet, found, scratch.path);
     const keys = await readKeys(ctx, cluster, keyFiles);

@@ -3,9 +3,9 @@ import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { rehearsalPrograms, withFips } from '../artifacts/catalog.ts';
 import { listArtifacts } from '../artifacts/list.ts';
 import { pullArtifacts } from '../artifacts/pull.ts';
-import { learnRelease } from '../artifacts/releases/learn.ts';
+import { discoverRelease } from '../artifacts/releases/learn.ts';
 import type { BinaryArtifact } from '../artifacts/types.ts';
-import { type ArchiveLabel, minorOf } from '../backup-archive/format.ts';
+import { type ArchiveLabel, minorVersionNumber } from '../backup-archive/format.ts';
 import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
@@ -25,11 +25,15 @@ export async function etcdutlFor(
   const etcdutlOf = (version: string): readonly BinaryArtifact[] =>
     withFips(rehearsalPrograms(version), spec.fips).filter(({ name }) => name === 'etcdutl');
   const [own] = await listArtifacts(etcdutlOf(spec.kubernetesVersion));
-  if (own?.path !== undefined && label !== undefined && minorOf(own.artifact.version) === minorOf(label.etcdVersion)) {
+  if (
+    own?.path !== undefined &&
+    label !== undefined &&
+    minorVersionNumber(own.artifact.version) === minorVersionNumber(label.etcdVersion)
+  ) {
     return { path: own.path, version: own.artifact.version };
   }
   const version = label?.kubernetesVersion ?? spec.kubernetesVersion;
-  await learnRelease(ctx, version, { bundle });
+  await discoverRelease(ctx, version, { bundle });
   const wanted = etcdutlOf(version);
   return { path: (await pullQuietly(ctx, wanted, bundle)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
 }
@@ -42,7 +46,7 @@ export async function programsToRehearse(
   bundle: BundleOpener | undefined,
 ): Promise<BackupPrograms> {
   const version = label?.kubernetesVersion ?? spec.kubernetesVersion;
-  await learnRelease(ctx, version, { bundle });
+  await discoverRelease(ctx, version, { bundle });
   return (await pullQuietly(ctx, withFips(rehearsalPrograms(version), spec.fips), bundle)) as BackupPrograms;
 }
 

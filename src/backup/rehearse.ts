@@ -1,15 +1,20 @@
 // `quorate etcd snapshot rehearse`: restores a backup beside the cluster, into an etcd and an API server on this host,
 // and checks what they contain.
 
-import { type Content, differences, readContentHere, resourceName } from '../backup-archive/content.ts';
+import {
+  countDifferences,
+  type KeyspaceSummary,
+  readLocalKeyspaceSummary,
+  resourceName,
+} from '../backup-archive/content.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-kv.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
-import type { Background } from '../core/background.ts';
+import type { BackgroundProcess } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { workDir } from '../core/paths.ts';
-import { openScratch } from '../core/scratch.ts';
+import { createScratchDir } from '../core/scratch.ts';
 import { timeoutSignal } from '../core/time-factor.ts';
 import { formatDuration, throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -21,11 +26,11 @@ import { type BackupPrograms, programsToRehearse } from './programs.ts';
 import {
   apiGet,
   countObjects,
-  etcdctlIn,
-  etcdctlOf,
-  prepareScratch,
+  prepareScratchCluster,
   restoreSnapshot,
+  runScratchEtcdctl,
   type ScratchCluster,
+  scratchEtcdctlArgv,
   startApiServer,
   startEtcd,
 } from './scratch-cluster.ts';
@@ -126,11 +131,11 @@ interface CheckResult {
 async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupPrograms): Promise<CheckResult> {
   const startMs = Date.now();
   const { meta } = backup;
-  const checks = new Checks(ctx);
-  const scratch = await openScratch(workDir(), 'rehearsal');
-  const running: Background[] = [];
+  const checks = new CheckRunner(ctx);
+  const scratch = await createScratchDir(workDir(), 'rehearsal');
+  const running: BackgroundProcess[] = [];
   try {
-    const cluster = await prepareScratch(scratch.path, programs);
+    const cluster = await prepareScratchCluster(scratch.path, programs);
     await checks.require('restore', 'the snapshot is restored', async () => {
       await restoreSnapshot(ctx, cluster, backup.snapshotPath);
       return `${meta.snapshotBytes} bytes in ${formatDuration(Date.now() - startMs)}`;
@@ -158,17 +163,20 @@ async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupProgr
 
 async function checkContent(
   ctx: Context,
-  checks: Checks,
+  checks: CheckRunner,
   cluster: ScratchCluster,
   { meta }: OpenBackup,
-): Promise<Content['objects']> {
-  let content: Content | undefined;
+): Promise<KeyspaceSummary['objects']> {
+  let content: KeyspaceSummary | undefined;
   await checks.run('hash-kv', "etcd's hash of keys and values matches the running cluster's", async () => {
     if (meta.hashKV === undefined) throw new Skip('the backup has no hash: large databases are backed up without it');
-    return compareHashKV(meta.hashKV, parseHashKV(await etcdctlIn(ctx, cluster, hashKVArguments(meta.revision))));
+    return compareHashKV(
+      meta.hashKV,
+      parseHashKV(await runScratchEtcdctl(ctx, cluster, hashKVArguments(meta.revision))),
+    );
   });
   await checks.run('content-hash', 'every key is present, at its revision and version', async () => {
-    content = await readContentHere(ctx, etcdctlOf(cluster), meta.revision);
+    content = await readLocalKeyspaceSummary(ctx, scratchEtcdctlArgv(cluster), meta.revision);
     if (content.contentHash === meta.contentHash) return `${content.keys} keys`;
     throw new Error(`${content.keys} keys with a different hash; the backup records ${meta.keys}`);
   });
@@ -180,8 +188,8 @@ async function checkContent(
 }
 
 /** Returns the evidence. Throws if the counts differ, and for an empty etcd, which would pass every comparison. */
-export function compareCounts(wanted: Content['objects'], found: Content['objects']): string {
-  const different = differences(wanted, found);
+export function compareCounts(wanted: KeyspaceSummary['objects'], found: KeyspaceSummary['objects']): string {
+  const different = countDifferences(wanted, found);
   if (different.length > 0) throw new Error(different.join('; '));
   if (!found.namespaces) throw new Error('no namespace found: the snapshot is not from a Kubernetes cluster');
   return `${Object.keys(wanted).length} resources`;
@@ -213,15 +221,15 @@ const COUNTED: readonly (readonly [resource: string, path: string])[] = [
 
 async function checkApi(
   ctx: Context,
-  checks: Checks,
+  checks: CheckRunner,
   { api }: ScratchCluster,
-  objects: Content['objects'],
+  objects: KeyspaceSummary['objects'],
 ): Promise<void> {
   await checks.run('api-counts', 'the object counts of the API match etcd', async () => {
     const found: Record<string, number> = {};
     for (const [resource, path] of COUNTED) found[resource] = (await countObjects(ctx, api, path, false)).count;
     const wanted = Object.fromEntries(COUNTED.map(([resource]) => [resource, objects[resource] ?? 0]));
-    const different = differences(wanted, found);
+    const different = countDifferences(wanted, found);
     if (different.length > 0) throw new Error(different.join('; '));
     return Object.entries(found)
       .map(([resource, count]) => `${count} ${resourceName(resource)}`)
@@ -244,7 +252,7 @@ const HOST_FAULT = /no space left on device|cannot allocate memory|too many open
 class Skip extends Error {}
 
 /** Runs checks in order. A check returns its evidence, or throws to fail. */
-export class Checks {
+export class CheckRunner {
   readonly results: CheckedCondition[] = [];
   readonly #ctx: Context;
   #blocked: string | undefined;

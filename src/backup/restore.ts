@@ -16,15 +16,15 @@ import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { createCa } from '../pki/certificate.ts';
 import { certificatesIn } from '../pki/inspect.ts';
-import { AUTHORITIES, certificatePath, keyPath, SHARED_PATHS } from '../pki/names.ts';
-import { encryptionMark } from '../pki/rotation.ts';
+import { CA_COMMON_NAMES, certificatePath, keyPath, SHARED_PATHS } from '../pki/names.ts';
+import { encryptionPrefix } from '../pki/rotation.ts';
 import { parseSharedMaterial, type SharedMaterial } from '../pki/shared.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
-import { proveRestore, resumeNodes, startApiServers, whenApiWasReady } from './restore/start.ts';
+import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
 
 export interface RestoreOptions extends ChangeOptions {
   readonly keys: OpenBackupOptions;
@@ -80,7 +80,7 @@ export async function restoreBackup(
             startApiServers(source),
             resumeNodes(source),
           ],
-          rest: [formCluster, rollWorkers, finishChange, proveRestore(source)],
+          rest: [formCluster, rollWorkers, finishChange, verifyRestore(source)],
           expected: withoutEtcd,
           ignoresApi: true,
         },
@@ -89,7 +89,7 @@ export async function restoreBackup(
       return {
         ...report,
         takenAt: meta.takenAt,
-        apiReadyMs: whenApiWasReady(results) - startedMs,
+        apiReadyMs: apiReadyTime(results) - startedMs,
         revision: meta.revision,
         restoredRevision,
         bump: restoredRevision - meta.revision,
@@ -122,7 +122,7 @@ export function requireApprovedSecrets(
   { fips }: Pick<ClusterSpec, 'fips'>,
   { encryptionConfig }: SharedMaterial,
 ): void {
-  if (!fips || encryptionMark(encryptionConfig).startsWith('k8s:enc:aescbc:')) return;
+  if (!fips || encryptionPrefix(encryptionConfig).startsWith('k8s:enc:aescbc:')) return;
   throw new QuorateError(
     'WRONG_CLUSTER',
     'the backup is from a cluster without fips: FIPS 140-3 does not approve the encryption of its Secrets',
@@ -145,7 +145,7 @@ async function archivedKeys(ctx: Context, { files }: OpenBackup): Promise<Shared
     found[path] = text && path.endsWith('.crt') ? certificatesIn(text)[0] : text;
   }
   if (found[keyPath('etcd/ca')] === undefined) {
-    const etcd = await createCa(AUTHORITIES['etcd/ca'], Date.now());
+    const etcd = await createCa(CA_COMMON_NAMES['etcd/ca'], Date.now());
     found[certificatePath('etcd/ca')] = etcd.certificate;
     found[keyPath('etcd/ca')] = etcd.privateKey;
   }

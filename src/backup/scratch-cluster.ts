@@ -4,8 +4,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { databaseDeadlineMs, LARGE_REQUEST, LARGE_REQUEST_FLAG } from '../cluster/etcd/deadline.ts';
-import { type Background, startBackground } from '../core/background.ts';
+import { databaseDeadlineMs, LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from '../cluster/etcd/deadline.ts';
+import { type BackgroundProcess, startBackground } from '../core/background.ts';
 import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
@@ -26,7 +26,7 @@ export interface ScratchCluster {
 export interface ApiAccess {
   readonly port: number;
   /** PEM. */
-  readonly authority: string;
+  readonly caCertificate: string;
   readonly client: KeyPair;
 }
 
@@ -42,10 +42,10 @@ const READY_DEADLINE_MS = 300_000;
 const UNREADABLE_MS = 20_000;
 
 /** Makes certificates and chooses ports. Nothing runs yet. */
-export async function prepareScratch(directory: string, programs: BackupPrograms): Promise<ScratchCluster> {
+export async function prepareScratchCluster(directory: string, programs: BackupPrograms): Promise<ScratchCluster> {
   const nowMs = Date.now();
-  const authority = await createCa('quorate-rehearsal-ca', nowMs);
-  const issue = await loadCa(authority);
+  const ca = await createCa('quorate-rehearsal-ca', nowMs);
+  const issue = await loadCa(ca);
   const sans = [HOST, 'localhost'];
   const usages = ['server', 'client'] as const;
   // system:masters bypasses RBAC.
@@ -58,13 +58,13 @@ export async function prepareScratch(directory: string, programs: BackupPrograms
     apiserver: await issue({ commonName: 'kube-apiserver', organizations: [], sans, usages, ttlMs: TTL_MS }, nowMs),
     client,
   };
-  await writeIn(directory, 'pki/ca.crt', authority.certificate);
+  await writeIn(directory, 'pki/ca.crt', ca.certificate);
   for (const [name, pair] of Object.entries(pairs)) {
     await writeIn(directory, `pki/${name}.crt`, pair.certificate);
     await writeIn(directory, `pki/${name}.key`, pair.privateKey);
   }
   const [clientPort = 0, peer = 0, port = 0] = await freePorts(3);
-  const api = { port, authority: authority.certificate, client };
+  const api = { port, caCertificate: ca.certificate, client };
   return { directory, programs, ports: { client: clientPort, peer }, api };
 }
 
@@ -112,11 +112,15 @@ function identityFlags(scratch: ScratchCluster): readonly string[] {
 /** The revision stays the same, so that etcd's own hash can be compared. Throws COMMAND_FAILED. */
 export async function restoreSnapshot(ctx: Context, scratch: ScratchCluster, snapshotPath: string): Promise<void> {
   const argv = [scratch.programs.etcdutl, 'snapshot', 'restore', snapshotPath, ...identityFlags(scratch)];
-  await runCommand(ctx, argv, LARGE_REQUEST);
+  await runCommand(ctx, argv, LARGE_REQUEST_OPTIONS);
 }
 
 /** Returns once etcd responds. Throws COMMAND_FAILED with the end of its log. */
-export async function startEtcd(ctx: Context, scratch: ScratchCluster, snapshotBytes: number): Promise<Background> {
+export async function startEtcd(
+  ctx: Context,
+  scratch: ScratchCluster,
+  snapshotBytes: number,
+): Promise<BackgroundProcess> {
   const secure = (prefix: string) => [
     `--${prefix}cert-file=${pki(scratch, 'etcd.crt')}`,
     `--${prefix}key-file=${pki(scratch, 'etcd.key')}`,
@@ -141,13 +145,13 @@ export async function startEtcd(ctx: Context, scratch: ScratchCluster, snapshotB
   const deadlineMs = READY_DEADLINE_MS + databaseDeadlineMs(snapshotBytes);
   return untilReady(ctx, etcd, { condition: "the rehearsal's etcd answers", deadlineMs }, async () => {
     // With a short deadline, an etcd that has failed is noticed between two attempts.
-    await etcdctlIn(ctx, scratch, ['endpoint', 'health', '--command-timeout=10s']);
+    await runScratchEtcdctl(ctx, scratch, ['endpoint', 'health', '--command-timeout=10s']);
     return true;
   });
 }
 
 /** The etcdctl command line, without the subcommand. */
-export function etcdctlOf(scratch: ScratchCluster): readonly string[] {
+export function scratchEtcdctlArgv(scratch: ScratchCluster): readonly string[] {
   return [
     scratch.programs.etcdctl,
     `--endpoints=${clientURL(scratch)}`,
@@ -159,8 +163,12 @@ export function etcdctlOf(scratch: ScratchCluster): readonly string[] {
 }
 
 /** Returns standard output. Throws COMMAND_FAILED. */
-export async function etcdctlIn(ctx: Context, scratch: ScratchCluster, args: readonly string[]): Promise<string> {
-  return (await runCommand(ctx, scaledFlags([...etcdctlOf(scratch), ...args]), LARGE_REQUEST)).stdout;
+export async function runScratchEtcdctl(
+  ctx: Context,
+  scratch: ScratchCluster,
+  args: readonly string[],
+): Promise<string> {
+  return (await runCommand(ctx, scaledFlags([...scratchEtcdctlArgv(scratch), ...args]), LARGE_REQUEST_OPTIONS)).stdout;
 }
 
 /** The etcd keys that make an API server call out: webhooks and APIServices. */
@@ -170,8 +178,12 @@ const OUTWARD = ['/registry/admissionregistration.k8s.io/', '/registry/apiregist
  * Starts an API server on the restored etcd, with the backup's encryption and service account keys. It calls no other
  * server. Returns once it is ready. Throws ARCHIVE_DAMAGED for a missing file, COMMAND_FAILED with the end of its log.
  */
-export async function startApiServer(ctx: Context, scratch: ScratchCluster, backup: OpenBackup): Promise<Background> {
-  for (const prefix of OUTWARD) await etcdctlIn(ctx, scratch, ['del', '--prefix', prefix]);
+export async function startApiServer(
+  ctx: Context,
+  scratch: ScratchCluster,
+  backup: OpenBackup,
+): Promise<BackgroundProcess> {
+  for (const prefix of OUTWARD) await runScratchEtcdctl(ctx, scratch, ['del', '--prefix', prefix]);
   const argv = [scratch.programs['kube-apiserver'], ...(await apiServerFlags(scratch, backup))];
   const server = await startBackground(ctx, join(scratch.directory, 'run'), 'kube-apiserver', argv, MEMORY);
   const wait = { condition: "the rehearsal's API server is ready", deadlineMs: READY_DEADLINE_MS };
@@ -232,10 +244,10 @@ async function apiServerFlags(scratch: ScratchCluster, { files }: OpenBackup): P
 /** Stops waiting if the process exits, and kills a process that does not become ready. */
 async function untilReady(
   ctx: Context,
-  program: Background,
+  program: BackgroundProcess,
   wait: { readonly condition: string; readonly deadlineMs: number },
   probe: () => Promise<true | string>,
-): Promise<Background> {
+): Promise<BackgroundProcess> {
   const isFinal = (error: unknown) => program.failure() !== undefined || hasCode(error, 'KUBE_FAILED');
   try {
     await waitFor(ctx, { ...wait, intervalMs: 300, isFinal }, probe);
@@ -258,13 +270,13 @@ const NAMES_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;
 
 export function apiGet(
   ctx: Context,
-  { port, authority, client }: ApiAccess,
+  { port, caCertificate: ca, client }: ApiAccess,
   path: string,
   accept = 'application/json',
 ): Promise<{ readonly status: number; readonly body: string }> {
   throwIfAborted(ctx);
   const signal = AbortSignal.any([ctx.signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
-  const identity = { ca: authority, cert: client.certificate, key: client.privateKey };
+  const identity = { ca: ca, cert: client.certificate, key: client.privateKey };
   return new Promise((resolve, reject) => {
     const options = { host: HOST, port, path, headers: { accept }, ...identity, agent: false, signal };
     const request = https.get(options, (response) => {

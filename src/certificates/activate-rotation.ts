@@ -5,13 +5,13 @@ import type { Phase, Step } from '../change/step.ts';
 import type { Toolbox } from '../change/toolbox.ts';
 import { countByEncryption } from '../cluster/etcd/raw-prefixes.ts';
 import {
-  addonsBehind,
-  keyOf,
-  namespacesBehind,
-  restartFor,
+  addonsWithStaleCa,
+  describeWorkload,
+  namespacesWithStaleCa,
+  restartForCaBundle,
   rolloutProblem,
   type Workload,
-  workloadsBehind,
+  workloadsWithStaleCa,
 } from '../cluster/kube/ca-bundle.ts';
 import { rewriteSecrets } from '../cluster/kube/rewrite-secrets.ts';
 import type { Context } from '../core/context.ts';
@@ -47,12 +47,12 @@ export function publishCaBundle(restartsOthers: boolean): Phase {
       step('namespaces', 'wait until every namespace has the CA bundle', awaitPublished),
       step('addons', "restart quorate's own add-ons, one after the other", async (ctx, tools) => {
         const kube = await tools.kube(ctx);
-        await restartAll(ctx, tools, await addonsBehind(kube, await authorityNow(ctx, tools)));
+        await restartAll(ctx, tools, await addonsWithStaleCa(kube, await currentCaBundle(ctx, tools)));
       }),
       ...(restartsOthers
         ? [
             step('workloads', 'restart other workloads that loaded the old CA bundle', async (ctx, tools) => {
-              await restartAll(ctx, tools, (await workloadsBehind(await tools.kube(ctx))).workloads);
+              await restartAll(ctx, tools, (await workloadsWithStaleCa(await tools.kube(ctx))).workloads);
             }),
           ]
         : []),
@@ -60,25 +60,25 @@ export function publishCaBundle(restartsOthers: boolean): Phase {
   };
 }
 
-async function authorityNow(ctx: Context, tools: Toolbox): Promise<string> {
-  return (await tools.shared(ctx)).authorities.ca.certificate;
+async function currentCaBundle(ctx: Context, tools: Toolbox): Promise<string> {
+  return (await tools.shared(ctx)).cas.ca.certificate;
 }
 
 async function awaitPublished(ctx: Context, tools: Toolbox): Promise<void> {
-  const authority = await authorityNow(ctx, tools);
+  const caBundle = await currentCaBundle(ctx, tools);
   const condition = 'every namespace has the CA bundle (ConfigMap kube-root-ca.crt)';
   await waitFor(ctx, { condition, deadlineMs: PUBLISH_DEADLINE_MS, intervalMs: 1_000 }, async () => {
-    const behind = await namespacesBehind(await tools.kube(ctx), authority);
+    const behind = await namespacesWithStaleCa(await tools.kube(ctx), caBundle);
     return behind.length === 0 ? true : `not yet: ${behind.slice(0, 5).join(', ')}`;
   });
 }
 
 /** One after the other, so that a problem affects only one workload. */
 async function restartAll(ctx: Context, tools: Toolbox, workloads: readonly Workload[]): Promise<void> {
-  const authority = await authorityNow(ctx, tools);
+  const caBundle = await currentCaBundle(ctx, tools);
   for (const workload of workloads) {
-    await restartFor(await tools.kube(ctx), workload, authority);
-    const condition = `${keyOf(workload)} runs with the new CA bundle`;
+    await restartForCaBundle(await tools.kube(ctx), workload, caBundle);
+    const condition = `${describeWorkload(workload)} runs with the new CA bundle`;
     await waitFor(ctx, { condition, deadlineMs: ROLLOUT_DEADLINE_MS, intervalMs: 1_000 }, async () => {
       return (await rolloutProblem(await tools.kube(ctx), workload)) ?? true;
     });
@@ -121,7 +121,7 @@ async function awaitLoaded(ctx: Context, tools: Toolbox, { name, address }: Mach
 
 const SECRETS = '/registry/secrets/';
 
-/** Encrypts every Secret again, and checks that the raw data in etcd begins with this mark (encryptionMark). */
+/** Encrypts every Secret again, and checks that the raw data in etcd begins with this mark (encryptionPrefix). */
 export function encryptSecrets(mark: string): readonly Phase[] {
   const rewrite: Phase = {
     id: 'rewrite-secrets',

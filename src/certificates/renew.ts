@@ -3,46 +3,46 @@
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
 import { openFleet } from '../change/open-cluster.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
-import { issueLeaves } from '../change/steps/certificates.ts';
+import { issueLeafCertificates } from '../change/steps/certificates.ts';
 import { awaitReloaded } from '../change/steps/reloaded.ts';
 import type { Toolbox } from '../change/toolbox.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
 import { COMPONENT_LEASES, readLeases, readNodeHeartbeat } from '../cluster/kube/read.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
-import { carriesEtcd, clusterView } from '../cluster/view.ts';
+import { clusterView, runsEtcd } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
 import { waitFor } from '../core/wait.ts';
 import { renewingMachines } from '../node/components/renewal.ts';
 import type { MachineFacts } from '../node/facts.ts';
-import { type ExpectedCertificate, leavesOf } from '../pki/expected.ts';
+import { type ExpectedCertificate, leafCertificatesOf } from '../pki/expected.ts';
 import { daysLeft, tryParseCertificate } from '../pki/inspect.ts';
 import { CA_NAMES, certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../pki/names.ts';
 import { RENEW_BELOW_DAYS } from '../pki/problems.ts';
 import { type ClusterSpec, isNode, type MachineSpec, machinesOf } from '../spec/types.ts';
-import { type CertificateChoice, refuseUnknownChoice } from './survey.ts';
+import { type CertificateFilter, validateCertificateFilter } from './survey.ts';
 
 /** Throws USAGE, MACHINE_NOT_FOUND, PKI_INVALID for an expired CA, and changeCluster's errors. */
 export function renewCertificates(
   ctx: Context,
   spec: ClusterSpec,
-  choice: CertificateChoice,
+  choice: CertificateFilter,
   options: ChangeOptions,
 ): Promise<ChangeReport> {
-  refuseUnknownChoice(spec, choice);
+  validateCertificateFilter(spec, choice);
   return changeCluster(ctx, spec, { ...options, verb: 'certs renew' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet);
-    refuseExpiredAuthorities(observed);
+    refuseExpiredCas(observed);
     const plan = { phases: [renewalPhase(choice)], ignoresApi: hasExpired(spec, observed) };
     return (await apply({ fleet, observed }, plan)).report;
   });
 }
 
 /** A certificate expires no later than its CA. */
-function refuseExpiredAuthorities({ machines, takenAtMs }: Observed): void {
+function refuseExpiredCas({ machines, takenAtMs }: Observed): void {
   for (const { name, facts } of Object.values(machines)) {
     for (const path of CA_NAMES.map(certificatePath)) {
       const notAfter = tryParseCertificate(facts?.certificates[path])?.notAfter;
@@ -62,14 +62,14 @@ function refuseExpiredAuthorities({ machines, takenAtMs }: Observed): void {
 export function hasExpired(spec: ClusterSpec, observed: Observed): boolean {
   return renewingMachines(spec).some((machine) => {
     const certificates = observed.machines[machine.name]?.facts?.certificates ?? {};
-    return leavesOf(spec, machine).some(({ path }) => {
+    return leafCertificatesOf(spec, machine).some(({ path }) => {
       const info = tryParseCertificate(certificates[path]);
       return info !== undefined && info.notAfter.getTime() <= observed.takenAtMs;
     });
   });
 }
 
-export function renewalPhase(choice: CertificateChoice): Phase {
+export function renewalPhase(choice: CertificateFilter): Phase {
   return {
     id: 'renew-certificates',
     title: 'Renew certificates, one machine at a time',
@@ -81,9 +81,9 @@ export function renewalPhase(choice: CertificateChoice): Phase {
         ...leaderLast(machinesOf(spec, 'control-plane')),
         ...machinesOf(spec, 'worker'),
       ];
-      const isLiving = !hasExpired(spec, observed);
-      const steps = order.flatMap((machine) => renewalSteps(spec, observed, machine, choice, isLiving));
-      return steps.length === 0 || isLiving ? steps : [...steps, awaitApi(observed)];
+      const isClusterRunning = !hasExpired(spec, observed);
+      const steps = order.flatMap((machine) => renewalSteps(spec, observed, machine, choice, isClusterRunning));
+      return steps.length === 0 || isClusterRunning ? steps : [...steps, awaitApi(observed)];
     },
   };
 }
@@ -92,8 +92,8 @@ function renewalSteps(
   spec: ClusterSpec,
   observed: Observed,
   machine: MachineSpec,
-  choice: CertificateChoice,
-  isLiving: boolean,
+  choice: CertificateFilter,
+  isClusterRunning: boolean,
 ): Step[] {
   const { name } = machine;
   const facts = observed.machines[name]?.facts;
@@ -109,14 +109,14 @@ function renewalSteps(
       title: `renew ${count(leaves.length, 'certificate')} (${leaves.map((leaf) => leaf.name).join(', ')})`,
       why: least < 0 ? 'a certificate has expired or is unreadable' : `the earliest expires in ${count(least, 'day')}`,
       run: async (ctx, tools) => {
-        await issueLeaves(ctx, tools, spec, machine, leaves);
+        await issueLeafCertificates(ctx, tools, spec, machine, leaves);
         // A running kubelet keeps its certificate in memory (client-go, util/certificate). Pods keep running.
         if (leaves.some(({ path }) => path === KUBELET_CLIENT_LINK.path)) {
           const argv = ['systemctl', 'restart', 'kubelet.service'];
           await tools.fleet.machine(name).exec(ctx, argv, { timeoutMs: 60_000 });
         }
-        await awaitReloaded(ctx, tools, spec, machine, leaves, isLiving ? 'wait' : 'let be');
-        if (isLiving) await awaitMachine(ctx, tools, spec, machine);
+        await awaitReloaded(ctx, tools, spec, machine, leaves, isClusterRunning ? 'wait' : 'let be');
+        if (isClusterRunning) await awaitMachine(ctx, tools, spec, machine);
       },
     },
   ];
@@ -132,10 +132,10 @@ function chosenLeaves(
   spec: ClusterSpec,
   machine: MachineSpec,
   facts: MachineFacts,
-  { names, withinDays }: CertificateChoice,
+  { names, withinDays }: CertificateFilter,
   nowMs: number,
 ): readonly ExpectedCertificate[] {
-  return leavesOf(spec, machine).filter((leaf) => {
+  return leafCertificatesOf(spec, machine).filter((leaf) => {
     const days = daysOf(facts, leaf, nowMs);
     const hasJoined = facts.files[KUBELET_CONF_PATH] !== undefined && facts.certificates[leaf.path] !== undefined;
     if (machine.role === 'worker' && !hasJoined) return false;
@@ -162,15 +162,15 @@ async function awaitMachine(ctx: Context, tools: Toolbox, spec: ClusterSpec, mac
     successes: 2,
   };
   await waitFor(ctx, options, async () => {
-    if (carriesEtcd(spec, machine)) {
+    if (runsEtcd(spec, machine)) {
       const { knowsLeader } = await readMemberStatus(ctx, tools.fleet.machine(name));
       if (!knowsLeader) return 'its etcd member has no leader';
     }
     const probe = machine.role === 'control-plane' ? await tools.probe(ctx, address) : { ready: true };
     if (!probe.ready) return `its API server is not ready: ${probe.detail ?? 'no answer'}`;
     const kube = await tools.kube(ctx);
-    const isSilent = isNode(machine) && (await readNodeHeartbeat(kube, name)) < begun - LEASE_MS;
-    if (isSilent) return 'its kubelet has not renewed its Lease';
+    const isUnresponsive = isNode(machine) && (await readNodeHeartbeat(kube, name)) < begun - LEASE_MS;
+    if (isUnresponsive) return 'its kubelet has not renewed its Lease';
     const leases = await readLeases(kube);
     const free = COMPONENT_LEASES.filter((lease) => Date.now() - (leases[lease]?.renewedMs ?? 0) > LEASE_MS);
     return free.length === 0 ? true : `no machine holds ${free.join(' and ')}`;

@@ -3,9 +3,9 @@ import { type ChangeOptions, type ChangePlan, changeCluster } from '../change/ch
 import type { PlanReport } from '../change/engine/plan.ts';
 import { openCluster } from '../change/open-cluster.ts';
 import { PHASES } from '../change/phases/index.ts';
-import { refuseConflicts } from '../change/steps/certificates.ts';
-import { ROTATION_COMMANDS, rotationOf } from '../change/steps/rotation-state.ts';
-import { type BehindWorkloads, keyOf, workloadsBehind } from '../cluster/kube/ca-bundle.ts';
+import { refusePkiConflicts } from '../change/steps/certificates.ts';
+import { currentRotation, ROTATION_COMMANDS } from '../change/steps/rotation-state.ts';
+import { describeWorkload, type StaleCaWorkloads, workloadsWithStaleCa } from '../cluster/kube/ca-bundle.ts';
 import { awaitKube } from '../cluster/kube/connect.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
@@ -14,7 +14,7 @@ import { formatDuration } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { ENCRYPTION_CONFIG_PATH } from '../pki/names.ts';
 import {
-  encryptionMark,
+  encryptionPrefix,
   nextStages,
   ROTATION_STATE_PATH,
   type RotationDirection,
@@ -24,10 +24,10 @@ import {
   type RotationState,
   stageContents,
 } from '../pki/rotation.ts';
-import { sharingMachines } from '../pki/shared.ts';
+import { machinesWithSharedPki } from '../pki/shared.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { awaitEncryptionConfig, encryptSecrets, publishCaBundle } from './activate-rotation.ts';
-import { afterWriting, completeStage, rotationMaterial, STAGE_TITLES, writeStage } from './rotation-files.ts';
+import { completeStage, predictObserved, rotationMaterial, STAGE_TITLES, writeStage } from './rotation-files.ts';
 
 export interface RotateOptions extends Omit<ChangeOptions, 'confirm'> {
   readonly kind: RotationKind;
@@ -51,7 +51,7 @@ export interface RotateReport {
   /** The stage of the unfinished rotation; absent when there is none. */
   readonly state?: RotationStage;
   /** Workloads that loaded the CA bundle before it changed. */
-  readonly behind?: BehindWorkloads;
+  readonly behind?: StaleCaWorkloads;
   readonly durationMs: number;
 }
 
@@ -82,7 +82,7 @@ export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions):
       // The next stage is planned from what this one has changed.
       cluster = await openCluster(ctx, spec, options);
     }
-    const state = rotationOf(spec, cluster.observed)?.state.stage;
+    const state = currentRotation(spec, cluster.observed)?.state.stage;
     const isWaiting = kind === 'authorities' && state !== undefined;
     const behind = isWaiting ? await oldWorkloads(ctx, cluster.fleet) : undefined;
     return {
@@ -98,9 +98,9 @@ export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions):
 
 /** A machine that misses a stage would be cut off, or bring back the old keys. Throws MACHINE_UNREACHABLE. */
 function requireAll(spec: ClusterSpec, observed: Observed): void {
-  const silent = spec.machines.filter(({ name }) => observed.machines[name]?.facts === undefined);
-  if (silent.length === 0) return;
-  const names = silent.map(({ name }) => name).join(', ');
+  const unreachable = spec.machines.filter(({ name }) => observed.machines[name]?.facts === undefined);
+  if (unreachable.length === 0) return;
+  const names = unreachable.map(({ name }) => name).join(', ');
   throw new QuorateError('MACHINE_UNREACHABLE', `${names}: no answer, and a rotation needs every machine`, {
     hint: 'bring the machine back, or remove it from cluster.yaml and run quorate up first',
   });
@@ -108,8 +108,8 @@ function requireAll(spec: ClusterSpec, observed: Observed): void {
 
 /** The unfinished rotation. Throws ROTATION_UNFINISHED for one of another kind, PKI_CONFLICT for different keys. */
 function requireSameKind(spec: ClusterSpec, observed: Observed, kind: RotationKind): RotationState | undefined {
-  const state = rotationOf(spec, observed)?.state;
-  if (state === undefined) refuseConflicts(spec, observed);
+  const state = currentRotation(spec, observed)?.state;
+  if (state === undefined) refusePkiConflicts(spec, observed);
   if (state === undefined || state.kind === kind) return state;
   throw new QuorateError('ROTATION_UNFINISHED', `another rotation is in progress, in stage "${state.stage}"`, {
     hint: `finish it first: ${ROTATION_COMMANDS[state.kind]}`,
@@ -127,14 +127,14 @@ function stagePlan(
 ): ChangePlan {
   const { kind, stage } = state;
   const write = writeStage(state, material);
-  const expected = (observed: Observed) => afterWriting(spec, observed, state, material);
+  const expected = (observed: Observed) => predictObserved(spec, observed, state, material);
   if (kind !== 'encryption') {
     const changesTrust = kind === 'authorities' && ['trust', 'distrust', 'restore'].includes(stage);
     const publish = changesTrust ? [publishCaBundle(restartWorkloads)] : [];
     return { phases: [write], expected, rest: [...PHASES, ...publish, completeStage(state)] };
   }
   const content = stageContents(state, material)[ENCRYPTION_CONFIG_PATH] ?? '';
-  const encrypt = encryptSecrets(encryptionMark(material.after[ENCRYPTION_CONFIG_PATH] ?? ''));
+  const encrypt = encryptSecrets(encryptionPrefix(material.after[ENCRYPTION_CONFIG_PATH] ?? ''));
   const phases = [
     ...(stage === 'finish' ? encrypt : []),
     write,
@@ -154,7 +154,7 @@ function requireOldTokensExpired(
   observed: Observed,
   { minAgeMs = TOKEN_AGE_MS }: RotateOptions,
 ): void {
-  const written = sharingMachines(spec).map(
+  const written = machinesWithSharedPki(spec).map(
     ({ name }) => observed.machines[name]?.facts?.files[ROTATION_STATE_PATH]?.mtimeMs ?? 0,
   );
   const leftMs = Math.max(...written) + minAgeMs - observed.takenAtMs;
@@ -169,9 +169,9 @@ function requireOldTokensExpired(
 const LIST_DEADLINE_MS = 60_000;
 
 /** undefined if the API cannot be read, which is no reason to interrupt a rotation. */
-async function oldWorkloads(ctx: Context, fleet: Fleet): Promise<BehindWorkloads | undefined> {
+async function oldWorkloads(ctx: Context, fleet: Fleet): Promise<StaleCaWorkloads | undefined> {
   try {
-    return await workloadsBehind(await awaitKube(ctx, fleet, LIST_DEADLINE_MS));
+    return await workloadsWithStaleCa(await awaitKube(ctx, fleet, LIST_DEADLINE_MS));
   } catch (error) {
     if (ctx.signal.aborted) throw error;
     ctx.emit('warning', { text: `workloads that loaded the old CA bundle cannot be listed: ${messageOf(error)}` });
@@ -182,7 +182,7 @@ async function oldWorkloads(ctx: Context, fleet: Fleet): Promise<BehindWorkloads
 /** Warns before the new CA signs certificates: workloads that loaded only the old CA may reject them. */
 async function warnOfOldWorkloads(ctx: Context, fleet: Fleet): Promise<void> {
   const { workloads, pods } = (await oldWorkloads(ctx, fleet)) ?? { workloads: [], pods: [] };
-  const names = [...workloads.map(keyOf), ...pods];
+  const names = [...workloads.map(describeWorkload), ...pods];
   if (names.length === 0) return;
   ctx.emit('warning', {
     text: `these workloads trust only the old CAs, and lose API access unless they reload the CA bundle: ${names.join(', ')}; restart them first, or run with --restart-workloads --until trust`,

@@ -1,9 +1,9 @@
 // The files of a rotation on the machines: reads or makes the old and the new keys, writes the files of a stage, and
 // records that it is complete.
 import { createHash, randomBytes } from 'node:crypto';
-import { isDifferent } from '../change/files/managed-files.ts';
+import { isFileOutdated } from '../change/files/managed-files.ts';
 import type { Phase, Step } from '../change/step.ts';
-import { rotationOf } from '../change/steps/rotation-state.ts';
+import { currentRotation } from '../change/steps/rotation-state.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -14,7 +14,7 @@ import type { MachineFacts } from '../node/facts.ts';
 import { renderScript } from '../node/script.ts';
 import { createCa, newPrivateKey, publicKeyOf } from '../pki/certificate.ts';
 import {
-  AUTHORITIES,
+  CA_COMMON_NAMES,
   CA_NAMES,
   certificatePath,
   ENCRYPTION_CONFIG_PATH,
@@ -24,7 +24,7 @@ import {
 } from '../pki/names.ts';
 import {
   encryptionKeys,
-  keptPath,
+  formatRotationState,
   nextKeyName,
   ROTATION_DIR,
   ROTATION_STATE_PATH,
@@ -33,13 +33,13 @@ import {
   type RotationStage,
   type RotationState,
   rotatedPaths,
+  rotationCopyPath,
   rotationFiles,
   type SharedContents,
   stateOfDigest,
-  stateText,
   withEncryptionKeys,
 } from '../pki/rotation.ts';
-import { sharedPathsOf, sharingMachines } from '../pki/shared.ts';
+import { machinesWithSharedPki, sharedPathsOf } from '../pki/shared.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** The keys of an unfinished rotation, or new ones. Writes nothing. Throws PKI_LOST when some are missing. */
@@ -49,7 +49,7 @@ export async function rotationMaterial(
   observed: Observed,
   kind: RotationKind,
 ): Promise<RotationMaterial> {
-  const isUnfinished = rotationOf(fleet.spec, observed) !== undefined;
+  const isUnfinished = currentRotation(fleet.spec, observed) !== undefined;
   const read = (when?: 'before' | 'after') => readAll(ctx, fleet, observed, kind, when);
   const before = await read(isUnfinished ? 'before' : undefined);
   const after = isUnfinished ? await read('after') : await makeNew(kind, before);
@@ -66,8 +66,8 @@ async function readAll(
   when: 'before' | 'after' | undefined,
 ): Promise<SharedContents> {
   const read = async (path: string): Promise<[string, string]> => {
-    const from = when === undefined ? path : keptPath(when, path);
-    const holder = sharingMachines(fleet.spec).find(({ name }) => {
+    const from = when === undefined ? path : rotationCopyPath(when, path);
+    const holder = machinesWithSharedPki(fleet.spec).find(({ name }) => {
       const files = observed.machines[name]?.facts?.files ?? {};
       // The state is written last: without it the copies may be incomplete.
       const isComplete = when === undefined || stateOfDigest(files[ROTATION_STATE_PATH]?.sha256) !== undefined;
@@ -93,7 +93,7 @@ async function makeNew(kind: RotationKind, before: SharedContents): Promise<Shar
     return { [ENCRYPTION_CONFIG_PATH]: withEncryptionKeys(text, [key]) };
   }
   const pairs = CA_NAMES.map(async (name) => {
-    const { certificate, privateKey } = await createCa(AUTHORITIES[name], Date.now());
+    const { certificate, privateKey } = await createCa(CA_COMMON_NAMES[name], Date.now());
     return { [certificatePath(name)]: certificate, [keyPath(name)]: privateKey };
   });
   return Object.assign({}, ...(await Promise.all(pairs)));
@@ -144,7 +144,7 @@ export function writeStage(state: RotationState, material: RotationMaterial): Ph
 }
 
 /** The cluster as it will be observed once these files are written. */
-export function afterWriting(
+export function predictObserved(
   spec: ClusterSpec,
   observed: Observed,
   state: RotationState,
@@ -170,11 +170,11 @@ function changedFiles(
   state: RotationState,
   material: RotationMaterial,
 ): { readonly name: string; readonly facts: MachineFacts; readonly changed: readonly FileContent[] }[] {
-  return sharingMachines(spec).flatMap((machine) => {
+  return machinesWithSharedPki(spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     if (facts === undefined) return [];
     const files = rotationFiles(state, material, sharedPathsOf(spec, machine));
-    const changed = files.filter((file) => isDifferent(facts, file));
+    const changed = files.filter((file) => isFileOutdated(facts, file));
     return changed.length === 0 ? [] : [{ name: machine.name, facts, changed }];
   });
 }
@@ -206,7 +206,7 @@ export function completeStage({ kind, stage }: RotationState): Phase {
     id: `complete-${stage}`,
     title: complete === undefined ? 'End the rotation' : 'Record that this stage is complete',
     plan: (spec) =>
-      sharingMachines(spec).map(
+      machinesWithSharedPki(spec).map(
         ({ name }): Step => ({
           id: `${name}/rotation-state`,
           lane: 'rotation-state',
@@ -218,7 +218,7 @@ export function completeStage({ kind, stage }: RotationState): Phase {
               await fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT]);
               return;
             }
-            const content = stateText({ kind, stage: complete });
+            const content = formatRotationState({ kind, stage: complete });
             await fleet.machine(name).writeFiles(ctx, [{ path: ROTATION_STATE_PATH, content, mode: 0o600 }]);
           },
         }),

@@ -1,19 +1,23 @@
 // Inspects every certificate, on disk and as served, for `quorate certs list` and `check`. Needs no API.
 
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
-import { type CertificateSurvey, checkCertificates, type SurveyedMachine } from '../cluster/health/certificates.ts';
+import {
+  type ClusterCertificates,
+  checkCertificates,
+  type MachineCertificates,
+} from '../cluster/health/certificates.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import { readServing } from '../cluster/observe/served.ts';
+import { readServingFacts } from '../cluster/observe/served.ts';
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
-import { leavesOf } from '../pki/expected.ts';
+import { leafCertificatesOf } from '../pki/expected.ts';
 import {
   type CertificateRow,
-  inventory,
+  certificateInventory,
   type MissingCertificate,
   type ServedPort,
   servedPort,
@@ -26,7 +30,11 @@ import { isNode } from '../spec/types.ts';
 /** Limits parallelism: each machine needs one process on this host. */
 const MACHINES_AT_ONCE = 16;
 
-async function surveyCertificates(ctx: Context, spec: ClusterSpec, options: DriverOptions): Promise<CertificateSurvey> {
+async function surveyCertificates(
+  ctx: Context,
+  spec: ClusterSpec,
+  options: DriverOptions,
+): Promise<ClusterCertificates> {
   const fleet = openFleet(ctx, spec, options);
   const seen = await observe(ctx, fleet, { parts: [] });
   const answers = await mapLimit(spec.machines, MACHINES_AT_ONCE, async (machine) => {
@@ -54,13 +62,13 @@ async function surveyMachine(
   machine: MachineSpec,
   { certificates, files, renewal }: MachineFacts,
   nowMs: number,
-): Promise<SurveyedMachine> {
+): Promise<MachineCertificates> {
   const asked = servingPorts(fleet.spec, machine);
-  const { presented, kubeconfigs, programs } = await readServing(ctx, fleet.machine(machine.name), asked);
+  const { presented, kubeconfigs, programs } = await readServingFacts(ctx, fleet.machine(machine.name), asked);
   const ports = asked.map((port) => servedPort(port, presented[port.target], certificates));
   return {
     machine,
-    ...inventory(fleet.spec, { machine, certificates, served: ports }, nowMs),
+    ...certificateInventory(fleet.spec, { machine, certificates, served: ports }, nowMs),
     ports,
     kubeconfigs,
     programs,
@@ -71,7 +79,7 @@ async function surveyMachine(
 }
 
 /** A filter for certificates. An absent field matches all. */
-export interface CertificateChoice {
+export interface CertificateFilter {
   /** As `certs list` shows them: apiserver, etcd-server, admin.conf. */
   readonly names?: readonly string[];
   readonly machines?: readonly string[];
@@ -80,8 +88,10 @@ export interface CertificateChoice {
 }
 
 /** Throws USAGE and MACHINE_NOT_FOUND for names that do not exist. */
-export function refuseUnknownChoice(spec: ClusterSpec, { names = [], machines = [] }: CertificateChoice): void {
-  const known = [...new Set(spec.machines.flatMap((machine) => leavesOf(spec, machine).map(({ name }) => name)))];
+export function validateCertificateFilter(spec: ClusterSpec, { names = [], machines = [] }: CertificateFilter): void {
+  const known = [
+    ...new Set(spec.machines.flatMap((machine) => leafCertificatesOf(spec, machine).map(({ name }) => name))),
+  ];
   const unknown = names.filter((name) => !known.includes(name));
   if (unknown.length > 0) {
     const hint = `choose among: ${known.join(', ')}`;
@@ -100,17 +110,17 @@ export interface CertificateList {
   readonly missing: readonly MissingCertificate[];
   /** Ports whose component generates its certificate in memory. */
   readonly inMemory: readonly (ServedPort & { readonly machine: string })[];
-  readonly silent: CertificateSurvey['silent'];
+  readonly silent: ClusterCertificates['silent'];
 }
 
 /** Throws MACHINE_NOT_FOUND. */
 export async function listCertificates(
   ctx: Context,
   spec: ClusterSpec,
-  choice: Omit<CertificateChoice, 'names'> = {},
+  choice: Omit<CertificateFilter, 'names'> = {},
   options: DriverOptions = {},
 ): Promise<CertificateList> {
-  refuseUnknownChoice(spec, choice);
+  validateCertificateFilter(spec, choice);
   const { withinDays, machines: wanted } = choice;
   const narrowed = { ...spec, machines: spec.machines.filter(({ name }) => wanted?.includes(name) ?? true) };
   const { machines, silent } = await surveyCertificates(ctx, narrowed, options);
@@ -142,12 +152,12 @@ export async function checkAllCertificates(
   spec: ClusterSpec,
   options: DriverOptions = {},
 ): Promise<CertificateCheck> {
-  return judgeSurvey(spec, await surveyCertificates(ctx, spec, options));
+  return evaluateCertificates(spec, await surveyCertificates(ctx, spec, options));
 }
 
-export function judgeSurvey(spec: ClusterSpec, survey: CertificateSurvey): CertificateCheck {
+export function evaluateCertificates(spec: ClusterSpec, survey: ClusterCertificates): CertificateCheck {
   const conditions = checkCertificates(spec, survey);
-  const unchecked = uncheckedOf(survey);
+  const unchecked = uncheckedCertificates(survey);
   const good = unchecked.length === 0 && conditions.every(({ state }) => state === 'ok');
   return { cluster: spec.name, good, conditions, unchecked };
 }
@@ -155,11 +165,11 @@ export function judgeSurvey(spec: ClusterSpec, survey: CertificateSurvey): Certi
 /** Every control plane has these files, whatever the etcd topology. */
 const ON_CONTROL_PLANES = [keyPath('ca'), SA_KEY_PATH, SA_PUB_PATH, ENCRYPTION_CONFIG_PATH];
 
-export function uncheckedOf({ machines }: CertificateSurvey): readonly string[] {
+export function uncheckedCertificates({ machines }: ClusterCertificates): readonly string[] {
   return machines.flatMap((seen) => gapsOf(seen).map((gap) => `${seen.machine.name}: ${gap}`));
 }
 
-function gapsOf({ machine, kubeconfigs, programs, digests }: SurveyedMachine): readonly string[] {
+function gapsOf({ machine, kubeconfigs, programs, digests }: MachineCertificates): readonly string[] {
   const isPlane = machine.role === 'control-plane';
   const unread = [
     ...(isNode(machine) && !kubeconfigs.some(({ path }) => path === KUBELET_CONF_PATH) ? [KUBELET_CONF_PATH] : []),

@@ -5,7 +5,7 @@ import { refuseBadBundle } from '../artifacts/bundle/open.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
 import { awaitHealthy, type Health } from '../cluster/health/await-healthy.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
-import { withoutFormerNetwork } from '../cluster/observe/former-network.ts';
+import { withoutPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
@@ -15,7 +15,7 @@ import { runtimeDir } from '../core/paths.ts';
 import { findByName } from '../core/per-object.ts';
 import { type ClusterSpec, publicUrl } from '../spec/types.ts';
 import { type ApplyResult, applyPhases } from './engine/apply.ts';
-import { refuseCordoned, refuseRisky, refuseWithoutPods } from './engine/gate.ts';
+import { refuseCordoned, refuseQuorumRisk, requirePodAdmission } from './engine/gate.ts';
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
 import { withOperatorLock } from './engine/operator-lock.ts';
 import {
@@ -50,7 +50,7 @@ export interface Change {
    * healthy. An interrupted run continues with the same call. Throws LOCKED, ABORTED, WAIT_TIMED_OUT,
    * ETCD_QUORUM_AT_RISK, and what steps throw.
    */
-  apply<T>(cluster: OpenCluster, plan: ChangePlan<T>): Promise<Applied<T>>;
+  apply<T>(cluster: OpenCluster, plan: ChangePlan<T>): Promise<AppliedChange<T>>;
   /** Runs `act` without a plan, under the operator lock. Its context aborts if the lock is lost. Throws LOCKED. */
   alone<T>(cluster: OpenCluster, act: (ctx: Context) => Promise<T>): Promise<T>;
 }
@@ -65,7 +65,7 @@ export interface ChangePlan<T = unknown> {
   readonly ignoresApi?: boolean;
 }
 
-export interface Applied<T> {
+export interface AppliedChange<T> {
   readonly report: ChangeReport;
   /** What the steps returned. */
   readonly results: readonly T[];
@@ -129,7 +129,7 @@ async function apply<T>(
   cluster: OpenCluster,
   plan: ChangePlan<T>,
   settings: ChangeSettings,
-): Promise<Applied<T>> {
+): Promise<AppliedChange<T>> {
   const { fleet, observed } = cluster;
   const { spec } = fleet;
   const start = Date.now();
@@ -187,11 +187,11 @@ async function refuseEarly(
   planned: readonly PlannedPhase[],
 ): Promise<void> {
   const first = planned.filter(({ phase }) => phases.includes(phase)).flatMap(({ steps }) => steps);
-  refuseRisky(fleet.spec, observed, first);
+  refuseQuorumRisk(fleet.spec, observed, first);
   if (ignoresApi) return;
   const all = planned.flatMap(({ steps }) => steps);
   refuseCordoned(fleet.spec, observed, all);
-  await refuseWithoutPods(ctx, fleet, observed, all);
+  await requirePodAdmission(ctx, fleet, observed, all);
 }
 
 /** Observes again under the operator lock, and asks for confirmation again if the plan has grown. */
@@ -226,7 +226,7 @@ async function settle(
   hasChanged: boolean,
   settings: ChangeSettings,
 ): Promise<Health> {
-  const spec = withoutFormerNetwork(fleet.spec);
+  const spec = withoutPreviousNetwork(fleet.spec);
   const rest = fleet.leaving.length === 0 && spec === fleet.spec ? fleet : openFleet(ctx, spec, settings);
   const wait = { mayMissMachines: true, ...(hasChanged ? {} : { seen: observed }) };
   const health = await awaitHealthy(ctx, rest, wait);

@@ -1,6 +1,6 @@
 // Resolves the component versions of a Kubernetes release before a cluster is compared with it or changed.
 import { isKnownRelease } from '../artifacts/components.ts';
-import { learnRelease } from '../artifacts/releases/learn.ts';
+import { discoverRelease } from '../artifacts/releases/learn.ts';
 import type { Context } from '../core/context.ts';
 import { type ClusterSpec, isNode } from '../spec/types.ts';
 import { type FleetOptions, openFleet } from './open-cluster.ts';
@@ -8,7 +8,7 @@ import { type FleetOptions, openFleet } from './open-cluster.ts';
 /** Machines that are down must not hold up a download. */
 const ANSWER_MS = 15_000;
 
-/** Throws the errors of learnRelease. Offline, a machine that runs the release supplies the versions. */
+/** Throws the errors of discoverRelease. Offline, a machine that runs the release supplies the versions. */
 export async function ensureReleaseKnown(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<void> {
   const { kubernetesVersion: version } = spec;
   if (isKnownRelease(version)) return;
@@ -25,5 +25,5 @@ export async function ensureReleaseKnown(ctx: Context, spec: ClusterSpec, option
     ).catch(() => {
       throw new Error(`no reachable machine has kubeadm ${version}`);
     });
-  await learnRelease(ctx, version, { bundle: options.bundle, askMachine });
+  await discoverRelease(ctx, version, { bundle: options.bundle, askMachine });
 }

@@ -2,7 +2,7 @@
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { requiredArtifacts } from '../artifacts/catalog.ts';
 import { pullArtifacts } from '../artifacts/pull.ts';
-import { withFormerNetwork } from '../cluster/observe/former-network.ts';
+import { withPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { leavingMachines } from '../cluster/observe/leaving.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
@@ -47,11 +47,11 @@ const READ_PAUSE_MS = 2_000;
 export async function observeWithRetries(
   ctx: Context,
   fleet: Fleet,
-  looks: ObserveOptions['looks'] = {},
+  inspections: ObserveOptions['inspections'] = {},
 ): Promise<Observed> {
   const start = Date.now();
   for (;;) {
-    const observed = await observe(ctx, fleet, { looks });
+    const observed = await observe(ctx, fleet, { inspections });
     // After --timeout, every machine looks unreachable.
     throwIfAborted(ctx);
     const { kube, kubeError } = observed;
@@ -68,22 +68,22 @@ export interface OpenCluster {
 
 /**
  * Observes the cluster, including machines that will leave it and a former pod network that some nodes still run.
- * `looks`: extra checks beyond the machines' facts.
+ * `inspections`: extra checks beyond the machines' facts.
  */
 export async function openCluster(
   ctx: Context,
   spec: ClusterSpec,
   options: FleetOptions = {},
-  looks: ObserveOptions['looks'] = {},
+  inspections: ObserveOptions['inspections'] = {},
 ): Promise<OpenCluster> {
   const fleet = openFleet(ctx, spec, options);
-  const observed = await observeWithRetries(ctx, fleet, looks);
+  const observed = await observeWithRetries(ctx, fleet, inspections);
   const leaving = leavingMachines(spec, observed);
-  const found = withFormerNetwork(spec, observed);
+  const found = withPreviousNetwork(spec, observed);
   if (leaving.length === 0 && found === spec) return { fleet, observed };
   const whole = openFleet(ctx, found, { ...options, leaving });
   if (leaving.length === 0) return { fleet: whole, observed };
-  return { fleet: whole, observed: await observeWithRetries(ctx, whole, looks) };
+  return { fleet: whole, observed: await observeWithRetries(ctx, whole, inspections) };
 }
 
 /** A machine of cluster.yaml. Throws MACHINE_NOT_FOUND. */

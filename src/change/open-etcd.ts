@@ -16,7 +16,7 @@ import { type FleetOptions, type OpenCluster, openCluster } from './open-cluster
 /** openCluster for changes of etcd itself. Throws ETCD_UNAVAILABLE, with what each machine says. */
 export async function openEtcd(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<OpenCluster> {
   const cluster = await openCluster(ctx, spec, options);
-  if (cluster.observed.etcd === undefined) throw await explainSilence(ctx, cluster.fleet);
+  if (cluster.observed.etcd === undefined) throw await explainUnreachable(ctx, cluster.fleet);
   refuseSplit(cluster.observed);
   return cluster;
 }
@@ -27,7 +27,7 @@ export async function inspectEtcd(ctx: Context, fleet: Fleet): Promise<ObservedE
     return await readEtcd(ctx, machinesOf(fleet));
   } catch {
     throwIfAborted(ctx);
-    throw await explainSilence(ctx, fleet);
+    throw await explainUnreachable(ctx, fleet);
   }
 }
 
@@ -35,7 +35,7 @@ function machinesOf(fleet: Fleet): readonly Machine[] {
   return etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
 }
 
-async function explainSilence(ctx: Context, fleet: Fleet): Promise<QuorateError> {
+async function explainUnreachable(ctx: Context, fleet: Fleet): Promise<QuorateError> {
   const machines = await Promise.all(
     machinesOf(fleet).map(async (machine) => ({ machine: machine.name, said: await describeMember(ctx, machine) })),
   );

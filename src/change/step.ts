@@ -18,7 +18,7 @@ export const SERIAL_LANE = 'one-at-a-time';
 export const SERVING_LANE = 'serving-certificates';
 
 /** `reverts`: a file whose manual changes are overwritten. `warning`: printed once, above the plan. */
-export type Detail = string | { readonly text: string; readonly reverts: string } | { readonly warning: string };
+export type StepDetail = string | { readonly text: string; readonly reverts: string } | { readonly warning: string };
 
 /** One unit of work. It must be idempotent, because a run can be killed halfway. */
 export interface Step<T = unknown> {
@@ -36,7 +36,7 @@ export interface Step<T = unknown> {
   /** The step deletes pods, so the API must admit their replacements. */
   readonly replacesPods?: true;
   /** Details for the plan that need a query: pods that will move, lines of a file that change. */
-  explain?(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'kube'>): Promise<readonly Detail[]>;
+  explain?(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'kube'>): Promise<readonly StepDetail[]>;
   /** The result is passed to the caller of changeCluster. */
   run(ctx: Context, tools: Toolbox): Promise<T>;
 }
@@ -50,7 +50,7 @@ export interface Phase<T = unknown> {
   /** The machine that the phase removes. It may come back with another address. */
   readonly retires?: string;
   /** The phase is skipped for a new cluster. */
-  readonly isForLiving?: true;
+  readonly needsRunningCluster?: true;
   /**
    * Pure. `results`: what earlier steps have returned. Empty when there is nothing to do. Throws when it must not touch
    * a machine (PKI_CONFLICT, …).

@@ -8,7 +8,7 @@ import { count } from '../core/terminal/format.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import { formatDuration } from '../core/wait.ts';
 import type { Result } from './command.ts';
-import type { Briefing } from './confirm.ts';
+import type { ConfirmationPrompt } from './confirm.ts';
 import { originsLine } from './screens/origins.ts';
 import { planWarnings, renderPlan } from './screens/plan-screen.ts';
 import { uncopiedKeyLines } from './screens/uncopied-key.ts';
@@ -16,10 +16,10 @@ import type { Session } from './session.ts';
 
 /** Shows the plan and asks. With --yes it only shows the warnings. */
 export function confirmPlan(session: Session): (plan: PlanReport) => Promise<void> {
-  return (plan) => session.confirm(`Apply this plan to cluster ${plan.cluster}?`, briefingOf(plan));
+  return (plan) => session.confirm(`Apply this plan to cluster ${plan.cluster}?`, planSummary(plan));
 }
 
-export function briefingOf(plan: PlanReport): Briefing {
+export function planSummary(plan: PlanReport): ConfirmationPrompt {
   return { details: (theme) => renderPlan(plan, theme), warnings: planWarnings(plan) };
 }
 

@@ -39,7 +39,7 @@ export interface CommandDefinition {
 }
 
 /** The parsed command line. */
-export interface Call<O = object, A extends readonly unknown[] = []> {
+export interface Invocation<O = object, A extends readonly unknown[] = []> {
   readonly args: A;
   readonly options: O;
 }
@@ -57,7 +57,7 @@ export interface Result {
 export interface CommandModule {
   readonly command: CommandDefinition;
   /** Returns what to print; or the exit code of a program that had the terminal. */
-  readonly run: (session: Session, call: Call<never, never>) => Promise<Result | number>;
+  readonly run: (session: Session, call: Invocation<never, never>) => Promise<Result | number>;
 }
 
 /** A command as it appears in command lists. */
@@ -84,7 +84,7 @@ export interface CommandGroup {
 export type CommandNode = CommandEntry | CommandGroup;
 
 /** The streams that commands use, and the exit code of the one that ran. */
-export interface Frame {
+export interface CommandRuntime {
   readonly io: Io;
   /** The command line without the program name. */
   readonly argv?: readonly string[];
@@ -95,7 +95,11 @@ export interface Frame {
  * The commander command of an entry or group. Modules are loaded only for the commands that `words` name, or all of
  * them for `all`; the others have a name and a summary.
  */
-export async function makeCommand(frame: Frame, node: CommandNode, words: readonly string[] | 'all'): Promise<Command> {
+export async function makeCommand(
+  frame: CommandRuntime,
+  node: CommandNode,
+  words: readonly string[] | 'all',
+): Promise<Command> {
   const isNamed =
     words === 'all' || words.includes(node.name) || ('alias' in node && words.includes(node.alias ?? node.name));
   const command = new Command(node.name).summary(node.summary).description(node.summary).enablePositionalOptions();
@@ -109,7 +113,7 @@ export async function makeCommand(frame: Frame, node: CommandNode, words: readon
   return 'alias' in node && node.alias !== undefined ? command.alias(node.alias) : command;
 }
 
-function fill(command: Command, frame: Frame, module: CommandModule): Command {
+function fill(command: Command, frame: CommandRuntime, module: CommandModule): Command {
   const definition = module.command;
   if (definition.isPassThrough) command.allowUnknownOption().passThroughOptions();
   else addGlobalOptions(command, definition.takes ?? []);
@@ -146,7 +150,11 @@ export function examplesText(examples: readonly Example[]): string {
 }
 
 /** `parameters`: the arguments that commander passes to an action. */
-async function runModule(frame: Frame, { command, run }: CommandModule, parameters: readonly unknown[]): Promise<void> {
+async function runModule(
+  frame: CommandRuntime,
+  { command, run }: CommandModule,
+  parameters: readonly unknown[],
+): Promise<void> {
   const { argv = [] } = frame;
   const called = parameters.at(-1) as Command;
   const options = globalOptionsOf(called, frame.io);

@@ -12,14 +12,14 @@ export interface ConfirmOptions {
 }
 
 /** What a person should know before they agree. */
-export interface Briefing {
+export interface ConfirmationPrompt {
   /** Shown before the question, with the warnings. Not shown if there is no prompt. */
   readonly details?: (theme: Theme) => string;
   /** What is lost or put at risk. Always shown: --yes skips only the question. */
   readonly warnings?: readonly string[];
 }
 
-export interface Audience {
+export interface PromptContext {
   /** Whether a prompt follows: false with --yes or -o json. */
   readonly isAsked: boolean;
   show(text: (theme: Theme) => string): void;
@@ -27,7 +27,11 @@ export interface Audience {
 }
 
 /** Shows the briefing, and returns the question to ask after it. */
-export function brief(audience: Audience, question: string, { details, warnings = [] }: Briefing = {}): string {
+export function showPrompt(
+  audience: PromptContext,
+  question: string,
+  { details, warnings = [] }: ConfirmationPrompt = {},
+): string {
   if (!audience.isAsked) for (const text of warnings) audience.warn(text);
   else if (details !== undefined) audience.show(details);
   return details === undefined ? [...warnings, question].join('. ') : question;

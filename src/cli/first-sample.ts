@@ -6,7 +6,7 @@ import type { Session } from './session.ts';
  * Starts watching the session's cluster, and shows progress until the first sample: a machine that is down delays it
  * by a few seconds. Throws ABORTED and the errors of Session.spec.
  */
-export async function watchFirst({ ctx, spec }: Session, signal: AbortSignal): Promise<Watch> {
+export async function watchUntilFirstSample({ ctx, spec }: Session, signal: AbortSignal): Promise<Watch> {
   const cluster = await spec();
   const start = Date.now();
   const say = (state: 'running' | 'ok') =>

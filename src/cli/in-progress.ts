@@ -1,6 +1,6 @@
 // Tracks a run's pending conditions and steps, for the error when --timeout expires.
 import type { QuorateEvent } from '../core/events.ts';
-import { formatDuration, UNMET } from '../core/wait.ts';
+import { formatDuration, UNMET_CONDITION_PREFIX } from '../core/wait.ts';
 
 export interface InProgress {
   readonly onEvent: (event: QuorateEvent) => void;
@@ -23,7 +23,7 @@ export function watchInProgress(): InProgress {
     },
     describe: (timeoutMs) =>
       [
-        ...[...conditions].map(([condition, detail]) => `${UNMET} ${condition}: ${detail}`),
+        ...[...conditions].map(([condition, detail]) => `${UNMET_CONDITION_PREFIX} ${condition}: ${detail}`),
         ...[...steps.values()].map((step) => `not finished: ${step}`),
         `the command exceeded its --timeout of ${formatDuration(timeoutMs)}`,
       ].join('\n'),

@@ -9,8 +9,8 @@ import { errorData } from '../core/errors.ts';
 import { Redactor } from '../core/redact.ts';
 import type { HistoryRecord } from '../drills/history/history.ts';
 import { sinceOrigin } from '../drills/history/recorder.ts';
-import type { ProbeAnswer, ProbeRequest } from '../drills/probes/probe-process.ts';
-import { type PreparedProbes, type Probing, prepareProbes } from '../drills/probes/probes.ts';
+import type { ProbeRequest, ProbeResponse } from '../drills/probes/probe-process.ts';
+import { type PreparedProbes, prepareProbes, type RunningProbes } from '../drills/probes/probes.ts';
 import { createDrivers } from '../machines/drivers.ts';
 import { createFleet } from '../machines/fleet.ts';
 
@@ -21,10 +21,10 @@ const FLUSH_MS = 200;
 setMaxListeners(0);
 
 let ctx: Context = { emit: () => {}, signal: new AbortController().signal, redactor: new Redactor() };
-const say = (answer: ProbeAnswer) => process.send?.(answer);
+const say = (answer: ProbeResponse) => process.send?.(answer);
 const pending: HistoryRecord[] = [];
 let probes: PreparedProbes | undefined;
-let probing: Probing | undefined;
+let probing: RunningProbes | undefined;
 
 /**
  * The lowest real-time priority (sched(7)), above all normal processes. All threads get it, because they share locks.
@@ -41,7 +41,7 @@ function flush(): void {
   if (pending.length > 0) say({ say: 'records', records: pending.splice(0) });
 }
 
-async function answer(request: ProbeRequest): Promise<ProbeAnswer> {
+async function answer(request: ProbeRequest): Promise<ProbeResponse> {
   if (request.ask === 'prepare') {
     await raisePriority();
     const tools = createToolbox(createFleet(request.spec, createDrivers()));

@@ -1,5 +1,5 @@
 import { Command, Help, type Option } from 'commander';
-import { examplesText, type Frame, makeCommand } from './command.ts';
+import { type CommandRuntime, examplesText, makeCommand } from './command.ts';
 import { completeCommand } from './commands/complete.ts';
 import { COMMANDS } from './commands/index.ts';
 import { addGlobalOptions, GLOBAL_GROUP } from './global-options.ts';
@@ -20,7 +20,7 @@ const FIRST_STEPS = [
  * The program with all of its commands. Only those that `words` name can run and know their options; the others are
  * there for lists and suggestions.
  */
-export async function buildProgram(frame: Frame, words: readonly string[] | 'all'): Promise<Command> {
+export async function buildProgram(frame: CommandRuntime, words: readonly string[] | 'all'): Promise<Command> {
   const program = new Command('quorate')
     .description(ABOUT)
     .version(VERSION, '-V, --version', 'show the version')

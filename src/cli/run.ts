@@ -1,10 +1,10 @@
 import { type Command, CommanderError } from 'commander';
-import type { Frame } from './command.ts';
+import type { CommandRuntime } from './command.ts';
 import { reportError } from './error-report.ts';
 import { asksForJson } from './global-options.ts';
 import type { Io } from './io.ts';
 import { buildProgram } from './program.ts';
-import { calledCommands, refuseUnknownWords, usageError } from './usage.ts';
+import { calledCommands, refuseUnknownArguments, usageError } from './usage.ts';
 import { requireNode } from './version.ts';
 
 /** Commander throws these error codes after it has shown help or the version. */
@@ -12,7 +12,7 @@ const SHOWN = ['commander.helpDisplayed', 'commander.version'];
 
 /** Runs one command line, without node and script, and returns the exit code. Never throws. */
 export async function run(argv: readonly string[], io: Io): Promise<number> {
-  const frame: Frame = { io, argv, exitCode: 0 };
+  const frame: CommandRuntime = { io, argv, exitCode: 0 };
   let program: Command | undefined;
   try {
     requireNode(process.version);
@@ -21,7 +21,7 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
       program.outputHelp();
       return 0;
     }
-    await lookAtHelp(program, argv, io);
+    await handleHelp(program, argv, io);
     await program.parseAsync([...argv], { from: 'user' });
     return frame.exitCode;
   } catch (error) {
@@ -40,15 +40,15 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
  * Throws when help is asked for with words that name no command. Also runs `help`, because commander shows the help
  * of drill for `help drill run`.
  */
-async function lookAtHelp(program: Command, argv: readonly string[], io: Io): Promise<void> {
+async function handleHelp(program: Command, argv: readonly string[], io: Io): Promise<void> {
   const at = helpCommandAt(program, argv);
   const end = argv.indexOf('--');
   const ours = end < 0 ? argv : argv.slice(0, end);
   if (at === undefined && !ours.some(isHelpFlag)) return;
   const words = ours.filter((word, index) => index !== at && !isHelpFlag(word));
-  const silent = { write: () => {} };
-  const frame: Frame = { io: { ...io, stdout: silent, stderr: silent }, exitCode: 0 };
-  refuseUnknownWords(await buildProgram(frame, argv), words);
+  const discard = { write: () => {} };
+  const frame: CommandRuntime = { io: { ...io, stdout: discard, stderr: discard }, exitCode: 0 };
+  refuseUnknownArguments(await buildProgram(frame, argv), words);
   if (at !== undefined) (calledCommands(program, words).at(-1) ?? program).help();
 }
 

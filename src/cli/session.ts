@@ -8,7 +8,7 @@ import { Redactor } from '../core/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
 import { defaultTimeFactor } from '../core/time-factor.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Audience, type Briefing, brief, confirm, confirmName } from './confirm.ts';
+import { type ConfirmationPrompt, confirm, confirmName, type PromptContext, showPrompt } from './confirm.ts';
 import type { GlobalOptions } from './global-options.ts';
 import { watchInProgress } from './in-progress.ts';
 import type { Io } from './io.ts';
@@ -28,9 +28,9 @@ export interface Session {
    */
   spec(settings?: { readonly showWarnings?: boolean; readonly single?: boolean }): Promise<ClusterSpec>;
   /** Asks before a change, unless --yes was given. Throws CONFIRMATION_NEEDED, ABORTED. */
-  confirm(question: string, briefing?: Briefing): Promise<void>;
+  confirm(question: string, briefing?: ConfirmationPrompt): Promise<void>;
   /** Asks for a name before data is destroyed; `given` is the value of --confirm. Throws like confirm. */
-  confirmName(question: string, name: string, given?: string, briefing?: Briefing): Promise<void>;
+  confirmName(question: string, name: string, given?: string, briefing?: ConfirmationPrompt): Promise<void>;
   /** Writes text to standard error, above the progress. */
   show(text: (theme: Theme) => string): void;
 }
@@ -55,14 +55,14 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   for (const password of proxyPasswords(io.env)) redactor.add(password);
   const renderer = makeRenderer(io, options);
   const journal = createJournal(redactor);
-  const underWay = watchInProgress();
+  const inProgress = watchInProgress();
   const timeouts = watchTimeouts();
-  for (const { onEvent } of [renderer, journal, underWay, timeouts]) bus.subscribe(onEvent);
+  for (const { onEvent } of [renderer, journal, inProgress, timeouts]) bus.subscribe(onEvent);
   const warnings = new Set<string>();
   bus.subscribe((event) => void (event.code === 'warning' && warnings.add(redactor.redact(event.data.text))));
   const { timeoutMs } = options;
   const end = (ms: number) =>
-    controller.abort(new QuorateError('WAIT_TIMED_OUT', underWay.describe(ms), { data: { isExactTimeout: true } }));
+    controller.abort(new QuorateError('WAIT_TIMED_OUT', inProgress.describe(ms), { data: { isExactTimeout: true } }));
   const deadline = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs, timeoutMs).unref();
   const removeSignals = isInteractive
     ? leaveSignalsToChild()
@@ -109,18 +109,18 @@ function questions(
   io: Io,
   { yes, output }: GlobalOptions,
   signal: AbortSignal,
-  { pause, ...audience }: Omit<Audience, 'isAsked'> & { pause(): void },
+  { pause, ...audience }: Omit<PromptContext, 'isAsked'> & { pause(): void },
 ): Pick<Session, 'confirm' | 'confirmName'> {
   const asking = { isUnattended: output === 'json', signal };
   return {
     confirm: (question, briefing) => {
-      const text = brief({ ...audience, isAsked: !yes && !asking.isUnattended }, question, briefing);
+      const text = showPrompt({ ...audience, isAsked: !yes && !asking.isUnattended }, question, briefing);
       pause();
       return confirm(io, text, { ...asking, yes });
     },
     // Show the details with --confirm too: the log must show what was destroyed.
     confirmName: (question, name, given, briefing) => {
-      const text = brief({ ...audience, isAsked: !asking.isUnattended }, question, briefing);
+      const text = showPrompt({ ...audience, isAsked: !asking.isUnattended }, question, briefing);
       pause();
       return confirmName(io, text, name, { ...asking, ...(given === undefined ? {} : { given }) });
     },

@@ -1,8 +1,8 @@
 // The releases that a cluster can be upgraded to, as `quorate upgrade` lists them.
-import { type ClusterNeeds, requiredArtifacts, supportedKubernetesVersions } from '../artifacts/catalog.ts';
+import { type ArtifactRequirements, requiredArtifacts, supportedKubernetesVersions } from '../artifacts/catalog.ts';
 import { listArtifacts } from '../artifacts/list.ts';
-import { learnedReleases } from '../artifacts/releases/store.ts';
-import { DEFAULT_KUBERNETES_VERSION, endedOn, minorOf, minorRelease } from '../spec/releases.ts';
+import { discoveredReleases } from '../artifacts/releases/store.ts';
+import { DEFAULT_KUBERNETES_VERSION, endOfLifeDate, minorOf, minorRelease } from '../spec/releases.ts';
 import { compareVersions, controlPlaneUpgrade, newestFirst, parseVersion, type Version } from '../spec/versions.ts';
 
 export interface UpgradeTarget {
@@ -22,13 +22,13 @@ export interface UpgradeTarget {
  * `from`: the cluster's version, if known.
  */
 export async function upgradeTargets(
-  needs: ClusterNeeds,
+  needs: ArtifactRequirements,
   from: string | undefined,
   releases: readonly string[],
   today: string,
 ): Promise<readonly UpgradeTarget[]> {
   const shown = newestFirst([
-    ...new Set([...newestOfMinors(releases), ...supportedKubernetesVersions(), ...learnedReleases()]),
+    ...new Set([...newestOfMinors(releases), ...supportedKubernetesVersions(), ...discoveredReleases()]),
   ]);
   const current = parseVersion(from ?? '');
   const recommended = current && recommendedFrom(current, shown, today);
@@ -74,12 +74,12 @@ function recommendedFrom(from: Version, shown: readonly string[], today: string)
   const patch = newer.find(isSameMinor);
   const newest = parseVersion(DEFAULT_KUBERNETES_VERSION)?.minor ?? 0;
   const next = newer.find((version) => !isSameMinor(version) && version.minor <= newest);
-  const hasEnded = endedOn(`${minorOf(from)}.0`, today) !== undefined;
+  const hasEnded = endOfLifeDate(`${minorOf(from)}.0`, today) !== undefined;
   const best = hasEnded ? (next ?? patch) : (patch ?? next);
   return best && shown.find((text) => text === `${minorOf(best)}.${best.patch}`);
 }
 
-async function isCached(needs: ClusterNeeds): Promise<boolean> {
+async function isCached(needs: ArtifactRequirements): Promise<boolean> {
   const listed = await listArtifacts(requiredArtifacts(needs));
   return listed.every(({ state }) => state === 'cached');
 }

@@ -19,7 +19,7 @@ class Understood extends Error {}
  * Throws commander's error for an unknown command or option. With `--help` commander ignores both. `program` must be
  * new, and without output.
  */
-export function refuseUnknownWords(program: Command, words: readonly string[]): void {
+export function refuseUnknownArguments(program: Command, words: readonly string[]): void {
   program.hook('preAction', () => {
     throw new Understood();
   });

@@ -2,8 +2,8 @@
 
 import { truncate } from '../core/terminal/style.ts';
 import type { Theme } from '../core/terminal/theme.ts';
-import type { Picture } from '../dashboard/monitor/picture.ts';
-import type { PictureSource } from '../dashboard/monitor/source.ts';
+import type { ClusterState } from '../dashboard/monitor/picture.ts';
+import type { ClusterStateSource } from '../dashboard/monitor/source.ts';
 import { API_VERSION } from './command.ts';
 import type { Io, OutStream } from './io.ts';
 import type { renderStatus, StatusSection } from './screens/status.ts';
@@ -25,16 +25,16 @@ const SHOWN_ALERTS = 4;
 const SHOWN_ACTIVITIES = 4;
 
 /** Shows a source until `signal` aborts, or q is typed. */
-export async function showPictures(
+export async function showLiveStatus(
   session: Session,
-  source: PictureSource,
+  source: ClusterStateSource,
   signal: AbortSignal,
   render: typeof renderStatus,
 ): Promise<void> {
   const { io, options, theme } = session;
   if (options.output === 'json') return follow(source, signal, (picture) => writeJson(io.stdout, picture));
   if (io.stdout.isTTY !== true) {
-    const show = (picture: Picture) => snapshot(picture, [alertSection(picture, theme)], theme, render);
+    const show = (picture: ClusterState) => snapshot(picture, [alertSection(picture, theme)], theme, render);
     return follow(source, signal, (picture) => io.stdout.write(`${show(picture)}\n\n`));
   }
   const keys = readKeys(io);
@@ -49,8 +49,12 @@ export async function showPictures(
 }
 
 /** Calls back now and on each change, ignoring numbers that change constantly. */
-async function follow(source: PictureSource, signal: AbortSignal, show: (picture: Picture) => void): Promise<void> {
-  const { essence } = await import('../dashboard/monitor/compose.ts');
+async function follow(
+  source: ClusterStateSource,
+  signal: AbortSignal,
+  show: (picture: ClusterState) => void,
+): Promise<void> {
+  const { stateFingerprint: essence } = await import('../dashboard/monitor/compose.ts');
   let shown: string | undefined;
   await until(signal, source, () => {
     const picture = source.current();
@@ -60,7 +64,7 @@ async function follow(source: PictureSource, signal: AbortSignal, show: (picture
   });
 }
 
-function until(signal: AbortSignal, source: PictureSource, show: () => void): Promise<void> {
+function until(signal: AbortSignal, source: ClusterStateSource, show: () => void): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) return resolve();
     const end = source.subscribe(({ type }) => void (type === 'picture' || type === 'activity' ? show() : undefined));
@@ -72,13 +76,13 @@ function until(signal: AbortSignal, source: PictureSource, show: () => void): Pr
   });
 }
 
-function writeJson(out: OutStream, picture: Picture): void {
+function writeJson(out: OutStream, picture: ClusterState): void {
   out.write(`${JSON.stringify({ apiVersion: API_VERSION, kind: 'Picture', ...picture })}\n`);
 }
 
 /** The whole status with its time. */
 function snapshot(
-  { takenAtMs, status, situations }: Picture,
+  { takenAtMs, status, situations }: ClusterState,
   news: readonly StatusSection[],
   theme: Theme,
   render: typeof renderStatus,
@@ -87,7 +91,7 @@ function snapshot(
 }
 
 /** Without monitoring, alerts are unknown. */
-function alertSection({ alerts }: Picture, { style }: Theme, most = Number.POSITIVE_INFINITY): StatusSection {
+function alertSection({ alerts }: ClusterState, { style }: Theme, most = Number.POSITIVE_INFINITY): StatusSection {
   const title = 'Alerts';
   if (alerts === undefined) return { title, lines: [] };
   if (alerts.length === 0) return { title, lines: ['none'] };
@@ -109,7 +113,7 @@ function clockTime(ms: number): string {
  * says so.
  */
 function screen(
-  source: PictureSource,
+  source: ClusterStateSource,
   theme: Theme,
   { columns = 80, rows = 24 }: OutStream,
   render: typeof renderStatus,

@@ -11,7 +11,7 @@ const DEFAULT_NAME = 'kubernetes';
 const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim();
 
 /** Generates cluster.yaml from the Terraform output `quorate` alone. */
-export function firstClusterYaml({ name = DEFAULT_NAME, endpoint, machines }: TerraformOutputs): string {
+export function initialClusterYaml({ name = DEFAULT_NAME, endpoint, machines }: TerraformOutputs): string {
   const has = (wanted: string) => machines.some(({ role }) => role === wanted);
   const balancer = has('loadbalancer')
     ? '# HAProxy and keepalived on dedicated machines.\n  loadBalancer: { type: haproxy }'

@@ -22,7 +22,7 @@ export interface TerraformChange {
   readonly fields: readonly FieldChange[];
 }
 
-export interface Comparison {
+export interface MachineComparison {
   /** New machines, and changed values of known machines. */
   readonly changes: readonly TerraformChange[];
   readonly endpoint?: TerraformChange;
@@ -35,7 +35,11 @@ export interface Comparison {
 const MACHINES = ['spec', 'machines'] as const;
 
 /** `kept`: machines that Terraform does not manage. */
-export function compareMachines(spec: ClusterSpec, found: TerraformOutputs, kept: readonly string[]): Comparison {
+export function compareMachines(
+  spec: ClusterSpec,
+  found: TerraformOutputs,
+  kept: readonly string[],
+): MachineComparison {
   const known = new Map(spec.machines.map((machine) => [machine.name, machine]));
   const names = new Set(found.machines.map(({ name }) => name));
   const changes = found.machines.flatMap((machine): TerraformChange[] => {
@@ -55,7 +59,11 @@ export function compareMachines(spec: ClusterSpec, found: TerraformOutputs, kept
 }
 
 /** The spec with the current addresses of existing machines, for observing the cluster. */
-export function asFound(spec: ClusterSpec, { machines }: TerraformOutputs, missing: readonly string[]): ClusterSpec {
+export function withCurrentAddresses(
+  spec: ClusterSpec,
+  { machines }: TerraformOutputs,
+  missing: readonly string[],
+): ClusterSpec {
   const found = new Map(machines.map((machine) => [machine.name, machine]));
   const here = spec.machines.filter(({ name }) => !missing.includes(name));
   return {

@@ -3,7 +3,7 @@
 import type { MachineSpec } from '../spec/types.ts';
 import { isMemberAt } from './etcd/members.ts';
 import type { ObservedEtcd, ObservedMember } from './etcd/types.ts';
-import { quorum, tolerance } from './quorum.ts';
+import { failureTolerance, quorum } from './quorum.ts';
 
 /** An etcd member. */
 export interface MemberView extends ObservedMember {
@@ -69,5 +69,11 @@ export function countVotes(members: readonly MemberView[], planned: number): Quo
   const up = all.filter(({ isUp }) => isUp).length;
   const needed = quorum(voters);
   const isLed = members.some(({ follows }) => follows !== undefined);
-  return { voters, up, needed, survives: isLed ? up - needed : Math.min(-1, up - needed), designed: tolerance(voters) };
+  return {
+    voters,
+    up,
+    needed,
+    survives: isLed ? up - needed : Math.min(-1, up - needed),
+    designed: failureTolerance(voters),
+  };
 }

@@ -1,7 +1,10 @@
 // Imports nothing, so the page of the dashboard can use it.
 
 /** `1 member of 3 has yet to join`; undefined if every etcd machine has a voter. */
-export function yetToJoin(voters: number, machines: readonly { readonly role: string }[]): string | undefined {
+export function describePendingJoins(
+  voters: number,
+  machines: readonly { readonly role: string }[],
+): string | undefined {
   const role = machines.some((machine) => machine.role === 'etcd') ? 'etcd' : 'control-plane';
   const carriers = machines.filter((machine) => machine.role === role).length;
   const missing = carriers - voters;

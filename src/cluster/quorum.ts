@@ -1,8 +1,8 @@
 // The arithmetic of the quorum gate. Every step that stops or removes an etcd member asks mayDisrupt first.
 import { count } from '../core/terminal/format.ts';
-import { quorum, tolerance } from '../spec/voters.ts';
+import { failureTolerance, quorum } from '../spec/voters.ts';
 
-export { MAX_VOTERS, quorum, tolerance } from '../spec/voters.ts';
+export { failureTolerance, MAX_VOTERS, quorum } from '../spec/voters.ts';
 
 /** etcd members, as the quorum gate counts them. */
 export interface QuorumView {
@@ -40,7 +40,7 @@ export interface QuorumDecision {
 
 /** `3 voters, quorum 2, tolerates 1 failure`. */
 export function describeQuorum(voters: number): string {
-  return `${count(voters, 'voter')}, quorum ${quorum(voters)}, tolerates ${count(tolerance(voters), 'failure')}`;
+  return `${count(voters, 'voter')}, quorum ${quorum(voters)}, tolerates ${count(failureTolerance(voters), 'failure')}`;
 }
 
 /**

@@ -6,8 +6,8 @@ import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type Role } fro
 import { type CheckedCondition, evaluate } from './health/condition.ts';
 import { HEALTH_CONDITIONS } from './health/health.ts';
 import { healthNotes } from './health/notes.ts';
-import { clusterBackups, type FailedBackup, type MadeBackup } from './observe/backup-attempts.ts';
-import { joinedByHand } from './observe/joined-by-hand.ts';
+import { clusterBackups, type FailedBackup, type SuccessfulBackup } from './observe/backup-attempts.ts';
+import { manuallyJoinedNodes } from './observe/joined-by-hand.ts';
 import type { Observed } from './observe/observed.ts';
 import type { Note } from './policies/notes.ts';
 import { clusterView, type MemberView, type Quorum } from './view.ts';
@@ -79,7 +79,7 @@ export interface BackupReport {
   /** false: no control plane answers, so nothing is known about backups. */
   readonly isKnown: boolean;
   /** The newest backup of any control plane. */
-  readonly lastSuccess?: MadeBackup & { readonly ageMs: number };
+  readonly lastSuccess?: SuccessfulBackup & { readonly ageMs: number };
   /** Control planes whose last attempt failed. */
   readonly failures: readonly (FailedBackup & { readonly ageMs?: number })[];
   /** Control planes that are making a backup now. */
@@ -102,7 +102,7 @@ export interface EtcdRow {
 
 export function statusReport(spec: ClusterSpec, observed: Observed): StatusReport {
   const { quorum, members } = clusterView(spec, observed);
-  const guests = joinedByHand(spec, observed).map(({ name, address }) => ({
+  const guests = manuallyJoinedNodes(spec, observed).map(({ name, address }) => ({
     name,
     address,
     node: nodeState(observed, name),

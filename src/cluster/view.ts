@@ -2,10 +2,10 @@
 // decides or reports reads this view, so that all of it agrees. Pure.
 
 import { QuorateError } from '../core/errors.ts';
-import { findByName, perObject } from '../core/per-object.ts';
+import { findByName, memoizeByObject } from '../core/per-object.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
-import { FORMED_PATH, STAND_IN_DIR } from '../node/paths.ts';
+import { BOOTSTRAPPED_MARKER_PATH, STAND_IN_DIR } from '../node/paths.ts';
 import { KUBELET_CONF_PATH } from '../pki/names.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { memberOf } from './etcd/members.ts';
@@ -17,12 +17,12 @@ import type { QuorumView } from './quorum.ts';
 export type { MemberView, Quorum } from './members.ts';
 
 /**
- * living: etcd answers, so it has a quorum.
+ * running: etcd answers, so it has a quorum.
  * down: etcd is unreachable, but there are traces of a cluster.
  * new: no etcd machine has any trace of a cluster.
  * unknown: an etcd machine could not be inspected, and may hold the only copy of the data.
  */
-export type ClusterLife = 'new' | 'living' | 'down' | 'unknown';
+export type ClusterLifecycle = 'new' | 'running' | 'down' | 'unknown';
 
 /**
  * start: nothing runs on the machine, so it can start in parallel with others. join: the machine has no vote yet in a
@@ -48,7 +48,7 @@ export interface MachineView {
 
 /** The cluster at one moment. */
 export interface ClusterView {
-  readonly life: ClusterLife;
+  readonly life: ClusterLifecycle;
   /** The cluster has served before. From then on, an empty disk means data loss. */
   readonly hasFormed: boolean;
   readonly quorum: Quorum;
@@ -72,7 +72,9 @@ export function clusterView(spec: ClusterSpec, observed: Partial<Observed>): Clu
   return viewsOf(observed)(spec);
 }
 
-const viewsOf = perObject((observed: Partial<Observed>) => perObject((spec: ClusterSpec) => makeView(spec, observed)));
+const viewsOf = memoizeByObject((observed: Partial<Observed>) =>
+  memoizeByObject((spec: ClusterSpec) => makeView(spec, observed)),
+);
 
 function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
   const { machines: seen = {}, leaving = [], etcd = { members: [], alarms: [] }, kube } = observed;
@@ -86,7 +88,7 @@ function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
   });
   const hasFormed = hasServed(spec, seen);
   const hasData = Object.values(seen).some(({ facts }) => facts?.hasEtcdData);
-  const life = observed.etcd ? 'living' : hasData || hasFormed ? 'down' : unseen.length > 0 ? 'unknown' : 'new';
+  const life = observed.etcd ? 'running' : hasData || hasFormed ? 'down' : unseen.length > 0 ? 'unknown' : 'new';
 
   const view = (machine: MachineSpec): MachineView => {
     const { state = 'unreachable', facts } = seen[machine.name] ?? {};
@@ -101,7 +103,7 @@ function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
       node,
     };
     const hasVote = member !== undefined && !member.isLearner && member.isUp;
-    const stage = carriesEtcd(spec, machine) ? memberStage(about, life, hasFormed) : serverStage(about);
+    const stage = runsEtcd(spec, machine) ? memberStage(about, life, hasFormed) : serverStage(about);
     return { ...about, stage, mayFail: quorum.survives >= (hasVote ? 1 : 0) };
   };
   const views = new Map(machines.map((machine) => [machine.name, view(machine)]));
@@ -135,13 +137,13 @@ function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
 }
 
 /** Whether etcd members run on machines of this role. */
-export function carriesEtcd({ etcd }: ClusterSpec, { role }: Pick<MachineSpec, 'role'>): boolean {
+export function runsEtcd({ etcd }: ClusterSpec, { role }: Pick<MachineSpec, 'role'>): boolean {
   return role === (etcd.topology === 'external' ? 'etcd' : 'control-plane');
 }
 
 type Seen = Omit<MachineView, 'stage' | 'mayFail'>;
 
-function memberStage({ state, facts, member }: Seen, life: ClusterLife, hasFormed: boolean): Stage {
+function memberStage({ state, facts, member }: Seen, life: ClusterLifecycle, hasFormed: boolean): Stage {
   if (facts === undefined && state !== 'absent') return 'waiting';
   const hasData = facts?.hasEtcdData === true;
   const isRunning = facts?.running.includes('etcd') === true;
@@ -165,7 +167,7 @@ function hasServed(spec: ClusterSpec, machines: Observed['machines']): boolean {
   const has = (path: string, name: string) => machines[name]?.facts?.files[path] !== undefined;
   return (
     machinesOf(spec, 'worker').some(({ name }) => has(KUBELET_CONF_PATH, name)) ||
-    Object.keys(machines).some((name) => has(FORMED_PATH, name))
+    Object.keys(machines).some((name) => has(BOOTSTRAPPED_MARKER_PATH, name))
   );
 }
 
@@ -189,7 +191,7 @@ function bareFacts(machine: MachineSpec): MachineFacts {
     files: {},
     units: {},
     certificates: {},
-    authorities: {},
+    embeddedCas: {},
     images: [],
     pinnedImages: [],
     binaries: {},
@@ -201,7 +203,7 @@ function bareFacts(machine: MachineSpec): MachineFacts {
 }
 
 /** The machine that runs stand-ins for lost members during an unfinished quorum recovery (ADR 0013). */
-export function standInHolder({ machines }: Pick<Observed, 'machines'>): string | undefined {
+export function standInHost({ machines }: Pick<Observed, 'machines'>): string | undefined {
   return Object.values(machines).find(({ facts }) =>
     Object.keys(facts?.files ?? {}).some((path) => path.startsWith(`${STAND_IN_DIR}/`)),
   )?.name;

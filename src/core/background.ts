@@ -2,7 +2,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import announceScript from './announce.sh';
-import { describeEnd, runCommand } from './command.ts';
+import { describeExit, runCommand } from './command.ts';
 import type { Context } from './context.ts';
 import { messageOf } from './errors.ts';
 import { PROCESS_SUFFIX } from './scratch.ts';
@@ -10,7 +10,7 @@ import { PROCESS_SUFFIX } from './scratch.ts';
 /** Lines of a log that an error shows. */
 const LOG_LINES = 6;
 
-export interface Background {
+export interface BackgroundProcess {
   readonly name: string;
   /** Why it has exited; undefined while it runs. */
   failure(): string | undefined;
@@ -27,7 +27,7 @@ export async function startBackground(
   name: string,
   argv: readonly string[],
   env: Readonly<Record<string, string>> = {},
-): Promise<Background> {
+): Promise<BackgroundProcess> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const log = join(directory, `${name}.log`);
   const controller = new AbortController();
@@ -40,7 +40,7 @@ export async function startBackground(
     env,
   }).then(
     (result) => {
-      failure = describeEnd(result);
+      failure = describeExit(result);
     },
     (error: unknown) => {
       failure = messageOf(error);

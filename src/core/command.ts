@@ -156,11 +156,11 @@ function problemOf(ended: Ended, timeoutMs: number, { allowFailure }: ExecOption
     return { code: 'COMMAND_FAILED', how: ended.shortMessage ?? 'could not be started' };
   }
   if (exitCode === 0 || allowFailure) return undefined;
-  return { code: 'COMMAND_FAILED', how: describeEnd({ exitCode: exitCode ?? -1, signal: signal ?? null }) };
+  return { code: 'COMMAND_FAILED', how: describeExit({ exitCode: exitCode ?? -1, signal: signal ?? null }) };
 }
 
 /** `exited with code 3`, `was terminated by SIGKILL`. */
-export function describeEnd({ exitCode, signal }: Pick<ExecResult, 'exitCode' | 'signal'>): string {
+export function describeExit({ exitCode, signal }: Pick<ExecResult, 'exitCode' | 'signal'>): string {
   return signal === null ? `exited with code ${exitCode}` : `was terminated by ${signal}`;
 }
 

@@ -3,7 +3,7 @@ import { open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export interface Detached {
+export interface DetachedProcess {
   readonly ended: Promise<{ readonly exitCode: number; readonly stdout: string }>;
 }
 
@@ -11,7 +11,7 @@ export interface Detached {
  * Starts a program that survives this process, and Ctrl-C, because its work must not stop half-way. Returns its exit
  * code (-1 if it did not start or was killed) and standard output, if this process still runs then.
  */
-export async function startDetached(argv: readonly string[]): Promise<Detached> {
+export async function startDetached(argv: readonly string[]): Promise<DetachedProcess> {
   const [program = '', ...args] = argv;
   // An unlinked file instead of a pipe, which would break with this process.
   const path = join(tmpdir(), `quorate-${process.pid}-${Date.now()}.out`);

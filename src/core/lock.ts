@@ -12,7 +12,7 @@ interface Owner extends ProcessIdentity {
   readonly since: number;
 }
 
-export type WhenBusy = 'wait' | 'fail';
+export type LockBusyPolicy = 'wait' | 'fail';
 
 /** Longer than a cold build of everything on a slow machine. */
 const DEADLINE_MS = 2 * 60 * 60_000;
@@ -27,7 +27,7 @@ export async function withLock<T>(
   path: string,
   what: string,
   work: () => Promise<T>,
-  busy: WhenBusy = 'wait',
+  busy: LockBusyPolicy = 'wait',
 ): Promise<T> {
   await mkdir(dirname(path), { recursive: true });
   const claim = `${path}.${process.pid}.${Math.random().toString(36).slice(2)}`;
@@ -45,7 +45,7 @@ export async function withLock<T>(
   }
 }
 
-async function take(ctx: Context, claim: string, path: string, what: string, busy: WhenBusy): Promise<void> {
+async function take(ctx: Context, claim: string, path: string, what: string, busy: LockBusyPolicy): Promise<void> {
   let reason = await tryLock(claim, path);
   // The first attempt removed the lock of a dead process.
   if (reason === OWNER_GONE) reason = await tryLock(claim, path);

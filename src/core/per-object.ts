@@ -2,7 +2,7 @@
  * Caches a value for each object, which must not change. For values that are needed once for each machine: otherwise
  * the work grows with the square of their number.
  */
-export function perObject<K extends object, V>(compute: (key: K) => V): (key: K) => V {
+export function memoizeByObject<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const values = new WeakMap<K, { readonly value: V }>();
   return (key) => {
     const known = values.get(key) ?? { value: compute(key) };
@@ -11,7 +11,7 @@ export function perObject<K extends object, V>(compute: (key: K) => V): (key: K)
   };
 }
 
-const indexByName = perObject((items: readonly { readonly name: string }[]) => {
+const indexByName = memoizeByObject((items: readonly { readonly name: string }[]) => {
   // From the back: the first of two equal names wins, as with find().
   return new Map([...items].reverse().map((item) => [item.name, item]));
 });

@@ -37,19 +37,19 @@ export async function processIdentity(pid: number): Promise<ProcessIdentity> {
 
 /** A killed process that waits for its parent (a zombie) counts as dead. */
 export async function isProcessAlive(owner: Omit<ProcessIdentity, 'pidNamespace'>): Promise<boolean> {
-  const now = await readLiving(owner.pid);
+  const now = await readLiveProcess(owner.pid);
   return now !== undefined && now.startTicks === owner.startTicks && (await readBootId()) === owner.bootId;
 }
 
 /** True if the process that had this pid at that time still runs. */
 export async function isStillRunning(pid: number, atMs: number): Promise<boolean> {
-  const own = await readLiving(pid);
+  const own = await readLiveProcess(pid);
   if (own === undefined) return false;
   const bootSeconds = Number(/^btime (\d+)$/m.exec(await readFile('/proc/stat', 'utf8'))?.[1]);
   return (bootSeconds + Number(own.startTicks) / TICKS_PER_SECOND) * 1000 <= atMs + ROUNDING_MS;
 }
 
-async function readLiving(pid: number): Promise<ProcessStat | undefined> {
+async function readLiveProcess(pid: number): Promise<ProcessStat | undefined> {
   try {
     const stat = parseStat(await readFile(`/proc/${pid}/stat`, 'utf8'));
     // Zombie or dead.

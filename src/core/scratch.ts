@@ -16,12 +16,12 @@ const KILL_POLL_MS = 20;
  * Creates a directory below `parent` with mode 0700. First removes what dead processes left there under the same
  * `kind` (a word). The name contains the owner, so the directory is never unowned. `remove` is idempotent.
  */
-export async function openScratch(
+export async function createScratchDir(
   parent: string,
   kind: string,
 ): Promise<{ readonly path: string; readonly remove: () => Promise<void> }> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
-  await sweepScratch(parent, kind);
+  await removeStaleScratchDirs(parent, kind);
   const { pid, startTicks, bootId, pidNamespace } = await processIdentity(process.pid);
   const namespace = /\d+/.exec(pidNamespace)?.[0] ?? '0';
   const name = [kind, pid, startTicks, bootId, namespace, randomBytes(4).toString('hex')].join('.');
@@ -31,7 +31,7 @@ export async function openScratch(
 }
 
 /** Removes the directories of dead processes. */
-export async function sweepScratch(parent: string, kind: string): Promise<void> {
+export async function removeStaleScratchDirs(parent: string, kind: string): Promise<void> {
   const own = await processIdentity(process.pid);
   for (const name of await readdir(parent).catch(() => [])) {
     const [word, pid, startTicks = '', bootId = '', namespace = ''] = name.split('.');
@@ -40,13 +40,13 @@ export async function sweepScratch(parent: string, kind: string): Promise<void> 
     if (bootId === own.bootId && !own.pidNamespace.includes(`[${namespace}]`)) continue;
     if (await isProcessAlive({ pid: Number(pid), startTicks, bootId })) continue;
     const path = join(parent, name);
-    await endProcesses(path);
+    await killRecordedProcesses(path);
     await rm(path, { recursive: true, force: true });
   }
 }
 
 /** Kills the processes that the files of a directory name, and waits until they are gone. */
-export async function endProcesses(directory: string): Promise<void> {
+export async function killRecordedProcesses(directory: string): Promise<void> {
   const files = (await readdir(directory).catch(() => [])).filter((name) => name.endsWith(PROCESS_SUFFIX));
   for (const file of files) {
     const identity = parseProcessFile(await readFile(join(directory, file), 'utf8').catch(() => ''));

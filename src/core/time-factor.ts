@@ -52,7 +52,7 @@ export function scaled(timeout: Timeout): number {
 }
 
 /** An unscaled time: typed by the user, or the remainder of a scaled timeout. */
-export function exactly(ms: number): Timeout {
+export function unscaled(ms: number): Timeout {
   return { exactMs: ms };
 }
 

@@ -38,11 +38,11 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
  * them for the check. Throws the error of readFile, or an Error with the line that is not UTF-8.
  */
 export async function readUserText(path: string, withoutComments = withoutCommentLines): Promise<string> {
-  return requireReadable(decodeText(await readFile(path)).text, withoutComments);
+  return requireValidText(decodeText(await readFile(path)).text, withoutComments);
 }
 
 /** Like readUserText, for a decoded text. */
-export function requireReadable(stored: string, withoutComments = withoutCommentLines): string {
+export function requireValidText(stored: string, withoutComments = withoutCommentLines): string {
   const text = withUnixLines(stored);
   const [readable = '', ...rest] = withoutComments(text).split(/[\uFFFD\0]/);
   if (rest.length === 0) return text;

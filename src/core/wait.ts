@@ -32,7 +32,7 @@ export async function sleep(ms: number, ctx: Pick<Context, 'signal'>): Promise<v
 export type ProbeResult = true | string;
 
 /** The start of every message about a condition that did not hold in time. */
-export const UNMET = 'not met:';
+export const UNMET_CONDITION_PREFIX = 'not met:';
 
 interface WaitOptions {
   /** Shown to the user: `etcd members agree on the leader`. */
@@ -94,7 +94,7 @@ function unmetText(condition: string, log: AttemptLog, elapsedMs: number): strin
   const [reason, ...more] = log.last.split('\n');
   const earlier = log.earlier();
   return [
-    `${UNMET} ${condition}: ${reason}`,
+    `${UNMET_CONDITION_PREFIX} ${condition}: ${reason}`,
     ...more,
     `gave up after ${formatDuration(elapsedMs)}${earlier.length === 0 ? '' : '; earlier reasons, latest first:'}`,
     ...earlier,

@@ -53,7 +53,7 @@ const KINDS: readonly Kind[] = [
 ];
 
 /** Suspicious characters outside of comments. */
-export function wrongCharacters(yaml: string): readonly WrongCharacter[] {
+export function suspiciousCharacters(yaml: string): readonly WrongCharacter[] {
   return withoutComments(yaml)
     .split('\n')
     .flatMap((text, index) => KINDS.flatMap((found) => wrongIn(text, index + 1, found)));
@@ -75,7 +75,7 @@ export function hiddenCharacter(text: string): Pick<WrongCharacter, 'what' | 'fi
 }
 
 /** Replaces all such characters by what was probably meant. Keeps the lines. */
-export function asMeant(yaml: string): string {
+export function normalizeCharacters(yaml: string): string {
   return KINDS.reduce((text, { pattern, meant }) => text.replace(pattern, meant as string), yaml);
 }
 
@@ -89,16 +89,16 @@ export function withoutComments(yaml: string): string {
 /** Why a text is not valid YAML, with the line. */
 export function yamlProblem(yaml: string): string | undefined {
   const error = syntaxError(yaml);
-  const isBlamed = error !== undefined && syntaxError(asMeant(yaml)) === undefined;
-  return (isBlamed ? sentence(wrongCharacters(yaml)[0]) : undefined) ?? error;
+  const isBlamed = error !== undefined && syntaxError(normalizeCharacters(yaml)) === undefined;
+  return (isBlamed ? sentence(suspiciousCharacters(yaml)[0]) : undefined) ?? error;
 }
 
 /** A key or value with an invisible character at its start or end: valid, but never intended. */
-export function hiddenEdge(yaml: string): string | undefined {
+export function findInvisiblePadding(yaml: string): string | undefined {
   const lines = lexemesOf(yaml)
     .filter(({ text, isScalar }) => isScalar && hiddenCharacter(text.slice(0, 1) + text.slice(-1)))
     .map(({ line }) => line);
-  return lines.length === 0 ? undefined : sentence(wrongCharacters(yaml).find(({ line }) => lines.includes(line)));
+  return lines.length === 0 ? undefined : sentence(suspiciousCharacters(yaml).find(({ line }) => lines.includes(line)));
 }
 
 function sentence(wrong: WrongCharacter | undefined): string | undefined {

@@ -21,17 +21,17 @@ export function needsQuotes(text: string): boolean {
 /** Long lines stay whole. `sortKeys` gives equal values the same text; `flow` writes one line. */
 export function writeYaml(value: unknown, { sortKeys = false, flow = false } = {}): string {
   const document = new Document(value, { sortMapEntries: sortKeys, aliasDuplicateObjects: false });
-  quoteTexts(document.contents);
+  quoteAmbiguousStrings(document.contents);
   return document.toString({ lineWidth: 0, collectionStyle: flow ? 'flow' : 'any' });
 }
 
 /** Removes a trailing document marker that no document follows. */
-export function withoutLastMarker(yaml: string): string {
+export function stripTrailingDocumentMarker(yaml: string): string {
   return yaml.replace(/\n---\s*$/, '\n');
 }
 
 /** Quotes the strings and keys below a node that need quotes. For nodes that are added to a user's document. */
-export function quoteTexts(node: Node | null): void {
+export function quoteAmbiguousStrings(node: Node | null): void {
   visit(node, {
     Scalar: (_, scalar) => {
       if (typeof scalar.value === 'string' && needsQuotes(scalar.value)) scalar.type = Scalar.QUOTE_DOUBLE;

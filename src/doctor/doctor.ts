@@ -7,8 +7,8 @@ import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, thisHost } from './host/index.ts';
 import { isLocal, warning } from './host/types.ts';
-import { inspectionRequests, judgeMachines, type MachineResult } from './machines/index.ts';
-import { seenMachines } from './machines/types.ts';
+import { inspectionRequests, type MachineResult, runMachineChecks } from './machines/index.ts';
+import { reachableMachines } from './machines/types.ts';
 
 export interface DoctorReport {
   readonly cluster: string;
@@ -54,21 +54,21 @@ async function checkMachines(
   // Only root can enter local machines; a check of this host reports that.
   if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [] };
   const fleet = openFleet(ctx, spec, options);
-  const looks = inspectionRequests(spec, { onlyNew: false, diskMs: DISK_MS });
-  const observed = await observe(ctx, fleet, { parts: [], looks });
+  const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: DISK_MS });
+  const observed = await observe(ctx, fleet, { parts: [], inspections });
   const answers = answerResults(spec, observed);
-  const seen = seenMachines({ spec, observed });
+  const seen = reachableMachines({ spec, observed });
   if (seen.length === 0) return { checks: answers };
-  const uninspected = seen.flatMap(({ machine, look }) => (look === undefined ? [machine.name] : []));
+  const uninspected = seen.flatMap(({ machine, inspection }) => (inspection === undefined ? [machine.name] : []));
   return {
-    checks: [...answers, ...judgeMachines({ spec, observed })],
+    checks: [...answers, ...runMachineChecks({ spec, observed })],
     ...(uninspected.length === 0 ? {} : { uninspected }),
   };
 }
 
 function answerResults(spec: ClusterSpec, { machines }: Observed): readonly MachineResult[] {
   const about = { id: 'machine-answers', title: 'every machine answers' };
-  const silent = spec.machines.flatMap(({ name }): MachineResult[] => {
+  const unreachable = spec.machines.flatMap(({ name }): MachineResult[] => {
     const error = machines[name]?.error;
     return error === undefined
       ? []
@@ -77,8 +77,8 @@ function answerResults(spec: ClusterSpec, { machines }: Observed): readonly Mach
   const seen = spec.machines.map(({ name }) => name).filter((name) => machines[name]?.facts !== undefined);
   const off = spec.machines.map(({ name }) => name).filter((name) => machines[name]?.state === 'stopped');
   if (off.length > 0)
-    return [...silent, { ...about, ...warning(`off: ${off.join(', ')}`, 'quorate up'), machines: off }];
-  if (silent.length > 0 || seen.length === 0) return silent;
+    return [...unreachable, { ...about, ...warning(`off: ${off.join(', ')}`, 'quorate up'), machines: off }];
+  if (unreachable.length > 0 || seen.length === 0) return unreachable;
   return [{ ...about, state: 'ok', evidence: seen.join(', '), machines: seen }];
 }
 

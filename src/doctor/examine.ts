@@ -11,9 +11,9 @@ import { ETCD_PEER_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { attemptsByMachine } from './machines/connections.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from './machines/index.ts';
-import type { MachineQuestion } from './machines/types.ts';
+import type { MachineCheckInput } from './machines/types.ts';
 
-export interface Examination {
+export interface MachineExamination {
   /** The most serious first. */
   readonly situations: readonly Situation[];
   /** Problems of machines, as in `quorate plan`. */
@@ -21,16 +21,22 @@ export interface Examination {
 }
 
 /** Also probes connections between etcd machines if a member has no leader. Throws only ABORTED. */
-export async function examine(ctx: Context, fleet: Fleet, observed: Observed): Promise<Examination> {
+export async function examineMachines(ctx: Context, fleet: Fleet, observed: Observed): Promise<MachineExamination> {
   const { spec } = fleet;
-  if (cutOffMembers(spec, observed).length === 0) return judge(spec, observed, observed);
+  if (cutOffMembers(spec, observed).length === 0) return evaluateExamination(spec, observed, observed);
   const requests = Object.entries(inspectionRequests(spec, { onlyNew: false, diskMs: 0 }));
-  const looks = Object.fromEntries(requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)));
-  return judge(spec, observed, await observe(ctx, fleet, { parts: [], looks }));
+  const inspections = Object.fromEntries(
+    requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)),
+  );
+  return evaluateExamination(spec, observed, await observe(ctx, fleet, { parts: [], inspections }));
 }
 
 /** `probed`: the same machines, with the results of their probes. Pure. */
-export function judge(spec: ClusterSpec, observed: Observed, probed: MachineQuestion['observed']): Examination {
+export function evaluateExamination(
+  spec: ClusterSpec,
+  observed: Observed,
+  probed: MachineCheckInput['observed'],
+): MachineExamination {
   if (clusterView(spec, observed).life === 'new') return { situations: [], checks: [] };
   const checks = machineProblems({ spec, observed: probed });
   const found = situationsOf(spec, observed, blockedMembers(spec, observed, probed, checks));
@@ -59,11 +65,11 @@ function cutOffMembers(spec: ClusterSpec, observed: Observed): readonly string[]
 function blockedMembers(
   spec: ClusterSpec,
   observed: Observed,
-  probed: MachineQuestion['observed'],
+  probed: MachineCheckInput['observed'],
   checks: readonly MachineResult[],
 ): readonly Situation[] {
-  const blocked = [...attemptsByMachine({ spec, observed: probed })].flatMap(([to, { silent }]) =>
-    silent.filter(({ port }) => port === ETCD_PEER_PORT).map(({ from }) => ({ from, to })),
+  const blocked = [...attemptsByMachine({ spec, observed: probed })].flatMap(([to, { unanswered }]) =>
+    unanswered.filter(({ port }) => port === ETCD_PEER_PORT).map(({ from }) => ({ from, to })),
   );
   return cutOffMembers(spec, observed).flatMap((name): Situation[] => {
     const own = blocked.filter(({ from, to }) => from === name || to === name);

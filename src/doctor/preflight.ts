@@ -1,7 +1,7 @@
 // Checks before a cluster is built. Reports every problem at once that would stop the build half-way.
 
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
-import { refuseForeign } from '../change/engine/guard.ts';
+import { refuseForeignMachines } from '../change/engine/guard.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
@@ -9,7 +9,7 @@ import { QuorateError } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { HOST_CHECKS, type HostResult, installCommand, runHostCheck, thisHost } from './host/index.ts';
 import { type MachineResult, machineProblems } from './machines/index.ts';
-import { isNewMachine, seenMachines } from './machines/types.ts';
+import { isNewMachine, reachableMachines } from './machines/types.ts';
 import { NOT_INSPECTED } from './machines/unchecked.ts';
 
 /** Checks that preflight skips: they are slow, and can only warn. */
@@ -26,7 +26,7 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
 };
 
 /** For a rough measurement of disks. */
-export const BRIEF_DISK_MS = 200;
+export const QUICK_DISK_TEST_MS = 200;
 
 /**
  * Checks this host only if machines will be created on it. Throws an error with every failure: the code of the first
@@ -40,11 +40,11 @@ export async function preflight(
 ): Promise<void> {
   const seen = Object.values(observed.machines);
   if (seen.some(({ state }) => state === 'absent')) await checkThisHost(ctx, spec, bundle);
-  refuseForeign(spec, observed);
+  refuseForeignMachines(spec, observed);
   const problems = machineProblems({ spec, observed });
   refuseUnfit(problems.filter(({ state }) => state === 'failed'));
-  for (const { machine, look, isNew } of seenMachines({ spec, observed }))
-    if (isNew && look === undefined && machine.driver !== 'local')
+  for (const { machine, inspection, isNew } of reachableMachines({ spec, observed }))
+    if (isNew && inspection === undefined && machine.driver !== 'local')
       ctx.emit('warning', { text: `ports, firewall and kernel of ${machine.name} are not checked: ${NOT_INSPECTED}` });
   // Warn only about new machines: the first `up` already warned about joined machines.
   const newcomers = seen.flatMap(({ name, facts }) => (facts !== undefined && isNewMachine(facts) ? [name] : []));

@@ -3,13 +3,16 @@ import { createToolbox } from '../change/engine/toolbox.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type PartsOptions, partsOf } from './parts.ts';
+import { type DependencyOptions, drillDependencies } from './parts.ts';
 import { type ScenarioRadius, scenarioRadius } from './planning/blast-radius.ts';
-import { lackOf, type ScenarioChoice, scenarioNamed, selectScenarios } from './planning/select.ts';
+import { missingPrerequisite, type ScenarioFilter, scenarioNamed, selectScenarios } from './planning/select.ts';
 import type { Scenario } from './scenarios/scenario.ts';
 import { openFaultJournal } from './storage/fault-journal.ts';
 
-export interface CatalogueOptions extends DriverOptions, PartsOptions, Pick<ScenarioChoice, 'families' | 'suites'> {
+export interface CatalogueOptions
+  extends DriverOptions,
+    DependencyOptions,
+    Pick<ScenarioFilter, 'families' | 'suites'> {
   /** Also checks the machines for prerequisites, such as a kernel module. The machines must be running. */
   readonly probe?: boolean;
 }
@@ -28,7 +31,7 @@ export async function listScenarios(
   spec: ClusterSpec,
   options: CatalogueOptions = {},
 ): Promise<readonly ScenarioEntry[]> {
-  const parts = partsOf(options);
+  const parts = drillDependencies(options);
   const { families = [], suites = [], probe = false } = options;
   const chosen = selectScenarios(parts.scenarios, { families, suites, all: families.length + suites.length === 0 });
   const whyNot = probe ? await askMachines(ctx, spec, options) : async () => undefined;
@@ -36,7 +39,7 @@ export async function listScenarios(
   for (const scenario of chosen) {
     const { name, title, family, tags = [], proves } = scenario;
     const { beyond } = scenarioRadius(spec, scenario);
-    const lack = lackOf(scenario, spec) ?? (await whyNot(scenario));
+    const lack = missingPrerequisite(scenario, spec) ?? (await whyNot(scenario));
     const skipped = lack ?? (beyond === undefined ? undefined : `${beyond}; --beyond-tolerance runs it`);
     entries.push({
       name,
@@ -52,7 +55,7 @@ export async function listScenarios(
 }
 
 async function askMachines(ctx: Context, spec: ClusterSpec, options: CatalogueOptions) {
-  const { observe, whyNot } = partsOf(options);
+  const { observe, whyNot } = drillDependencies(options);
   const tools = { ...createToolbox(openFleet(ctx, spec, options)), store: openFaultJournal(spec.name) };
   const observed = await observe(ctx, tools.fleet);
   return (scenario: Scenario) => whyNot(ctx, tools, observed, scenario);
@@ -68,9 +71,9 @@ export interface ScenarioDetails {
 }
 
 /** Uses only the cluster file. Throws DRILL_NOT_FOUND. */
-export function showScenario(spec: ClusterSpec, name: string, options: PartsOptions = {}): ScenarioDetails {
-  const scenario = scenarioNamed(partsOf(options).scenarios, name);
-  const skipped = lackOf(scenario, spec);
+export function showScenario(spec: ClusterSpec, name: string, options: DependencyOptions = {}): ScenarioDetails {
+  const scenario = scenarioNamed(drillDependencies(options).scenarios, name);
+  const skipped = missingPrerequisite(scenario, spec);
   return {
     cluster: spec.name,
     scenario,

@@ -1,6 +1,6 @@
 // `quorate drill heal` and other cleanup after drills.
 import { changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
-import { refuseForeign } from '../change/engine/guard.ts';
+import { refuseForeignMachines } from '../change/engine/guard.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
@@ -12,12 +12,12 @@ import { firstLine } from '../core/text.ts';
 import { timeoutSignal } from '../core/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type DrillParts, type PartsOptions, partsOf } from './parts.ts';
+import { type DependencyOptions, type DrillDependencies, drillDependencies } from './parts.ts';
 import { NAMESPACE } from './probes/api.ts';
 import { ETCD_PREFIX } from './probes/etcd.ts';
 import { forgetTargets, type OutstandingFault, openFaultJournal } from './storage/fault-journal.ts';
 
-export interface HealOptions extends DriverOptions, PartsOptions {
+export interface HealOptions extends DriverOptions, DependencyOptions {
   /** How long to wait for a healthy cluster, milliseconds. */
   readonly healthDeadlineMs?: number;
 }
@@ -35,20 +35,20 @@ export interface HealReport {
  * Idempotent. Throws LOCKED, DRILL_JOURNAL_DAMAGED, FOREIGN_MACHINE, ABORTED.
  */
 export async function healDrills(ctx: Context, spec: ClusterSpec, options: HealOptions = {}): Promise<HealReport> {
-  const parts = partsOf(options);
+  const parts = drillDependencies(options);
   const { healthDeadlineMs: deadlineMs } = options;
   const store = openFaultJournal(spec.name);
   return changeCluster(ctx, spec, { verb: 'drill heal' }, async (change) => {
     const fleet = openFleet(ctx, spec, options);
     // The API itself may be down because of a fault.
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
-    refuseForeign(spec, observed);
+    refuseForeignMachines(spec, observed);
     return change.alone({ fleet, observed }, async (alone) => {
       const { healed, failures } = await parts.healOutstanding(alone, { ...createToolbox(fleet), store });
       warnOf(ctx, failures);
-      const wait = { condition: 'the cluster is healthy again', look: parts.observe };
+      const wait = { condition: 'the cluster is healthy again', observeCluster: parts.observe };
       const health = await awaitHealthy(alone, fleet, deadlineMs === undefined ? wait : { ...wait, deadlineMs });
-      await cleanUp(alone, fleet, parts);
+      await cleanUpDrills(alone, fleet, parts);
       const left = await store.list();
       const healthy = left.length === 0 && health.failed.length === 0;
       return { cluster: spec.name, healed, left, healthy, conditions: health.conditions };
@@ -67,7 +67,11 @@ const CLEAN_UP_MS = 60_000;
  * Removes what drills put into the cluster, also after Ctrl-C. `alone`: the context of the operator's lock; if that was
  * lost, another operator may be drilling. Never throws.
  */
-export async function cleanUp(alone: Context, fleet: Fleet, parts: Pick<DrillParts, 'removeWorkload'>): Promise<void> {
+export async function cleanUpDrills(
+  alone: Context,
+  fleet: Fleet,
+  parts: Pick<DrillDependencies, 'removeWorkload'>,
+): Promise<void> {
   if (hasCode(alone.signal.reason, 'LOCKED')) return;
   try {
     await parts.removeWorkload({ ...alone, signal: timeoutSignal(CLEAN_UP_MS) }, fleet);
@@ -78,10 +82,10 @@ export async function cleanUp(alone: Context, fleet: Fleet, parts: Pick<DrillPar
 }
 
 /** Heals faults before machines leave the cluster. Faults that cannot be healed stay in the journal, with a warning. */
-export async function healBeforeLeaving(ctx: Context, fleet: Fleet, options: PartsOptions = {}): Promise<void> {
+export async function healBeforeLeaving(ctx: Context, fleet: Fleet, options: DependencyOptions = {}): Promise<void> {
   const store = openFaultJournal(fleet.spec.name);
   try {
-    warnOf(ctx, (await partsOf(options).healOutstanding(ctx, { ...createToolbox(fleet), store })).failures);
+    warnOf(ctx, (await drillDependencies(options).healOutstanding(ctx, { ...createToolbox(fleet), store })).failures);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
     ctx.emit('warning', { text: `drill faults are still active: ${messageOf(error)}; quorate drill heal tries again` });
@@ -89,7 +93,7 @@ export async function healBeforeLeaving(ctx: Context, fleet: Fleet, options: Par
 }
 
 /** Removes a destroyed machine from the fault journal: its faults are gone with it. Never throws. */
-export async function forgetMachine(ctx: Context, cluster: string, machine: string): Promise<void> {
+export async function forgetMachineFaults(ctx: Context, cluster: string, machine: string): Promise<void> {
   try {
     await forgetTargets(cluster, [machine]);
   } catch (error) {

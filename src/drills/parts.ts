@@ -4,33 +4,33 @@ import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { readHistory } from './history/read-history.ts';
-import type { Judges } from './judging/assemble-report.ts';
+import type { Evaluators } from './judging/assemble-report.ts';
 import { judgeRun, summarize } from './judging/judge.ts';
-import { whyNot } from './planning/skip-reasons.ts';
+import { skipReason } from './planning/skip-reasons.ts';
 import { removeWorkload } from './probes/workload.ts';
 import { healOutstanding } from './running/healing.ts';
 import { runScenario } from './running/run-scenario.ts';
 import { SCENARIOS } from './scenarios/index.ts';
 import type { Scenario } from './scenarios/scenario.ts';
 
-export interface DrillParts extends Judges {
+export interface DrillDependencies extends Evaluators {
   readonly scenarios: readonly Scenario[];
   readonly runScenario: typeof runScenario;
-  readonly whyNot: typeof whyNot;
+  readonly whyNot: typeof skipReason;
   readonly healOutstanding: typeof healOutstanding;
   readonly removeWorkload: typeof removeWorkload;
   readonly observe: (ctx: Context, fleet: Fleet) => Promise<Observed>;
 }
 
-export interface PartsOptions {
-  readonly parts?: Partial<DrillParts>;
+export interface DependencyOptions {
+  readonly parts?: Partial<DrillDependencies>;
 }
 
-export function partsOf({ parts = {} }: PartsOptions): DrillParts {
+export function drillDependencies({ parts = {} }: DependencyOptions): DrillDependencies {
   return {
     scenarios: SCENARIOS,
     runScenario,
-    whyNot,
+    whyNot: skipReason,
     healOutstanding,
     removeWorkload,
     readHistory,

@@ -5,9 +5,9 @@ import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { isProcessAlive } from '../core/process.ts';
 import { parseJson } from '../core/text.ts';
-import { assembleReport, type JudgedRun, judgeAll } from './judging/assemble-report.ts';
+import { assembleReport, evaluateRepetitions, type JudgedRun } from './judging/assemble-report.ts';
 import type { DrillReport, DrillRunReport } from './judging/report-model.ts';
-import { type DrillParts, type PartsOptions, partsOf } from './parts.ts';
+import { type DependencyOptions, type DrillDependencies, drillDependencies } from './parts.ts';
 import { renderDrillHtml } from './report/html/page.tsx';
 import { renderJUnit } from './report/junit.ts';
 import { findRun, pruneRuns, RUN_FILES, type StoredRun, saveManifest, writeDurably } from './storage/store.ts';
@@ -17,7 +17,7 @@ export async function finishRun(
   ctx: Context,
   run: StoredRun,
   runs: readonly DrillRunReport[],
-  parts: DrillParts,
+  parts: DrillDependencies,
 ): Promise<DrillReport> {
   const { manifest, directory } = run;
   const report = assembleReport([{ manifest, runs }], parts);
@@ -31,7 +31,7 @@ export async function finishRun(
   return report;
 }
 
-export interface StoredOptions extends PartsOptions {
+export interface StoredRunOptions extends DependencyOptions {
   /** Only runs of this cluster. */
   readonly cluster?: string;
 }
@@ -43,8 +43,8 @@ export interface DrillCheck {
 }
 
 /** Judges a stored run with today's checkers and limits. Throws DRILL_RUN_NOT_FOUND, DRILL_RUN_DAMAGED. */
-export async function checkDrill(wanted: string, options: StoredOptions = {}): Promise<DrillCheck> {
-  const parts = partsOf(options);
+export async function checkDrill(wanted: string, options: StoredRunOptions = {}): Promise<DrillCheck> {
+  const parts = drillDependencies(options);
   const run = await findRun(wanted, options.cluster);
   const report = assembleReport([await judgeAgain(run, parts)], parts);
   const text = await readFile(join(run.directory, RUN_FILES.json), 'utf8').catch(() => undefined);
@@ -57,8 +57,8 @@ export async function checkDrill(wanted: string, options: StoredOptions = {}): P
  * One report over several runs, by default the newest. All are judged again, so that old figures do not stand beside
  * new limits. Throws DRILL_RUN_NOT_FOUND, DRILL_RUN_DAMAGED.
  */
-export async function reportDrills(wanted: readonly string[], options: StoredOptions = {}): Promise<DrillReport> {
-  const parts = partsOf(options);
+export async function reportDrills(wanted: readonly string[], options: StoredRunOptions = {}): Promise<DrillReport> {
+  const parts = drillDependencies(options);
   const found = new Map<string, StoredRun>();
   for (const word of wanted.length === 0 ? ['latest'] : wanted) {
     const run = await findRun(word, options.cluster);
@@ -69,10 +69,10 @@ export async function reportDrills(wanted: readonly string[], options: StoredOpt
   return assembleReport(judged, parts);
 }
 
-async function judgeAgain(run: StoredRun, parts: DrillParts): Promise<JudgedRun> {
+async function judgeAgain(run: StoredRun, parts: DrillDependencies): Promise<JudgedRun> {
   const { manifest } = run;
-  const isUnderWay = manifest.outcome === 'running' && (await isProcessAlive(manifest.operator));
-  return { manifest, runs: await judgeAll(run, parts, isUnderWay), isUnderWay };
+  const isInProgress = manifest.outcome === 'running' && (await isProcessAlive(manifest.operator));
+  return { manifest, runs: await evaluateRepetitions(run, parts, isInProgress), isInProgress };
 }
 
 /** Output files for a report. */

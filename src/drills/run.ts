@@ -3,13 +3,13 @@ import { randomInt } from 'node:crypto';
 import { cpus, release, totalmem, type } from 'node:os';
 import { join } from 'node:path';
 import { changeCluster } from '../change/change-cluster.ts';
-import { refuseForeign, refuseUnfinishedRecovery } from '../change/engine/guard.ts';
+import { refuseForeignMachines, refuseUnfinishedRecovery } from '../change/engine/guard.ts';
 import { createToolbox, type ToolboxOptions } from '../change/engine/toolbox.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
 import { describeConditions, evaluate } from '../cluster/health/condition.ts';
-import { PRESENT_CONDITIONS } from '../cluster/health/health.ts';
-import { isOutside } from '../cluster/kube/api-route.ts';
+import { CURRENT_STATE_CONDITIONS } from '../cluster/health/health.ts';
+import { needsTunnel } from '../cluster/kube/api-route.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import { poweredOffText } from '../cluster/powered-off.ts';
 import type { Context } from '../core/context.ts';
@@ -18,29 +18,29 @@ import { processIdentity } from '../core/process.ts';
 import { bytes, count } from '../core/terminal/format.ts';
 import { abortError, throwIfAborted } from '../core/wait.ts';
 import { type ClusterSpec, machinesOf, type Role } from '../spec/types.ts';
-import { cleanUp } from './heal.ts';
-import { judgeStored } from './judging/assemble-report.ts';
+import { cleanUpDrills } from './heal.ts';
+import { evaluateStoredRepetition } from './judging/assemble-report.ts';
 import type { DrillReport, DrillRunReport } from './judging/report-model.ts';
-import { type DrillParts, type PartsOptions, partsOf } from './parts.ts';
+import { type DependencyOptions, type DrillDependencies, drillDependencies } from './parts.ts';
 import { type BlastRadius, blastRadius, scenarioRadius } from './planning/blast-radius.ts';
 import {
-  holdFaults,
-  lackOf,
+  missingPrerequisite,
   type PlannedRepetition,
   planRepetitions,
-  type ScenarioChoice,
+  type ScenarioFilter,
   SEED_LIMIT,
   selectScenarios,
+  withMinFaultDuration,
 } from './planning/select.ts';
 import { checkNamedTarget } from './planning/targets.ts';
 import { finishRun } from './reports.ts';
 import type { Scenario } from './scenarios/scenario.ts';
-import { faultLine, faultsLeft, openFaultJournal } from './storage/fault-journal.ts';
+import { faultLine, openFaultJournal, outstandingFaultsError } from './storage/fault-journal.ts';
 import { createRun, historyName, type StoredRepetition, type StoredRun, saveRepetition } from './storage/store.ts';
 import type { DrillTools } from './tools.ts';
 
-export interface DrillOptions extends DriverOptions, ToolboxOptions, PartsOptions {
-  readonly choice: ScenarioChoice;
+export interface DrillOptions extends DriverOptions, ToolboxOptions, DependencyOptions {
+  readonly choice: ScenarioFilter;
   /** Repetitions of each scenario; default 1. */
   readonly repeat?: number;
   /** Default: random. The same seed makes the same choices. */
@@ -73,7 +73,7 @@ export interface DrillResult {
 /** What the repetitions of one run share. */
 interface Drill {
   readonly tools: DrillTools;
-  readonly parts: DrillParts;
+  readonly parts: DrillDependencies;
   readonly options: DrillOptions;
   readonly scenarios: Sorted;
   readonly seed: number;
@@ -86,10 +86,10 @@ interface Drill {
  * DRILL_BEYOND_TOLERANCE, DRILL_IMPOSSIBLE, FOREIGN_MACHINE, LOCKED, ABORTED, and what `confirm` throws.
  */
 export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillOptions): Promise<DrillResult> {
-  const parts = partsOf(options);
+  const parts = drillDependencies(options);
   const { target, holdMs = 0, seed = randomInt(SEED_LIMIT), repeat = 1 } = options;
   const chosen = selectScenarios(parts.scenarios, options.choice).map((scenario) => ({
-    ...holdFaults(scenario, holdMs),
+    ...withMinFaultDuration(scenario, holdMs),
     ...(options.lightProbes === true ? { lightProbes: true } : {}),
   }));
   if (target !== undefined) checkNamedTarget(chosen, spec, target);
@@ -99,10 +99,10 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
   return changeCluster(quiet, spec, { verb: 'drill run' }, async (change) => {
     const store = openFaultJournal(spec.name);
     const left = await store.list();
-    if (left.length > 0) throw faultsLeft(left);
+    if (left.length > 0) throw outstandingFaultsError(left);
     const fleet = openFleet(ctx, spec, options);
     const observed = await parts.observe(ctx, fleet);
-    if (await isOutside(ctx, fleet)) throw isNoClient(spec);
+    if (await needsTunnel(ctx, fleet)) throw isNoClient(spec);
     refuseUnhealthy(spec, observed);
     const tools = { ...createToolbox(fleet, options), store };
     const scenarios = await sortByMachines(ctx, { tools, parts, options }, observed, sorted);
@@ -112,7 +112,7 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
       try {
         return await runRepetitions(alone, { tools, parts, options, scenarios, seed, repeat });
       } finally {
-        await cleanUp(alone, fleet, parts);
+        await cleanUpDrills(alone, fleet, parts);
       }
     });
   });
@@ -137,7 +137,7 @@ function sortByFile(spec: ClusterSpec, chosen: readonly Scenario[], options: Dri
   const sorted = chosen.map((scenario) => {
     const { name } = scenario;
     const { beyond } = scenarioRadius(spec, scenario, namedOf(options));
-    const lack = lackOf(scenario, spec);
+    const lack = missingPrerequisite(scenario, spec);
     if (lack !== undefined || beyond === undefined || options.beyondTolerance) return { scenario, reason: lack };
     if (!options.choice.names?.includes(name)) return { scenario, reason: `${beyond}; --beyond-tolerance runs it` };
     const data = { scenario: name, cluster: spec.name };
@@ -177,9 +177,9 @@ async function sortByMachines(
 
 /** Throws FOREIGN_MACHINE, QUORUM_RECOVERY_UNFINISHED, and DRILL_NOT_STEADY with the conditions that failed. */
 function refuseUnhealthy(spec: ClusterSpec, observed: Observed): void {
-  refuseForeign(spec, observed);
+  refuseForeignMachines(spec, observed);
   refuseUnfinishedRecovery(observed);
-  const conditions = evaluate(PRESENT_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
+  const conditions = evaluate(CURRENT_STATE_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
   if (conditions.length === 0) return;
   const lines = conditions.map(({ title, detail }) => `${title}: ${detail}`);
   throw new QuorateError('DRILL_NOT_STEADY', [`cluster ${spec.name} is not healthy:`, ...lines].join('\n'), {
@@ -268,7 +268,7 @@ async function runOne(
     ...(errors.length === 0 ? {} : { error: errors.join('; then ') }),
     ...(stopped === undefined ? {} : { isUnrecovered: true }),
   };
-  const report = await judgeStored(stored, scenario, ended, parts);
+  const report = await evaluateStoredRepetition(stored, scenario, ended, parts);
   ctx.emit('drill.run.finished', {
     ...{ scenario: scenario.name, repetition, verdict: report.verdict, durationMs: Date.now() - start },
     ...(error === undefined ? {} : { error: errorData(error) }),
@@ -277,15 +277,15 @@ async function runOne(
 }
 
 /** Timeout after an earlier wait has already timed out, milliseconds. */
-const LAST_LOOK_MS = 30_000;
+const FINAL_CHECK_MS = 30_000;
 
 /** Heals, and waits for a healthy cluster. Returns what is still wrong. */
 async function recover(ctx: Context, { parts, tools, options }: Drill, error: unknown): Promise<string | undefined> {
   try {
     const { failures } = await parts.healOutstanding(ctx, tools);
     if (failures.length > 0) return `faults not healed: ${failures.map(messageOf).join('; ')}`;
-    const deadlineMs = hasCode(error, 'WAIT_TIMED_OUT') ? LAST_LOOK_MS : options.healthDeadlineMs;
-    const wait = { condition: 'the cluster is healthy again', look: parts.observe };
+    const deadlineMs = hasCode(error, 'WAIT_TIMED_OUT') ? FINAL_CHECK_MS : options.healthDeadlineMs;
+    const wait = { condition: 'the cluster is healthy again', observeCluster: parts.observe };
     const { failed } = await awaitHealthy(ctx, tools.fleet, deadlineMs === undefined ? wait : { ...wait, deadlineMs });
     return failed.length === 0 ? undefined : `the cluster did not recover: ${describeConditions(failed)}`;
   } catch (problem) {

@@ -6,22 +6,22 @@ import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Facts from the start of a lab that its texts and goals need. */
-export type Notes = Readonly<Record<string, string>>;
+export type InitialFacts = Readonly<Record<string, string>>;
 
 /** What an exercise's texts are rendered from: names and addresses differ between hosts. */
-export interface Scene {
+export interface LabContext {
   readonly spec: ClusterSpec;
-  readonly notes: Notes;
+  readonly notes: InitialFacts;
 }
 
 /** What an exercise needs to change the machines. */
-export interface Workshop {
+export interface LabTools {
   readonly ctx: Context;
   readonly fleet: Fleet;
 }
 
 /** The whole lab at the moment of a check. */
-export interface Inspection extends Scene, Workshop {
+export interface Inspection extends LabContext, LabTools {
   readonly observed: Observed;
 }
 
@@ -55,10 +55,10 @@ export interface Exercise {
   /** The starting point. machines: ready for kubeadm. cluster: a healthy cluster with three control planes. */
   readonly begins: 'machines' | 'cluster';
   /** Breaks the cluster, or prepares what the task needs. */
-  readonly setUp: (workshop: Workshop) => Promise<Notes>;
-  readonly task: (scene: Scene) => string;
+  readonly setUp: (workshop: LabTools) => Promise<InitialFacts>;
+  readonly task: (scene: LabContext) => string;
   /** From a nudge to nearly the solution. */
-  readonly hints: (scene: Scene) => readonly string[];
-  readonly solution: (scene: Scene) => readonly SolutionStep[];
+  readonly hints: (scene: LabContext) => readonly string[];
+  readonly solution: (scene: LabContext) => readonly SolutionStep[];
   readonly goals: readonly Goal[];
 }

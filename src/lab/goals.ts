@@ -30,31 +30,33 @@ export async function checkGoals(goals: readonly Goal[], inspection: Inspection)
 const WHOLE = ['etcd-members', 'api-servers', 'endpoint', 'nodes'] as const;
 
 /** Conditions of `quorate health`, without those about components that only quorate installs. */
-export const WHOLE_CONDITIONS: readonly Condition[] = HEALTH_CONDITIONS.filter(({ id }) =>
+export const CLUSTER_CONDITIONS: readonly Condition[] = HEALTH_CONDITIONS.filter(({ id }) =>
   (WHOLE as readonly string[]).includes(id),
 );
 
 /** All machines are part of the cluster, and clients reach it. */
-export const WHOLE_CLUSTER: readonly Goal[] = WHOLE_CONDITIONS.map(({ id, title, check }) => ({
+export const HEALTHY_CLUSTER_GOALS: readonly Goal[] = CLUSTER_CONDITIONS.map(({ id, title, check }) => ({
   id,
   title,
   check: ({ spec, observed }) => check(spec, observed),
 }));
 
 /** A ConfigMap in the namespace default. Its UID shows that the cluster still has its data. */
-export const ORDERS = 'orders';
+export const ORDERS_CONFIG_MAP = 'orders';
 
 /** A new cluster, or a new object with the same content, does not meet this goal. */
-export const ordersKept: Goal = {
+export const ordersPreserved: Goal = {
   id: 'data',
-  title: `the ConfigMap ${ORDERS} is the original object`,
+  title: `the ConfigMap ${ORDERS_CONFIG_MAP} is the original object`,
   check: async ({ ctx, fleet, notes }) => {
     try {
       const kube = await connectKube(ctx, fleet);
       const core = kube.api(kube.library.CoreV1Api);
-      const read = () => core.readNamespacedConfigMap({ namespace: 'default', name: ORDERS });
-      const { metadata } = await kube.request(`read ${ORDERS}`, read);
-      return metadata?.uid === notes[ORDERS] ? ok(`UID ${metadata?.uid}`) : failed('the ConfigMap was recreated');
+      const read = () => core.readNamespacedConfigMap({ namespace: 'default', name: ORDERS_CONFIG_MAP });
+      const { metadata } = await kube.request(`read ${ORDERS_CONFIG_MAP}`, read);
+      return metadata?.uid === notes[ORDERS_CONFIG_MAP]
+        ? ok(`UID ${metadata?.uid}`)
+        : failed('the ConfigMap was recreated');
     } catch (error) {
       throwIfAborted(ctx);
       return failed(httpStatus(error) === 404 ? 'the ConfigMap does not exist' : firstLine(messageOf(error)));

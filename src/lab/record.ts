@@ -6,36 +6,36 @@ import { QuorateError } from '../core/errors.ts';
 import { readTextOrUndefined } from '../core/file.ts';
 import { parseJson } from '../core/text.ts';
 import { clusterDir, readClusterRecord } from '../machines/local/index.ts';
-import type { Exercise, Notes, Scene } from './exercise.ts';
+import type { Exercise, InitialFacts, LabContext } from './exercise.ts';
 import { EXERCISES } from './exercises/index.ts';
-import { clusterOf } from './scene.ts';
+import { labClusterName } from './scene.ts';
 
 /** lab.json */
 export interface LabRecord {
   readonly startedMs: number;
   /** false until the task is set up. */
   readonly isReady: boolean;
-  readonly notes: Notes;
+  readonly notes: InitialFacts;
   /** How many hints were shown. */
   readonly hints: number;
   /** When a check first found all goals reached. */
   readonly solvedMs?: number;
 }
 
-export interface Lab extends Scene {
+export interface Lab extends LabContext {
   readonly exercise: Exercise;
   readonly record: LabRecord;
 }
 
-const recordPath = (exercise: Exercise) => join(clusterDir(clusterOf(exercise)), 'lab.json');
+const recordPath = (exercise: Exercise) => join(clusterDir(labClusterName(exercise)), 'lab.json');
 
 /** Throws FOREIGN_MACHINE if the user has a cluster of this name that is not a lab. */
 export async function findLab(exercise: Exercise): Promise<Lab | undefined> {
-  const cluster = await readClusterRecord(clusterOf(exercise));
+  const cluster = await readClusterRecord(labClusterName(exercise));
   if (cluster === undefined) return undefined;
   const record = parseJson(await readTextOrUndefined(recordPath(exercise))) as LabRecord | undefined;
   if (record !== undefined) return { exercise, spec: cluster.spec, notes: record.notes, record };
-  const name = clusterOf(exercise);
+  const name = labClusterName(exercise);
   throw new QuorateError('FOREIGN_MACHINE', `cluster ${name} exists but was not created by quorate lab`, {
     hint: `if you do not need it, remove it: quorate down --cluster ${name}`,
     data: { cluster: name },
@@ -50,7 +50,7 @@ export async function labsOnHost(): Promise<readonly Lab[]> {
 
 export async function writeRecord(exercise: Exercise, record: LabRecord): Promise<void> {
   const path = recordPath(exercise);
-  await mkdir(clusterDir(clusterOf(exercise)), { recursive: true, mode: 0o700 });
+  await mkdir(clusterDir(labClusterName(exercise)), { recursive: true, mode: 0o700 });
   await writeAtomic(path, `${JSON.stringify(record, null, 2)}\n`, 0o600);
 }
 

@@ -5,7 +5,7 @@ import { type ClusterSpec, type MachineSpec, machinesOf } from '../spec/types.ts
 import type { Exercise } from './exercise.ts';
 
 /** Clusters of labs are named after their exercise. */
-export function clusterOf({ name }: Pick<Exercise, 'name'>): string {
+export function labClusterName({ name }: Pick<Exercise, 'name'>): string {
   return `lab-${name}`;
 }
 
@@ -14,7 +14,7 @@ export function clusterOf({ name }: Pick<Exercise, 'name'>): string {
  * the load balancer external.
  */
 export function labSpec(exercise: Pick<Exercise, 'name'>, subnet: string): ClusterSpec {
-  const text = renderClusterYaml({ name: clusterOf(exercise), subnet, workers: 0, loadBalancers: 1 });
+  const text = renderClusterYaml({ name: labClusterName(exercise), subnet, workers: 0, loadBalancers: 1 });
   const { spec } = parseSpec(text, 'the lab');
   const { address: host } = balancerOf(spec);
   const authority = `${host}:${spec.endpoint.port}`;

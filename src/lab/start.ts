@@ -7,7 +7,7 @@ import type { Phase } from '../change/step.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { preflight } from '../doctor/preflight.ts';
-import type { Exercise, Notes } from './exercise.ts';
+import type { Exercise, InitialFacts } from './exercise.ts';
 import { kubeadmCluster, PREPARED_MACHINES } from './kubeadm/phases.ts';
 import { type Lab, type LabRecord, writeRecord } from './record.ts';
 import { labSpec } from './scene.ts';
@@ -23,7 +23,7 @@ export function startLab(ctx: Context, exercise: Exercise, subnet: string): Prom
     // Before the cluster's own record, so that an interrupted start is known as a lab.
     await writeRecord(exercise, fresh);
     const { results } = await applyPhases(ctx, createToolbox(fleet), observed, phasesOf(exercise));
-    const notes: Notes = Object.assign({}, ...results);
+    const notes: InitialFacts = Object.assign({}, ...results);
     const record = { ...fresh, startedMs: Date.now(), isReady: true, notes };
     await writeRecord(exercise, record);
     return { exercise, spec, notes, record };

@@ -15,8 +15,8 @@ import type { Fleet } from '../machines/fleet.ts';
 import type { MachineProvider } from '../machines/machine.ts';
 import { API_SERVER_PORT } from '../spec/ports.ts';
 import { controlPlanes, type MachineSpec } from '../spec/types.ts';
-import type { Goal, Inspection, Workshop } from './exercise.ts';
-import { WHOLE_CONDITIONS } from './goals.ts';
+import type { Goal, Inspection, LabTools } from './exercise.ts';
+import { CLUSTER_CONDITIONS } from './goals.ts';
 import { balancerOf } from './scene.ts';
 
 /** A temporary failure. Both functions are idempotent. */
@@ -39,7 +39,7 @@ const WHOLE_DEADLINE_MS = 600_000;
  * Whether writes succeed again while the outage lasts. Always ends the outage. `write` gets the start of the outage, in
  * milliseconds since the Unix epoch.
  */
-export async function outlast(
+export async function survivesOutage(
   ctx: Context,
   outage: Outage,
   write: (sinceMs: number) => Promise<ProbeResult>,
@@ -77,15 +77,15 @@ async function outlastAll(inspection: Inspection, outages: readonly Outage[]): P
   const kubeconfig = await readOperatorKubeconfig(ctx, fleet);
   let last = ok('');
   for (const outage of outages) {
-    last = await outlast(ctx, outage, (sinceMs) => writeAnew(inspection, kubeconfig, sinceMs));
-    await awaitWhole(inspection);
+    last = await survivesOutage(ctx, outage, (sinceMs) => writeAnew(inspection, kubeconfig, sinceMs));
+    await awaitControlPlane(inspection);
     if (last.state !== 'ok') return last;
   }
   return outages.length === 1 ? last : ok(`${outages.length} tests passed; last test: ${last.detail}`);
 }
 
 /** Uses a new connection, so that no response comes from an old one. New pods must be scheduled, too. */
-async function writeAnew({ ctx, fleet }: Workshop, kubeconfig: string, sinceMs: number): Promise<ProbeResult> {
+async function writeAnew({ ctx, fleet }: LabTools, kubeconfig: string, sinceMs: number): Promise<ProbeResult> {
   const kube = await connectTo(ctx, fleet, kubeconfig, fleet.spec.endpoint);
   const metadata = { namespace: 'default', name: 'lab-client' };
   await applyObject(kube, { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { at: new Date().toISOString() } });
@@ -95,10 +95,10 @@ async function writeAnew({ ctx, fleet }: Workshop, kubeconfig: string, sinceMs: 
 }
 
 /** Waits for all control plane components. Throws WAIT_TIMED_OUT with the missing components. */
-export async function awaitWhole({ ctx, fleet }: Workshop): Promise<void> {
+export async function awaitControlPlane({ ctx, fleet }: LabTools): Promise<void> {
   const options = { condition: 'the control plane is complete', deadlineMs: WHOLE_DEADLINE_MS, intervalMs: 2_000 };
   await waitFor(ctx, options, async () => {
-    const conditions = evaluate(WHOLE_CONDITIONS, fleet.spec, await observe(ctx, fleet));
+    const conditions = evaluate(CLUSTER_CONDITIONS, fleet.spec, await observe(ctx, fleet));
     const missing = conditions.filter(({ state }) => state !== 'ok');
     return missing.length === 0 || describeConditions(missing);
   });
@@ -120,7 +120,7 @@ function powerCut(fleet: Fleet, machine: MachineSpec): Outage {
 }
 
 /** Packets to the API server are lost, as with a dead switch. If quorate dies, the machine ends this itself. */
-function silentApiServer(fleet: Fleet, machine: MachineSpec): Outage {
+function unresponsiveApiServer(fleet: Fleet, machine: MachineSpec): Outage {
   const tools = createToolbox(fleet);
   const fault = {
     id: `lab-${machine.name}`,
@@ -168,7 +168,7 @@ export const avoidsUnreachableServers: Goal = {
   check: (inspection) =>
     outlastAll(
       inspection,
-      controlPlanes(inspection.spec).map((machine) => silentApiServer(inspection.fleet, machine)),
+      controlPlanes(inspection.spec).map((machine) => unresponsiveApiServer(inspection.fleet, machine)),
     ),
 };
 

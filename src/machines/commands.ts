@@ -1,5 +1,5 @@
 // What commands on machines have in common, however a machine is reached.
-import { commandError, describeEnd, type ExecOptions, type ExecResult } from '../core/command.ts';
+import { commandError, describeExit, type ExecOptions, type ExecResult } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { scaled, TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 
@@ -25,5 +25,5 @@ export function requireSuccess(ctx: Context, result: ExecResult, allowFailure = 
   const isMissing = result.exitCode === 127 && /^(env|timeout): .*No such file or directory\n$/.test(result.stderr);
   if (isMissing) throw commandError(ctx, 'COMMAND_NOT_FOUND', result, 'no such program');
   if (allowFailure) return result;
-  throw commandError(ctx, 'COMMAND_FAILED', result, describeEnd(result));
+  throw commandError(ctx, 'COMMAND_FAILED', result, describeExit(result));
 }

@@ -18,7 +18,7 @@ const HOST_CODENAMES: Readonly<Record<string, string>> = {
 export const HOST_SYSTEMS: readonly string[] = Object.keys(HOST_CODENAMES);
 
 /** The name of a release in cluster.yaml; undefined if it is not supported. */
-export function systemOf(codename: string): LocalSystem | undefined {
+export function systemOfCodename(codename: string): LocalSystem | undefined {
   return LOCAL_SYSTEMS.find((name) => CODENAMES[name] === codename);
 }
 
@@ -52,7 +52,7 @@ async function hostRelease(): Promise<string> {
 }
 
 /** The codename for a machine: that of cluster.yaml, else this host's. Throws HOST_UNFIT. */
-export async function releaseOf(os: LocalSystem | undefined): Promise<string> {
+export async function debianCodename(os: LocalSystem | undefined): Promise<string> {
   return os === undefined ? hostRelease() : CODENAMES[os];
 }
 
@@ -60,7 +60,7 @@ export async function releaseOf(os: LocalSystem | undefined): Promise<string> {
  * Writes this host's package sources for a release to a directory, and returns their paths. Without sources for that
  * release, uses the mirrors of this host's release. Throws HOST_UNFIT if there are none.
  */
-export async function writeSources(codename: string, directory: string): Promise<string[]> {
+export async function writeAptSources(codename: string, directory: string): Promise<string[]> {
   const files = await readSources();
   const own = selectAptSources(files, codename);
   const host = await hostRelease();
@@ -73,10 +73,14 @@ export async function writeSources(codename: string, directory: string): Promise
 }
 
 /**
- * Like writeSources, for every system of HOST_SYSTEMS. Sources of other systems may be disabled for this host. Throws
+ * Like writeAptSources, for every system of HOST_SYSTEMS. Sources of other systems may be disabled for this host. Throws
  * HOST_UNFIT if /etc/apt has none.
  */
-export async function writeSourcesOf(system: string, directory: string, files?: readonly AptFile[]): Promise<string[]> {
+export async function writeSystemAptSources(
+  system: string,
+  directory: string,
+  files?: readonly AptFile[],
+): Promise<string[]> {
   const all = files ?? (await readSources());
   const codename = HOST_CODENAMES[system] ?? '';
   const here = parseOsRelease((await readTextOrUndefined('/etc/os-release')) ?? '');

@@ -2,17 +2,17 @@
 // bundle or from its own package sources.
 import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { PACKAGE_INDEX, repositoryOf, systemsIn } from '../artifacts/bundle/format.ts';
-import { type Bundle, copyFromBundle, damaged } from '../artifacts/bundle/open.ts';
+import { bundledSystems, PACKAGE_INDEX, packageRepositoryPath } from '../artifacts/bundle/format.ts';
+import { type Bundle, copyFromBundle, corruptBundleError } from '../artifacts/bundle/open.ts';
 import { goArch } from '../artifacts/components.ts';
-import { type AptPaths, downloadPackages, withSources } from '../artifacts/download/apt.ts';
+import { type AptPaths, downloadPackages, withAptSources } from '../artifacts/download/apt.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { withLock } from '../core/lock.ts';
 import { cacheDir } from '../core/paths.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { LOCAL_SYSTEMS, type LocalSystem } from '../spec/types.ts';
-import { parseOsRelease, releaseOf, writeSources } from './debian.ts';
+import { debianCodename, parseOsRelease, writeAptSources } from './debian.ts';
 import type { Machine } from './machine.ts';
 
 /** Installed packages; apt resolves dependencies against it. */
@@ -32,7 +32,7 @@ export async function fetchPackages(
   return await resolvePackages(ctx, machine, packages, `${os.id}-${os.versionId}-${arch}`, async (directory) =>
     release === undefined
       ? []
-      : await withSources(directory, async () => writeSources(await releaseOf(release), directory)),
+      : await withAptSources(directory, async () => writeAptSources(await debianCodename(release), directory)),
   );
 }
 
@@ -48,15 +48,15 @@ export async function packagesFromBundle(
   bundle: Bundle,
 ): Promise<PackageFiles | undefined> {
   const system = `${os.id}-${os.versionId}`;
-  if (arch !== goArch() || !systemsIn(bundle.sums).includes(system)) return undefined;
+  if (arch !== goArch() || !bundledSystems(bundle.sums).includes(system)) return undefined;
   const sources = (directory: string) =>
-    withSources(directory, async () => {
+    withAptSources(directory, async () => {
       const repository = join(directory, 'repository');
       await mkdir(repository);
       // apt compares each package with this index, which the bundle's checksums cover.
-      await copyFromBundle(bundle, join(repositoryOf(system), PACKAGE_INDEX), join(repository, PACKAGE_INDEX));
+      await copyFromBundle(bundle, join(packageRepositoryPath(system), PACKAGE_INDEX), join(repository, PACKAGE_INDEX));
       for (const path of bundle.sums.keys()) {
-        if (dirname(path) === repositoryOf(system) && path.endsWith('.deb'))
+        if (dirname(path) === packageRepositoryPath(system) && path.endsWith('.deb'))
           await symlink(resolve(bundle.dir, path), join(repository, basename(path)));
       }
       await writeFile(join(directory, 'bundle.list'), `deb [trusted=yes] copy:${encodeURI(repository)} ./\n`);
@@ -66,8 +66,8 @@ export async function packagesFromBundle(
   } catch (error) {
     const name = /([^/\s]+\.deb)\s+Hash Sum mismatch/.exec(messageOf(error))?.[1];
     if (name === undefined) throw error;
-    const file = join(bundle.dir, repositoryOf(system), name);
-    throw damaged(`${file} is damaged: its sha256 is not the one in ${PACKAGE_INDEX}`, file);
+    const file = join(bundle.dir, packageRepositoryPath(system), name);
+    throw corruptBundleError(`${file} is damaged: its sha256 is not the one in ${PACKAGE_INDEX}`, file);
   }
 }
 

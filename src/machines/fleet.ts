@@ -20,7 +20,7 @@ export interface Fleet {
 }
 
 /** The specification plus the machines being removed, which the other machines must accept until they are gone. */
-export function withLeaving(spec: ClusterSpec, leaving: readonly MachineSpec[]): ClusterSpec {
+export function withLeavingMachines(spec: ClusterSpec, leaving: readonly MachineSpec[]): ClusterSpec {
   return leaving.length === 0 ? spec : { ...spec, machines: [...spec.machines, ...leaving] };
 }
 
@@ -31,7 +31,7 @@ export function createFleet(
   leaving: readonly MachineSpec[] = [],
   wipeForeign: readonly string[] = [],
 ): Fleet {
-  const all = withLeaving(spec, leaving);
+  const all = withLeavingMachines(spec, leaving);
   const machines = new Map(
     all.machines.map((machine) => [machine.name, driverOf(machine.driver).machine(spec, machine)]),
   );

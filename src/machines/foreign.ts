@@ -4,13 +4,13 @@ import type { ForeignData, MachineFacts } from '../node/facts.ts';
 const CLUSTER_UNITS = ['containerd.service', 'kubelet.service', 'etcd.service'];
 
 /** The host's facts minus those of the foreign cluster, so that they are not attributed to this cluster. */
-export function bareHost({ cluster: _cluster, ...facts }: MachineFacts): MachineFacts {
+export function withoutForeignFacts({ cluster: _cluster, ...facts }: MachineFacts): MachineFacts {
   return {
     ...facts,
     files: {},
     units: Object.fromEntries(Object.entries(facts.units).filter(([unit]) => !CLUSTER_UNITS.includes(unit))),
     certificates: {},
-    authorities: {},
+    embeddedCas: {},
     images: [],
     binaries: {},
     backends: {},

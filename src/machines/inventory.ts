@@ -1,7 +1,7 @@
 // Compares what is installed on a machine with the same versions in this host's cache.
 import { basename } from 'node:path';
-import { binaryKey, lookUp, type Origin } from '../artifacts/cache.ts';
-import { allArtifacts, type ClusterNeeds, withFips } from '../artifacts/catalog.ts';
+import { binaryKey, lookUpCache, type Origin } from '../artifacts/cache.ts';
+import { type ArtifactRequirements, allArtifacts, withFips } from '../artifacts/catalog.ts';
 import { lookUpArtifact } from '../artifacts/list.ts';
 import { archiveDigest } from '../artifacts/oci.ts';
 import type { Context } from '../core/context.ts';
@@ -33,7 +33,7 @@ export interface InstalledComponent {
 }
 
 /** This host's cached artifacts, by binary path or image reference. */
-export type Cached = ReadonlyMap<string, CachedFile>;
+export type CachedDigests = ReadonlyMap<string, CachedFile>;
 
 interface CachedFile {
   readonly digest: string;
@@ -44,18 +44,18 @@ interface CachedFile {
 export async function readInventory(
   ctx: Context,
   machine: Machine,
-  needs: ClusterNeeds,
+  needs: ArtifactRequirements,
 ): Promise<readonly InstalledComponent[]> {
   const argv = ['sh', '-c', INVENTORY_SCRIPT, 'inventory', ...HOST_PACKAGES];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: DEADLINE_MS });
-  return judgeInventory(stdout, await readCached(stdout, needs));
+  return evaluateInventory(stdout, await readCached(stdout, needs));
 }
 
-async function readCached(output: string, needs: ClusterNeeds): Promise<Cached> {
+async function readCached(output: string, needs: ArtifactRequirements): Promise<CachedDigests> {
   const artifacts = withFips(allArtifacts(needs.kubernetesVersion), needs.fips);
   const fips = artifacts[0]?.fips;
   const programs = Object.entries(stampIn(output)).map(async ([path, { version }]): Promise<[string, CachedFile][]> => {
-    const found = await lookUp(binaryKey({ name: basename(path), version, fips }));
+    const found = await lookUpCache(binaryKey({ name: basename(path), version, fips }));
     return found.state === 'cached'
       ? [[path, { digest: `sha256:${found.entry.sha256}`, source: found.entry.source }]]
       : [];
@@ -71,7 +71,7 @@ async function readCached(output: string, needs: ClusterNeeds): Promise<Cached> 
 }
 
 /** `output`: the output of INVENTORY_SCRIPT. */
-export function judgeInventory(output: string, cached: Cached): readonly InstalledComponent[] {
+export function evaluateInventory(output: string, cached: CachedDigests): readonly InstalledComponent[] {
   const sourceOf = (key: string, digest?: string) =>
     cached.get(key)?.digest === digest ? cached.get(key)?.source : undefined;
   const programs = new Map(rowsOf(output, 'program').map(([sum = '', path = '']) => [path, `sha256:${sum}`]));

@@ -33,7 +33,7 @@ export interface LogOptions {
 const POD_LOG_SCRIPT = renderScript(podLog);
 
 /** Strips containerd's prefix: time, stream, and whether the line is complete. */
-export function withoutPrefix(line: string): string {
+export function stripCriPrefix(line: string): string {
   return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '');
 }
 
@@ -74,7 +74,7 @@ export async function reportLog(
   let count = 0;
   const reporter = lineReporter((line) => {
     count += 1;
-    ctx.emit('note', { text: isPod ? withoutPrefix(line) : line });
+    ctx.emit('note', { text: isPod ? stripCriPrefix(line) : line });
   });
   await run(logArguments(machine, options, root), {
     timeoutMs: follow ? 0 : 60_000,

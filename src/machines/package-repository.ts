@@ -1,18 +1,18 @@
 // The packages of a system as a small repository for bundles: every file that a bare machine may lack, and an index.
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type BundleFile, PACKAGE_INDEX, repositoryOf } from '../artifacts/bundle/format.ts';
+import { type BundleFile, PACKAGE_INDEX, packageRepositoryPath } from '../artifacts/bundle/format.ts';
 import { purl, type SbomComponent } from '../artifacts/bundle/sbom.ts';
 import { hostFile, textFile } from '../artifacts/bundle/write.ts';
 import { goArch } from '../artifacts/components.ts';
-import { downloadPackages, withSources } from '../artifacts/download/apt.ts';
+import { downloadPackages, withAptSources } from '../artifacts/download/apt.ts';
 import { withProgress } from '../artifacts/progress.ts';
 import { runCommand } from '../core/command.ts';
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { withLock } from '../core/lock.ts';
 import { cacheDir } from '../core/paths.ts';
-import { writeSourcesOf } from './debian.ts';
+import { writeSystemAptSources } from './debian.ts';
 import { HOST_PACKAGES } from './packages.ts';
 
 export interface PackageRepository {
@@ -34,11 +34,11 @@ export async function makeRepository(ctx: Context, system: string): Promise<Pack
       await mkdir(archives, { recursive: true });
       await writeFile(status, '');
       const sources = join(root, 'sources');
-      const options = await withSources(sources, () => writeSourcesOf(system, sources));
+      const options = await withAptSources(sources, () => writeSystemAptSources(system, sources));
       const names = await downloadPackages(ctx, { root, archives, status }, HOST_PACKAGES, options);
       const packages = await mapLimit(names, 4, (name) => describe(ctx, system, join(archives, name), name));
       const index = textFile(
-        join(repositoryOf(system), PACKAGE_INDEX),
+        join(packageRepositoryPath(system), PACKAGE_INDEX),
         packages.map(({ stanza }) => stanza).join('\n'),
       );
       return {
@@ -52,7 +52,7 @@ export async function makeRepository(ctx: Context, system: string): Promise<Pack
 async function describe(ctx: Context, system: string, path: string, downloaded: string) {
   // apt adds the epoch, whose colon is %3a: a repository has no epochs in names.
   const name = downloaded.replace(/_\d+%3a/, '_');
-  const file = await hostFile(join(repositoryOf(system), name), path);
+  const file = await hostFile(join(packageRepositoryPath(system), name), path);
   const { stdout: control } = await runCommand(ctx, ['dpkg-deb', '--field', path]);
   const fieldOf = (field: string) => new RegExp(`^${field}: (.*)$`, 'm').exec(control)?.[1] ?? '';
   const [distribution = ''] = system.split('-');

@@ -5,7 +5,7 @@ import type { Context } from '../core/context.ts';
 import { hasCode, QuorateError } from '../core/errors.ts';
 import { lowerCaseProxies } from '../core/proxy.ts';
 import type { MachineFacts } from '../node/facts.ts';
-import { assignments } from '../node/proxy.ts';
+import { envAssignments } from '../node/proxy.ts';
 import { renderScript } from '../node/script.ts';
 import installScript from '../node/scripts/install-packages.sh';
 import { requireSuccess } from './commands.ts';
@@ -41,7 +41,7 @@ const BALANCER_PACKAGES: Readonly<Record<'haproxy' | 'nginx', readonly string[]>
 /** Load balancers can hold the virtual IP. */
 const VIRTUAL_IP_PACKAGES: readonly string[] = ['keepalived'];
 /** Control planes encrypt backups. */
-const SEALING_PACKAGES: readonly string[] = ['age'];
+const ENCRYPTION_PACKAGES: readonly string[] = ['age'];
 const BUCKET_PACKAGES: readonly string[] = ['rclone'];
 
 /** Every package that a machine may need. The machine's facts list which are installed. */
@@ -49,7 +49,7 @@ export const HOST_PACKAGES: readonly string[] = [
   ...NODE_PACKAGES,
   ...Object.values(BALANCER_PACKAGES).flat(),
   ...VIRTUAL_IP_PACKAGES,
-  ...SEALING_PACKAGES,
+  ...ENCRYPTION_PACKAGES,
   ...BUCKET_PACKAGES,
 ];
 
@@ -67,7 +67,7 @@ export function missingPackages(
   const wanted = [
     ...NODE_PACKAGES,
     ...(duties.balancer === undefined ? [] : [...BALANCER_PACKAGES[duties.balancer], ...VIRTUAL_IP_PACKAGES]),
-    ...(duties.isControlPlane ? SEALING_PACKAGES : []),
+    ...(duties.isControlPlane ? ENCRYPTION_PACKAGES : []),
     ...(duties.isControlPlane && duties.hasBucket ? BUCKET_PACKAGES : []),
   ];
   return wanted.filter((name) => !facts.packages.includes(name)).sort();
@@ -96,7 +96,7 @@ export async function installPackages(
   bundle?: BundleOpener,
 ): Promise<void> {
   if (bundle !== undefined && (await installFromBundle(ctx, machine, facts, packages, bundle))) return;
-  const stdin = assignments(lowerCaseProxies(proxies));
+  const stdin = envAssignments(lowerCaseProxies(proxies));
   const fetched = await install(ctx, machine, ['fetch', packages.join(' ')], stdin);
   if (fetched.exitCode !== CANNOT_FETCH) {
     requireSuccess(ctx, fetched);

@@ -30,7 +30,7 @@ const READ_SCRIPT = `if [ -e "$1" ]; then exec base64 -w 0 -- "$1"; else exit ${
 const UPLOAD_SCRIPT = renderScript(uploadFile, { TEMPORARY_PREFIX: PREFIX });
 
 /** One command for all files. */
-export async function writeFilesBy(exec: Exec, ctx: Context, files: readonly FileContent[]): Promise<void> {
+export async function writeFilesVia(exec: Exec, ctx: Context, files: readonly FileContent[]): Promise<void> {
   if (files.length === 0) return;
   const nonce = randomBytes(6).toString('hex');
   const paths = files.map(({ path }) => absolute(path));
@@ -44,14 +44,14 @@ export async function writeFilesBy(exec: Exec, ctx: Context, files: readonly Fil
 }
 
 /** The content travels as base64, because a command's output is text. */
-export async function readFileBy(exec: Exec, ctx: Context, path: string): Promise<Uint8Array | undefined> {
+export async function readFileVia(exec: Exec, ctx: Context, path: string): Promise<Uint8Array | undefined> {
   const argv = ['sh', '-c', READ_SCRIPT, 'read-file', absolute(path)];
   const result = await exec(ctx, argv, { allowFailure: true });
   if (result.exitCode === NO_SUCH_FILE) return undefined;
   return Buffer.from(requireSuccess(ctx, result).stdout, 'base64');
 }
 
-export async function uploadBy(exec: Exec, ctx: Context, local: string, remote: string, mode: number): Promise<void> {
+export async function uploadVia(exec: Exec, ctx: Context, local: string, remote: string, mode: number): Promise<void> {
   const nonce = randomBytes(6).toString('hex');
   await exec(ctx, ['sh', '-c', UPLOAD_SCRIPT, 'upload', absolute(remote), mode.toString(8), nonce], {
     stdin: { file: local },
@@ -64,7 +64,7 @@ function absolute(path: string): string {
   throw new RangeError(`not an absolute path of a file: ${path}`);
 }
 
-export function machineOver(exec: Exec, about: Pick<Machine, 'name' | 'address' | 'isDistant'>): Machine {
+export function machineFromExec(exec: Exec, about: Pick<Machine, 'name' | 'address' | 'isDistant'>): Machine {
   const { name, address, isDistant = false } = about;
   return {
     name,
@@ -72,9 +72,9 @@ export function machineOver(exec: Exec, about: Pick<Machine, 'name' | 'address' 
     isDistant,
     exec,
     open: (ctx, argv) => openOver(exec, ctx, argv),
-    writeFiles: (ctx, files) => writeFilesBy(exec, ctx, files),
-    readFile: (ctx, path) => readFileBy(exec, ctx, path),
-    upload: (ctx, local, remote, mode) => uploadBy(exec, ctx, local, remote, mode),
+    writeFiles: (ctx, files) => writeFilesVia(exec, ctx, files),
+    readFile: (ctx, path) => readFileVia(exec, ctx, path),
+    upload: (ctx, local, remote, mode) => uploadVia(exec, ctx, local, remote, mode),
   };
 }
 

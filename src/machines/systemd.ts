@@ -13,7 +13,7 @@ export function parseTimestamp(text = ''): number {
  * A shell snippet that prints `it is shutting down` during a shutdown. At first, logind waits for the kubelet
  * (systemd-inhibit(1), --mode=delay) while init still reports `running`; at the end only init responds.
  */
-export const SAY_SHUTTING_DOWN: string =
+export const SHUTDOWN_CHECK_SCRIPT: string =
   renderScript(`manager='org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager'
 if [ "$(timeout $((3 * TIME_FACTOR)) busctl get-property $manager PreparingForShutdown 2>/dev/null)" = 'b true' ] ||
   [ "$(systemctl is-system-running 2>/dev/null)" = stopping ]; then echo 'it is shutting down'; fi`);

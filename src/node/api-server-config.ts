@@ -1,7 +1,7 @@
 // Configuration files of the API server.
 import type { ClusterSpec } from '../spec/types.ts';
 import { PLUGIN_CONFIGURATIONS } from '../spec/upstream/admission.ts';
-import { wordsOf } from './settings.ts';
+import { listFlagValues } from './settings.ts';
 
 // The first rule that matches wins (kubernetes.io, "Auditing").
 
@@ -98,7 +98,7 @@ function ownPlugins({ security }: ClusterSpec): readonly AdmissionPlugin[] {
 export function configuredPlugins(spec: ClusterSpec): readonly AdmissionPlugin[] {
   const { admission, extraArgs } = spec.apiServer ?? {};
   const written = (admission?.plugins ?? []) as readonly AdmissionPlugin[];
-  const replaced = [...written.map(({ name }) => name), ...wordsOf(extraArgs?.['disable-admission-plugins'])];
+  const replaced = [...written.map(({ name }) => name), ...listFlagValues(extraArgs?.['disable-admission-plugins'])];
   return [...ownPlugins(spec).filter(({ name }) => !replaced.includes(name)), ...written];
 }
 

@@ -2,7 +2,7 @@
 // observed, rolled back, reset, part of `quorate health`, and documented in docs/reference/machines.md.
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type Component, driftOf, unitPath } from './component.ts';
-import { approval } from './components/approval.ts';
+import { csrApproval } from './components/approval.ts';
 import { backup } from './components/backup.ts';
 import { containerd } from './components/containerd.ts';
 import { defragmentation } from './components/defragmentation.ts';
@@ -15,14 +15,14 @@ import { controllerManagerMetrics, schedulerMetrics } from './components/metrics
 import { network } from './components/network.ts';
 import { nginx } from './components/nginx.ts';
 import { exporter } from './components/node-exporter.ts';
-import { ownServer } from './components/own-server.ts';
+import { localApiServerRouting } from './components/own-server.ts';
 import { podNetwork } from './components/pod-network.ts';
 import { registries } from './components/registries.ts';
-import { renewal } from './components/renewal.ts';
+import { certificateRenewal } from './components/renewal.ts';
 import { shellProfile } from './components/shell-profile.ts';
 import { staticPods } from './components/static-pods.ts';
 import type { MachineFacts } from './facts.ts';
-import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_DIR } from './paths.ts';
+import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_COPIES_DIR } from './paths.ts';
 
 /** In the order in which a machine starts and changes them. A reset stops them in reverse. */
 export const CATALOGUE: readonly Component[] = [
@@ -31,9 +31,9 @@ export const CATALOGUE: readonly Component[] = [
   registries,
   etcdFiles,
   containerd,
-  approval,
+  csrApproval,
   shellProfile,
-  renewal,
+  certificateRenewal,
   backup,
   defragmentation,
   etcdService,
@@ -42,14 +42,14 @@ export const CATALOGUE: readonly Component[] = [
   haproxy,
   nginx,
   keepalived,
-  ownServer,
+  localApiServerRouting,
   exporter,
   controllerManagerMetrics,
   schedulerMetrics,
 ];
 
 /** Components that are changed together on a running machine, and rolled back together. */
-export const ROLLED: readonly Component[] = CATALOGUE.filter(({ change }) => change === 'rolled');
+export const ROLLING_UPDATE_COMPONENTS: readonly Component[] = CATALOGUE.filter(({ change }) => change === 'rolled');
 
 /** Every file that a component may write. */
 export function pathsOf(component: Component): readonly string[] {
@@ -57,7 +57,7 @@ export function pathsOf(component: Component): readonly string[] {
 }
 
 /** A component's other files and directories. */
-export function placesOf({ owns = [], chosen }: Component): readonly string[] {
+export function extraPathsOf({ owns = [], chosen }: Component): readonly string[] {
   return [...owns, ...(chosen?.places ?? []).map((place) => place.replace(/\/$/, ''))];
 }
 
@@ -71,7 +71,7 @@ export function allUnitsOf(component: Component): readonly string[] {
 }
 
 /** Units that are inactive or disabled. Timers that are not installed yet do not count. */
-export function idleUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
+export function inactiveUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
   const wanted = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(({ units = [] }) => units);
   const isExpected = (unit: string) => unit.endsWith('.service') || facts.files[unitPath(unit)] !== undefined;
   const isIdle = (unit: string) => facts.units[unit]?.state !== 'active' || !facts.units[unit]?.enabled;
@@ -85,9 +85,9 @@ export function driftOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineF
 
 /** Files and directories that an observation reads: only regular files count. */
 export const MANAGED_PATHS: readonly string[] = outermost([
-  ...CATALOGUE.flatMap((component) => [...placesOf(component), ...pathsOf(component)]),
+  ...CATALOGUE.flatMap((component) => [...extraPathsOf(component), ...pathsOf(component)]),
   LAST_GOOD_MARK,
-  WRITTEN_DIR,
+  WRITTEN_COPIES_DIR,
 ]);
 
 /** Units whose state an observation reads. The kubelet's configuration depends on systemd-resolved. */

@@ -78,7 +78,7 @@ export function parseRecord(data: Readonly<Record<string, string>> | undefined):
  * The record after a change. `retired` machines have been removed. Others that cluster.yaml does not name stay
  * recorded.
  */
-export function finishedRecord(
+export function recordAfterChange(
   spec: ClusterSpec,
   before: ClusterRecord | undefined,
   retired: readonly Pick<MachineSpec, 'name'>[] = [],
@@ -119,7 +119,7 @@ function finishedNetwork(
  * The record before a change. It names machines that are about to join, so that an interrupted run leaves none
  * untracked. Labels and taints are still the old ones.
  */
-export function announcedRecord(
+export function recordBeforeChange(
   spec: ClusterSpec,
   before: ClusterRecord,
   leaving: readonly MachineSpec[],
@@ -134,15 +134,15 @@ export function announcedRecord(
   const { upgradingTo, rollingBackTo, upgradingSince, ...rest } = before;
   return {
     ...rest,
-    ...underWay(spec.kubernetesVersion, before, nowMs),
+    ...upgradeProgress(spec.kubernetesVersion, before, nowMs),
     machines: [...machines, ...known.values()],
   };
 }
 
-type UnderWay = Pick<ClusterRecord, 'upgradingTo' | 'rollingBackTo' | 'upgradingSince'>;
+type UpgradeProgress = Pick<ClusterRecord, 'upgradingTo' | 'rollingBackTo' | 'upgradingSince'>;
 
 /** Records an upgrade or rollback in progress until every machine has the version, so that a rerun resumes it. */
-function underWay(to: string, before: ClusterRecord, nowMs: number): UnderWay {
+function upgradeProgress(to: string, before: ClusterRecord, nowMs: number): UpgradeProgress {
   const isBack = goesBack(to, before);
   if (to === before.kubernetesVersion && !isBack) return {};
   const isContinued = to === (isBack ? before.rollingBackTo : before.upgradingTo);

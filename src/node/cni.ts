@@ -7,10 +7,10 @@ import {
   HUBBLE_METRICS_PORT,
   VXLAN_PORT,
 } from '../spec/ports.ts';
-import { type ClusterSpec, isNode, type MachineSpec, type Networking, type OwnNetwork } from '../spec/types.ts';
+import { type ClusterSpec, isNode, type MachineSpec, type ManagedPodNetwork, type Networking } from '../spec/types.ts';
 import { ciliumObjects } from './addons/cilium/index.ts';
 import { flannelObjects } from './addons/flannel.ts';
-import { flannelGuestObjects } from './addons/flannel-guests.ts';
+import { unmanagedNodeFlannelObjects } from './addons/flannel-guests.ts';
 import type { KubeObject } from './object.ts';
 import { CILIUM_CONFLIST_PATH, CONFLIST_PATH } from './paths.ts';
 
@@ -35,7 +35,7 @@ interface PodNetwork {
 const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
   flannel: {
     objects: flannelObjects,
-    guestObjects: flannelGuestObjects,
+    guestObjects: unmanagedNodeFlannelObjects,
     tunnelPorts: () => [VXLAN_PORT],
     kernelModules: ['vxlan'],
     agent: {
@@ -66,7 +66,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
 
 export const POD_NETWORK_MODULES: readonly string[] = Object.values(POD_NETWORKS).flatMap((one) => one.kernelModules);
 
-export function objectsOf(network: OwnNetwork, spec: ClusterSpec): readonly KubeObject[] {
+export function podNetworkObjects(network: ManagedPodNetwork, spec: ClusterSpec): readonly KubeObject[] {
   return POD_NETWORKS[network].objects(spec);
 }
 
@@ -87,7 +87,7 @@ function bothOf(a: PodNetwork, b: PodNetwork): PodNetwork {
 }
 
 /** The DaemonSet of each network. While it exists, some nodes may have that network. */
-export const AGENTS: Readonly<Record<OwnNetwork, Pick<KubeObject, 'kind' | 'metadata'>>> = {
+export const CNI_DAEMON_SETS: Readonly<Record<ManagedPodNetwork, Pick<KubeObject, 'kind' | 'metadata'>>> = {
   flannel: { kind: 'DaemonSet', metadata: { name: 'kube-flannel-ds', namespace: 'kube-flannel' } },
   cilium: { kind: 'DaemonSet', metadata: { name: 'cilium', namespace: 'kube-system' } },
 };

@@ -30,7 +30,7 @@ interface FileTemplate extends FileEffect {
 }
 
 /** Where a component runs. */
-export interface Place {
+export interface Placement {
   /** For the reference page. */
   readonly name: string;
   readonly has: (spec: ClusterSpec, machine: MachineSpec) => boolean;
@@ -41,13 +41,13 @@ const byRole =
   (_spec: ClusterSpec, { role }: MachineSpec): boolean =>
     roles.includes(role);
 
-export const PLACES = {
+export const PLACEMENTS = {
   all: { name: 'every machine', has: () => true },
   nodes: { name: 'control planes and workers', has: (_spec, machine) => isNode(machine) },
   controlPlanes: { name: 'control planes', has: byRole('control-plane') },
   etcdMachines: { name: 'machines of role etcd', has: byRole('etcd') },
   /** The machines that hold CA keys. */
-  authorities: { name: 'control planes, machines of role etcd', has: byRole('control-plane', 'etcd') },
+  caHosts: { name: 'control planes, machines of role etcd', has: byRole('control-plane', 'etcd') },
   members: {
     name: 'machines with an etcd member',
     has: (spec, machine) => etcdMachines(spec).some(({ name }) => name === machine.name),
@@ -56,7 +56,7 @@ export const PLACES = {
     name: 'machines with a load balancer',
     has: (spec, machine) => loadBalancers(spec).some(({ name }) => name === machine.name),
   },
-} as const satisfies Record<string, Place>;
+} as const satisfies Record<string, Placement>;
 
 /** Files whose paths depend on cluster.yaml, in directories that also hold the user's own files. */
 interface ChosenFiles {
@@ -74,7 +74,7 @@ export interface Component {
   readonly what: string;
   /** For the reference page: what it is for. */
   readonly about: string;
-  readonly runsOn: Place;
+  readonly runsOn: Placement;
   readonly files: readonly FileTemplate[];
   readonly chosen?: ChosenFiles;
   /** systemd units that are enabled and active wherever it runs, in starting order. */

@@ -9,6 +9,6 @@ export function deleteCommand(...paths: readonly string[]): readonly string[] {
 }
 
 /** Fails where deleteCommand would refuse, and changes nothing. */
-export function canDeleteCommand(...paths: readonly string[]): readonly string[] {
+export function deleteDryRunCommand(...paths: readonly string[]): readonly string[] {
   return ['sh', '-c', DELETE_SCRIPT, 'delete', 'can_delete', ...paths];
 }

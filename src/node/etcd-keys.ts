@@ -11,10 +11,10 @@ const KEYS_PER_PAGE = 500;
 /** Values are copied into the response too, and fill the client's memory. */
 const VALUES_PER_PAGE = 100;
 
-/** The etcdctl arguments that CONTENT_AWK uses. */
-export const CONTENT_QUERY = 'get --from-key --keys-only --command-timeout=10m';
+/** The etcdctl arguments that KEYSPACE_SUMMARY_AWK uses. */
+export const KEYSPACE_QUERY = 'get --from-key --keys-only --command-timeout=10m';
 /** A digest of all keys, and the object count of each resource (ADR 0012). */
-export const CONTENT_AWK: string = withPages(content, KEYS_PER_PAGE);
+export const KEYSPACE_SUMMARY_AWK: string = withPages(content, KEYS_PER_PAGE);
 /** How many values are encrypted with which key. */
 export const VALUE_PREFIXES_AWK: string = withPages(valuePrefixes, VALUES_PER_PAGE);
 

@@ -1,6 +1,6 @@
 // The etcd member of a control plane as a static pod.
 import { imageReference } from '../artifacts/catalog.ts';
-import { trustDigest } from '../pki/inspect.ts';
+import { caBundleDigest } from '../pki/inspect.ts';
 import { certificatePath, ETCD_PKI_DIR } from '../pki/names.ts';
 import { ETCD_CLIENT_PORT, ETCD_METRICS_PORT, ETCD_PEER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
@@ -59,7 +59,7 @@ export function etcdPod(spec: ClusterSpec, machine: MachineSpec, facts: MachineF
     requests: { cpu: '300m', memory: '100Mi' },
     memoryLimit: memoryLimit('etcd', facts.memoryBytes),
     // etcd rereads its certificates for every connection, but reads its CA bundle only at startup.
-    readsAtStart: [trustDigest(facts.certificates[certificatePath('etcd/ca')])],
+    readsAtStart: [caBundleDigest(facts.certificates[certificatePath('etcd/ca')])],
     // Mounts the etcd user's copies of the certificates at the usual paths: users run etcdctl in this pod.
     mounts: [DATA_MOUNT, { ...KEYS_MOUNT, mountPath: ETCD_PKI_DIR, readOnly: true }],
     user,

@@ -110,7 +110,7 @@ export interface MachineFacts {
   /** PEM by absolute path. For kubeconfigs the embedded client certificate. */
   readonly certificates: Readonly<Record<string, string>>;
   /** PEM of the CA bundles in kubeconfigs, by absolute path. */
-  readonly authorities: Readonly<Record<string, string>>;
+  readonly embeddedCas: Readonly<Record<string, string>>;
   /** References in containerd's k8s.io namespace. Empty while containerd is down. */
   readonly images: readonly string[];
   /** Images that the kubelet's garbage collection does not delete. */

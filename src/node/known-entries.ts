@@ -3,7 +3,7 @@ import { KUBERNETES_DIR } from '../pki/names.ts';
 import { ETCD_DATA_DIR } from './paths.ts';
 
 /** Shell globs, by directory. The files of the catalogue need no entry. */
-export const KNOWN_ENTRIES: Readonly<Record<string, string>> = {
+export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
   [ETCD_DATA_DIR]: 'member first-start* restoring restore-unproved removed-[0-9]* before-restore-[0-9]*',
   [`${ETCD_DATA_DIR}/member`]: 'snap wal',
   [KUBERNETES_DIR]:

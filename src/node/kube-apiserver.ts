@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix';
 import { imageReference } from '../artifacts/catalog.ts';
-import { trustDigest } from '../pki/inspect.ts';
+import { caBundleDigest } from '../pki/inspect.ts';
 import { certificatePath, ENCRYPTION_CONFIG_PATH, keyPath, PKI_DIR, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
 import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
@@ -18,7 +18,7 @@ import {
   AUDIT_POLICY_PATH,
   AUTHENTICATION_CONFIG_PATH,
 } from './paths.ts';
-import { joined, withExtraArgs, wordsOf } from './settings.ts';
+import { listFlagValues, mergeFlagValues, withExtraArgs } from './settings.ts';
 import { type Flags, type HostMount, hostMounts, SYSTEM_CA_MOUNTS, staticPod } from './static-pod.ts';
 
 /**
@@ -76,8 +76,8 @@ export function apiServerPod(spec: ClusterSpec, machine: MachineSpec, facts: Mac
 /** Files read only at startup. The API server reloads the client and front-proxy CAs and its own certificates. */
 function keysAtStart({ certificates, files }: MachineFacts): readonly string[] {
   return [
-    trustDigest(certificates[certificatePath('etcd/ca')]),
-    trustDigest(certificates[certificatePath('ca')]),
+    caBundleDigest(certificates[certificatePath('etcd/ca')]),
+    caBundleDigest(certificates[certificatePath('ca')]),
     files[SA_KEY_PATH]?.sha256 ?? '',
     files[SA_PUB_PATH]?.sha256 ?? '',
   ];
@@ -139,10 +139,10 @@ const frontProxyFlags: Flags = {
 export function apiServerExtraFlags(spec: ClusterSpec): Flags {
   const plugins = configuredPlugins(spec).map(({ name }) => name);
   const { extraArgs } = spec.apiServer ?? {};
-  const enabled = wordsOf(extraArgs?.['enable-admission-plugins']);
+  const enabled = listFlagValues(extraArgs?.['enable-admission-plugins']);
   return {
     ...withExtraArgs(ownExtraFlags(spec), extraArgs, spec.featureGates),
-    'enable-admission-plugins': joined([REQUIRED_PLUGIN], enabled, plugins),
+    'enable-admission-plugins': mergeFlagValues([REQUIRED_PLUGIN], enabled, plugins),
   };
 }
 

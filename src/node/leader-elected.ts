@@ -1,19 +1,19 @@
 // Controller-manager and scheduler: one of each leads, the others stand by.
 
 import { imageReference } from '../artifacts/catalog.ts';
-import { certificatesIn, trustDigest } from '../pki/inspect.ts';
+import { caBundleDigest, certificatesIn } from '../pki/inspect.ts';
 import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../pki/names.ts';
 import { SIGNING_CERTIFICATE_PATH } from '../pki/rotation.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { merged } from '../spec/values.ts';
+import { deepMerge } from '../spec/values.ts';
 import { CIPHER_FLAG } from './cipher-suites.ts';
 import type { MachineFacts } from './facts.ts';
 import { failoverTimings, http2KeepaliveEnv } from './failover.ts';
 import { memoryLimit } from './memory-limits.ts';
 import { type KubeObject, toYaml } from './object.ts';
 import { SCHEDULER_CONFIG_DIR, SCHEDULER_CONFIG_PATH } from './paths.ts';
-import { joined, withExtraArgs, wordsOf } from './settings.ts';
+import { listFlagValues, mergeFlagValues, withExtraArgs } from './settings.ts';
 import { type Flags, type HostMount, hostMounts, SYSTEM_CA_MOUNTS, staticPod } from './static-pod.ts';
 
 /** 254 addresses for pods on each node, more than twice the kubelet's limit of 110 pods. */
@@ -42,7 +42,7 @@ export function controllerManagerPod(spec: ClusterSpec, facts: MachineFacts): Ku
     requests: { cpu: '200m', memory: '64Mi' },
     memoryLimit: memoryLimit('kube-controller-manager', facts.memoryBytes),
     // Read only at startup: the CA bundle for namespaces and the token key. The signing CA is reloaded.
-    readsAtStart: [trustDigest(facts.certificates[certificatePath('ca')]), facts.files[SA_KEY_PATH]?.sha256 ?? ''],
+    readsAtStart: [caBundleDigest(facts.certificates[certificatePath('ca')]), facts.files[SA_KEY_PATH]?.sha256 ?? ''],
     mounts: [
       { name: 'k8s-certs', path: PKI_DIR, type: 'DirectoryOrCreate', readOnly: true },
       ...SYSTEM_CA_MOUNTS,
@@ -76,7 +76,7 @@ export function schedulerPod(spec: ClusterSpec, facts: MachineFacts): KubeObject
 export function schedulerConfiguration({ scheduler }: ClusterSpec): object | undefined {
   if (scheduler?.configuration === undefined) return undefined;
   return {
-    ...merged({ enableProfiling: false }, scheduler.configuration, {
+    ...deepMerge({ enableProfiling: false }, scheduler.configuration, {
       clientConnection: { kubeconfig: SCHEDULER_CONF },
     }),
     apiVersion: 'kubescheduler.config.k8s.io/v1',
@@ -108,10 +108,10 @@ export function controllerManagerExtraFlags(spec: ClusterSpec): Flags {
     ...(grace === undefined ? {} : { 'node-monitor-grace-period': grace }),
     ...(period === undefined ? {} : { 'node-monitor-period': period }),
   };
-  const controllers = wordsOf(extraArgs?.controllers);
+  const controllers = listFlagValues(extraArgs?.controllers);
   return {
     ...withExtraArgs(own, extraArgs, spec.featureGates),
-    ...(controllers.length === 0 ? {} : { controllers: joined(controllers, JOINING) }),
+    ...(controllers.length === 0 ? {} : { controllers: mergeFlagValues(controllers, JOINING) }),
   };
 }
 
@@ -163,7 +163,7 @@ function controllerManagerFlags(spec: ClusterSpec, facts: MachineFacts): Flags {
     'root-ca-file': certificatePath('ca'),
     'service-account-private-key-file': SA_KEY_PATH,
     'use-service-account-credentials': 'true',
-    controllers: joined(['*'], JOINING),
+    controllers: mergeFlagValues(['*'], JOINING),
   };
 }
 

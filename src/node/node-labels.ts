@@ -72,7 +72,7 @@ export function isSameTaint(a: TaintId, b: TaintId): boolean {
 }
 
 /** Labels and taints that would keep workloads and load balancer traffic off a control plane that runs workloads. */
-export function unwantedMarks(machine: MachineSpec): {
+export function unwantedLabelsAndTaints(machine: MachineSpec): {
   readonly labels: readonly string[];
   readonly taints: readonly Taint[];
 } {

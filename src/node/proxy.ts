@@ -16,7 +16,7 @@ export function proxyVariables(spec: ClusterSpec): Readonly<Record<string, strin
 }
 
 /** What systemd and shells read as assignments. */
-export function assignments(variables: Readonly<Record<string, string>>): string {
+export function envAssignments(variables: Readonly<Record<string, string>>): string {
   return Object.entries(variables)
     .map(([name, value]) => `${name}=${shellQuote(value)}\n`)
     .join('');

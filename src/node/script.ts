@@ -2,7 +2,7 @@
 
 import { shellQuote } from '../core/text.ts';
 import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
-import { READ_AT_START } from '../pki/serving.ts';
+import { NEEDS_RESTART_TO_RELOAD } from '../pki/serving.ts';
 import { BINARIES_STAMP, PINNED_LABEL } from './facts.ts';
 import * as paths from './paths.ts';
 import certificates from './scripts/lib/certificates.sh';
@@ -25,12 +25,12 @@ import unmount from './scripts/lib/unmount.sh';
 export const LOCK_STALE_SECONDS = 45;
 
 /** What every script can use, besides its own constants. */
-const CONSTANTS: Constants = {
+const CONSTANTS: ScriptConstants = {
   ...paths,
   BINARIES_STAMP,
   PINNED_LABEL,
   LOCK_STALE_SECONDS,
-  READ_AT_START: Object.entries(READ_AT_START)
+  READ_AT_START: Object.entries(NEEDS_RESTART_TO_RELOAD)
     .map((words) => words.join(' '))
     .join('\n'),
 };
@@ -55,7 +55,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
 /** Scripts write a timeout as `$((5 * TIME_FACTOR))`. Commands on machines get the variable (machines/commands.ts). */
 const GIVEN_FACTOR = `\${${TIME_FACTOR_VARIABLE}:-1}`;
 
-export type Constants = Readonly<Record<string, string | number>>;
+export type ScriptConstants = Readonly<Record<string, string | number>>;
 
 /**
  * A script as it runs on a machine, in one file: a line such as `. lib/lock.sh` becomes that file's text, and the
@@ -63,7 +63,7 @@ export type Constants = Readonly<Record<string, string | number>>;
  */
 export function renderScript(
   text: string,
-  constants: Constants = {},
+  constants: ScriptConstants = {},
   library: Readonly<Record<string, string>> = {},
 ): string {
   const whole = withLibrary(text, { ...LIBRARY, ...library }, new Set()).replace(/^ *# shellcheck .*\n/gm, '');

@@ -6,13 +6,13 @@ import { withFixedTimeouts } from './script.ts';
 
 type Factor = Pick<ClusterSpec, 'timeFactor'>;
 
-export function scaledFor({ timeFactor = 1 }: Factor, timeout: number): number {
+export function scaleTimeoutFor({ timeFactor = 1 }: Factor, timeout: number): number {
   return Math.round(timeout * timeFactor);
 }
 
 /** The text of a file on a machine, with the start timeout of a unit or the timeouts of a script scaled. */
 export function scaledFile(spec: Factor, path: string, content: string): string {
-  const scale = (timeout: number) => scaledFor(spec, timeout);
+  const scale = (timeout: number) => scaleTimeoutFor(spec, timeout);
   if (content.startsWith('#!')) return withFixedTimeouts(content, scale);
   if (!path.startsWith(UNITS_DIR)) return content;
   return content.replace(/(?<=^TimeoutStartSec=)\d+$/gm, (seconds) => String(scale(Number(seconds))));
@@ -46,7 +46,7 @@ export function scaledContainer(spec: Factor, container: Record<string, unknown>
   const probes = Object.entries(SCALED_FIELDS).flatMap(([kind, fields]) => {
     const probe = container[kind] as Probe | undefined;
     if (probe === undefined) return [];
-    const values = fields.map((field) => [field, scaledFor(spec, probe[field] ?? PROBE_DEFAULTS[field])]);
+    const values = fields.map((field) => [field, scaleTimeoutFor(spec, probe[field] ?? PROBE_DEFAULTS[field])]);
     // The API omits a delay of 0, which would look like an edit.
     return [[kind, { ...probe, ...Object.fromEntries(values.filter(([, value]) => value !== 0)) }]];
   });

@@ -19,7 +19,7 @@ type X509Library = typeof import('./x509.ts');
 
 const DAY_MS = 86_400_000;
 /** kubeadm's CACertificateValidityPeriod. */
-export const AUTHORITY_TTL_MS = 3650 * DAY_MS;
+export const CA_TTL_MS = 3650 * DAY_MS;
 /** kubeadm's CertificateValidityPeriod. */
 export const LEAF_TTL_MS = 365 * DAY_MS;
 /** Machines whose clock is a little behind accept new certificates (CertificateBackdate). */
@@ -54,7 +54,7 @@ export async function createCa(commonName: string, nowMs: number): Promise<KeyPa
   const publicKey = publicKeyDer(privateKey);
   const name = nameOf(x509, commonName, []);
   const certificate = await sign(x509, {
-    ...validity(nowMs, AUTHORITY_TTL_MS),
+    ...validity(nowMs, CA_TTL_MS),
     subject: name,
     issuer: name,
     publicKey,
@@ -70,10 +70,10 @@ export async function createCa(commonName: string, nowMs: number): Promise<KeyPa
 }
 
 /** Throws PKI_INVALID for a key that cannot sign. */
-export async function loadCa(authority: KeyPair): Promise<Issuer> {
+export async function loadCa(ca: KeyPair): Promise<Issuer> {
   const x509 = await import('./x509.ts');
-  const certificate = new x509.X509Certificate(authority.certificate);
-  const signingKey = await importSigningKey(authority.privateKey);
+  const certificate = new x509.X509Certificate(ca.certificate);
+  const signingKey = await importSigningKey(ca.privateKey);
   const subjectKey = certificate.getExtension(x509.SubjectKeyIdentifierExtension);
   return async (request, nowMs) => {
     const privateKey = await newPrivateKey();
@@ -144,9 +144,9 @@ function attribute(value: string): { printableString: string } | { utf8String: s
 }
 
 /** kubeadm sets key encipherment for ECDSA too, and checkers compare. */
-function keyUsage(x509: X509Library, isAuthority: boolean): Extension {
+function keyUsage(x509: X509Library, isCa: boolean): Extension {
   const { digitalSignature, keyEncipherment, keyCertSign } = x509.KeyUsageFlags;
-  return new x509.KeyUsagesExtension(digitalSignature | keyEncipherment | (isAuthority ? keyCertSign : 0), true);
+  return new x509.KeyUsagesExtension(digitalSignature | keyEncipherment | (isCa ? keyCertSign : 0), true);
 }
 
 function extendedKeyUsage(x509: X509Library, usages: readonly Usage[]): Extension {

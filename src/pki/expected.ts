@@ -31,7 +31,7 @@ export interface ExpectedCertificate {
 }
 
 /** The API server on a control plane's own machine. */
-export function localServer(machine: MachineSpec): string {
+export function localApiServerUrl(machine: MachineSpec): string {
   return `https://${machine.address}:${API_SERVER_PORT}`;
 }
 
@@ -42,7 +42,7 @@ export function localServer(machine: MachineSpec): string {
 export function expectedCertificates(spec: ClusterSpec, machine: MachineSpec): readonly ExpectedCertificate[] {
   if (machine.role === 'etcd') return memberCertificates(machine);
   if (machine.role !== 'control-plane') return [];
-  const local = localServer(machine);
+  const local = localApiServerUrl(machine);
   return [
     pair('apiserver', 'ca', 'kube-apiserver', ['server'], apiServerSans(spec, machine)),
     // No group: RBAC binds this user to system:kubelet-api-admin, as in kubeadm 1.36.
@@ -54,7 +54,7 @@ export function expectedCertificates(spec: ClusterSpec, machine: MachineSpec): r
     kubeconfig('super-admin.conf', spec.endpoint.url, 'kubernetes-super-admin', SYSTEM_MASTERS),
     kubeconfig('controller-manager.conf', local, 'system:kube-controller-manager'),
     kubeconfig('scheduler.conf', local, 'system:kube-scheduler'),
-    kubeletClient(machine),
+    kubeletClientCertificate(machine),
   ];
 }
 
@@ -108,7 +108,7 @@ function kubeconfig(name: string, server: string, commonName: string, organizati
 }
 
 /** The node authorizer knows every kubelet by this identity. */
-export function kubeletClient(machine: MachineSpec): ExpectedCertificate {
+export function kubeletClientCertificate(machine: MachineSpec): ExpectedCertificate {
   return {
     name: 'kubelet-client',
     path: KUBELET_CLIENT_LINK.path,
@@ -127,18 +127,18 @@ export function kubeletClient(machine: MachineSpec): ExpectedCertificate {
  */
 export function kubeletCertificates(machine: MachineSpec): readonly ExpectedCertificate[] {
   const server: ExpectedCertificate = {
-    ...kubeletClient(machine),
+    ...kubeletClientCertificate(machine),
     name: 'kubelet-server',
     path: KUBELET_SERVER_LINK.path,
     sans: [machine.name, machine.address],
     usages: ['server'],
   };
-  return machine.role === 'worker' ? [kubeletClient(machine), server] : [server];
+  return machine.role === 'worker' ? [kubeletClientCertificate(machine), server] : [server];
 }
 
 /** The leaves that quorate watches on a machine. A worker's kubelet requests its own and keeps it in the same place. */
-export function leavesOf(spec: ClusterSpec, machine: MachineSpec): readonly ExpectedCertificate[] {
-  return machine.role === 'worker' ? [kubeletClient(machine)] : expectedCertificates(spec, machine);
+export function leafCertificatesOf(spec: ClusterSpec, machine: MachineSpec): readonly ExpectedCertificate[] {
+  return machine.role === 'worker' ? [kubeletClientCertificate(machine)] : expectedCertificates(spec, machine);
 }
 
 function unique(values: readonly string[]): readonly string[] {

@@ -2,7 +2,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { perObject } from '../core/per-object.ts';
+import { memoizeByObject } from '../core/per-object.ts';
 import { count } from '../core/terminal/format.ts';
 
 export interface CertificateInfo {
@@ -69,10 +69,10 @@ export function parseCertificate(pem: string): X509Certificate {
   }
 }
 
-/** Whether the first certificate of `authority` signed the first one of `pem`. Unreadable ones count as signed. */
-export function isIssuedBy(pem: string, authority: string): boolean {
+/** Whether the first certificate of `ca` signed the first one of `pem`. Unreadable ones count as signed. */
+export function isIssuedBy(pem: string, ca: string): boolean {
   try {
-    const [leaf, issuer] = [parseCertificate(pem), parseCertificate(authority)];
+    const [leaf, issuer] = [parseCertificate(pem), parseCertificate(ca)];
     return leaf.checkIssued(issuer) && leaf.verify(issuer.publicKey);
   } catch {
     return true;
@@ -85,13 +85,13 @@ export function daysLeft(certificate: Pick<CertificateInfo, 'notAfter'>, nowMs: 
 }
 
 /** `expired 3 days ago`, from the (negative) days left. */
-export function expiredWords(days: number): string {
+export function describeExpiry(days: number): string {
   const ago = -days - 1;
   return ago <= 0 ? 'expired today' : `expired ${count(ago, 'day')} ago`;
 }
 
 /** When each certificate of a machine expires; undefined for unreadable ones. */
-const endsByPath = perObject((certificates: Readonly<Record<string, string>>) =>
+const endsByPath = memoizeByObject((certificates: Readonly<Record<string, string>>) =>
   Object.entries(certificates).map(([path, pem]) => ({ path, endsMs: endOf(pem) })),
 );
 
@@ -130,7 +130,7 @@ export function certificatesIn(pem: string): readonly string[] {
 }
 
 /** Hex SHA-256 of the set of certificates in a PEM text, in any order. Manifests contain it: a change restarts pods. */
-export function trustDigest(pem: string | undefined): string {
+export function caBundleDigest(pem: string | undefined): string {
   const prints = certificatesIn(pem ?? '').map((block) => {
     try {
       return parseCertificate(block).fingerprint256;

@@ -2,7 +2,7 @@
 // which ports present it.
 import { X509Certificate } from 'node:crypto';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
-import { type ExpectedCertificate, leavesOf } from './expected.ts';
+import { type ExpectedCertificate, leafCertificatesOf } from './expected.ts';
 import { type CertificateInfo, certificatesIn, daysLeft, tryParseCertificate } from './inspect.ts';
 import { CA_NAMES, certificatePath, PKI_DIR } from './names.ts';
 import { type CertificateProblem, certificateProblems } from './problems.ts';
@@ -73,12 +73,12 @@ export interface InventoryInput {
 }
 
 /** All certificates of a machine; those that should be there and cannot be read are listed separately. */
-export function inventory(
+export function certificateInventory(
   spec: ClusterSpec,
   { machine, certificates, served }: InventoryInput,
   nowMs: number,
 ): { readonly rows: readonly CertificateRow[]; readonly missing: readonly MissingCertificate[] } {
-  const expected = new Map(leavesOf(spec, machine).map((leaf) => [leaf.path, leaf]));
+  const expected = new Map(leafCertificatesOf(spec, machine).map((leaf) => [leaf.path, leaf]));
   const problemsOf = (path: string): readonly CertificateProblem[] => {
     const leaf = expected.get(path);
     return leaf ? certificateProblems(leaf, certificates[path], certificates[certificatePath(leaf.issuer)], nowMs) : [];
@@ -105,7 +105,7 @@ export function inventory(
       sans,
       serial,
       fingerprint,
-      authority: authorityOf(certificates, path, info),
+      authority: issuerOf(certificates, path, info),
       served: served.filter((port) => port.path === path),
     });
   }
@@ -113,11 +113,11 @@ export function inventory(
 }
 
 const UNREADABLE: readonly CertificateProblem[] = [{ kind: 'unreadable', detail: 'not a certificate' }];
-const AUTHORITY_PATHS = CA_NAMES.map(certificatePath);
+const CA_PATHS = CA_NAMES.map(certificatePath);
 const KUBELET_PKI = '/var/lib/kubelet/pki/';
 
 function kindOf(path: string, expected: ExpectedCertificate | undefined): CertificateRow['kind'] {
-  if (AUTHORITY_PATHS.includes(path)) return 'authority';
+  if (CA_PATHS.includes(path)) return 'authority';
   if (path.startsWith(KUBELET_PKI)) return 'kubelet';
   return expected === undefined ? 'other' : 'leaf';
 }
@@ -130,12 +130,12 @@ function nameByPath(path: string): string {
 }
 
 /** Decided by the signature: the CAs of all clusters have the same names. */
-function authorityOf(certificates: Readonly<Record<string, string>>, path: string, info: CertificateInfo): string {
+function issuerOf(certificates: Readonly<Record<string, string>>, path: string, info: CertificateInfo): string {
   const certificate = new X509Certificate(certificates[path] ?? '');
   const signedBy = (pem: string) => {
     try {
-      const authority = new X509Certificate(pem);
-      return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+      const ca = new X509Certificate(pem);
+      return certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
     } catch {
       return false;
     }

@@ -3,10 +3,10 @@ import type { FileContent } from '../core/file.ts';
 import type { Redactor } from '../core/redact.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type Issuer, type KeyPair, loadCa } from './certificate.ts';
-import { type ExpectedCertificate, localServer } from './expected.ts';
+import { type ExpectedCertificate, localApiServerUrl } from './expected.ts';
 import { kubeletConf, renderKubeconfig } from './kubeconfig.ts';
 import { type CaName, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK, PKI_DIR } from './names.ts';
-import { pairFiles, type SharedMaterial } from './shared.ts';
+import { keyPairFiles, type SharedMaterial } from './shared.ts';
 
 interface IssueOptions {
   /** Milliseconds since the Unix epoch; default: now. */
@@ -24,8 +24,8 @@ export function controlPlaneKubeletConf(
   return kubeletConf({
     clusterName: spec.name,
     nodeName: machine.name,
-    server: localServer(machine),
-    authority: material.authorities.ca.certificate,
+    server: localApiServerUrl(machine),
+    caBundle: material.cas.ca.certificate,
   });
 }
 
@@ -42,7 +42,7 @@ export async function issueCertificates(
   const nowMs = options.nowMs ?? Date.now();
   const names = [...new Set(wanted.map(({ issuer }) => issuer))];
   const issuers = new Map<CaName, Issuer>(
-    await Promise.all(names.map(async (name) => [name, await loadCa(material.authorities[name])] as const)),
+    await Promise.all(names.map(async (name) => [name, await loadCa(material.cas[name])] as const)),
   );
   const files = wanted.map(async (expected) => {
     const issue = issuers.get(expected.issuer);
@@ -58,7 +58,7 @@ function filesOf(
   pair: KeyPair,
   { redactor }: IssueOptions,
 ): FileContent[] {
-  if (expected.kind === 'pair') return pairFiles(expected.path.slice(PKI_DIR.length + 1, -'.crt'.length), pair);
+  if (expected.kind === 'pair') return keyPairFiles(expected.path.slice(PKI_DIR.length + 1, -'.crt'.length), pair);
   if (expected.kind === 'kubelet') {
     const { target } = expected.path === KUBELET_SERVER_LINK.path ? KUBELET_SERVER_LINK : KUBELET_CLIENT_LINK;
     return [{ path: target, content: pair.certificate + pair.privateKey, mode: 0o600 }];
@@ -68,7 +68,7 @@ function filesOf(
     cluster: spec.name,
     user: expected.commonName,
     server: expected.server ?? spec.endpoint.url,
-    authority: material.authorities.ca.certificate,
+    caBundle: material.cas.ca.certificate,
     credentials: { pair },
   });
   return [{ path: expected.path, content, mode: 0o600 }];

@@ -10,7 +10,7 @@ export interface KubeconfigParams {
   /** URL of the API server or endpoint. */
   readonly server: string;
   /** PEM of the cluster's CA. */
-  readonly authority: string;
+  readonly caBundle: string;
   /** An embedded certificate, a PEM file on the machine, or a token. */
   readonly credentials: { readonly pair: KeyPair } | { readonly pemFile: string } | { readonly token: string };
 }
@@ -22,7 +22,7 @@ export function renderKubeconfig(params: KubeconfigParams): string {
   const context = `${user}@${cluster}`;
   return writeYaml({
     apiVersion: 'v1',
-    clusters: [{ cluster: { 'certificate-authority-data': base64(params.authority), server }, name: cluster }],
+    clusters: [{ cluster: { 'certificate-authority-data': base64(params.caBundle), server }, name: cluster }],
     contexts: [{ context: { cluster, user }, name: context }],
     'current-context': context,
     kind: 'Config',
@@ -60,13 +60,13 @@ export function kubeletConf(params: {
   readonly clusterName: string;
   readonly nodeName: string;
   readonly server: string;
-  readonly authority: string;
+  readonly caBundle: string;
 }): FileContent {
   const content = renderKubeconfig({
     cluster: params.clusterName,
     user: `system:node:${params.nodeName}`,
     server: params.server,
-    authority: params.authority,
+    caBundle: params.caBundle,
     credentials: { pemFile: KUBELET_CLIENT_LINK.path },
   });
   return { path: KUBELET_CONF_PATH, content, mode: 0o600 };

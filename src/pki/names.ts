@@ -41,13 +41,13 @@ export const SYSTEM_MASTERS = 'system:masters';
 export type CaName = 'ca' | 'etcd/ca' | 'front-proxy-ca';
 
 /** Common name of each CA. */
-export const AUTHORITIES: Readonly<Record<CaName, string>> = {
+export const CA_COMMON_NAMES: Readonly<Record<CaName, string>> = {
   ca: 'kubernetes',
   'etcd/ca': 'etcd-ca',
   'front-proxy-ca': 'front-proxy-ca',
 };
 
-export const CA_NAMES = Object.keys(AUTHORITIES) as readonly CaName[];
+export const CA_NAMES = Object.keys(CA_COMMON_NAMES) as readonly CaName[];
 
 /** Absolute path of a certificate below pki/. */
 export function certificatePath(name: string): string {

@@ -5,11 +5,11 @@ import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type ExpectedCertificate, expectedCertificates } from './expected.ts';
 import {
   type CertificateInfo,
+  caBundleDigest,
   canonicalSan,
   daysLeft,
   inspectCertificate,
   parseCertificate,
-  trustDigest,
 } from './inspect.ts';
 import { certificatePath } from './names.ts';
 
@@ -35,13 +35,13 @@ export interface CertificateProblem {
 }
 
 /**
- * Problems of a certificate; empty if it needs no reissue. `actual` and `authority` are PEM from the machine.
+ * Problems of a certificate; empty if it needs no reissue. `actual` and `caBundle` are PEM from the machine.
  * Additional SANs are allowed.
  */
 export function certificateProblems(
   expected: ExpectedCertificate,
   actual: string | undefined,
-  authority: string | undefined,
+  caBundle: string | undefined,
   nowMs: number,
 ): readonly CertificateProblem[] {
   if (actual === undefined || actual === '') return [problem('missing', 'not present yet')];
@@ -49,7 +49,7 @@ export function certificateProblems(
   if (!certificate) return [problem('unreadable', 'not a certificate')];
   const info = inspectCertificate(actual);
   return [
-    ...issuerProblems(certificate, authority, expected),
+    ...issuerProblems(certificate, caBundle, expected),
     ...subjectProblems(expected, info),
     ...sanProblems(expected, info),
     ...validityProblems(info, nowMs),
@@ -57,7 +57,7 @@ export function certificateProblems(
 }
 
 /**
- * The certificates to issue for a machine, with reasons. `certificates` and `authorities` (the CA bundles in
+ * The certificates to issue for a machine, with reasons. `certificates` and `embeddedCas` (the CA bundles in
  * kubeconfigs) are PEM by absolute path. A kubeconfig that trusts different CAs is rewritten.
  */
 export function certificatesToIssue(
@@ -65,13 +65,13 @@ export function certificatesToIssue(
   machine: MachineSpec,
   certificates: Readonly<Record<string, string>>,
   nowMs: number,
-  authorities: Readonly<Record<string, string>> = {},
+  embeddedCas: Readonly<Record<string, string>> = {},
 ): readonly { readonly expected: ExpectedCertificate; readonly problems: readonly CertificateProblem[] }[] {
   return expectedCertificates(spec, machine)
     .map((expected) => {
-      const authority = certificates[certificatePath(expected.issuer)];
-      const problems = certificateProblems(expected, certificates[expected.path], authority, nowMs);
-      return { expected, problems: [...problems, ...trustProblems(expected, authorities[expected.path], authority)] };
+      const caBundle = certificates[certificatePath(expected.issuer)];
+      const problems = certificateProblems(expected, certificates[expected.path], caBundle, nowMs);
+      return { expected, problems: [...problems, ...trustProblems(expected, embeddedCas[expected.path], caBundle)] };
     })
     .filter(({ problems }) => problems.length > 0);
 }
@@ -79,23 +79,23 @@ export function certificatesToIssue(
 function trustProblems(
   { kind, issuer }: ExpectedCertificate,
   embedded: string | undefined,
-  authority: string | undefined,
+  caBundle: string | undefined,
 ): CertificateProblem[] {
-  if (kind !== 'kubeconfig' || embedded === undefined || authority === undefined) return [];
-  if (trustDigest(embedded) === trustDigest(authority)) return [];
+  if (kind !== 'kubeconfig' || embedded === undefined || caBundle === undefined) return [];
+  if (caBundleDigest(embedded) === caBundleDigest(caBundle)) return [];
   return [problem('wrong-authority', `its CA bundle differs from ${certificatePath(issuer)}`)];
 }
 
 /** Decided by the signature: the CAs of all clusters have the same name. */
 function issuerProblems(
   certificate: X509Certificate,
-  authorityPem: string | undefined,
+  caPem: string | undefined,
   { issuer }: ExpectedCertificate,
 ): CertificateProblem[] {
-  const authority = authorityPem === undefined ? undefined : tryParse(authorityPem);
-  if (!authority)
+  const caBundle = caPem === undefined ? undefined : tryParse(caPem);
+  if (!caBundle)
     return [problem('wrong-issuer', `${certificatePath(issuer)} is missing, so the issuer cannot be checked`)];
-  const signed = certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+  const signed = certificate.checkIssued(caBundle) && certificate.verify(caBundle.publicKey);
   return signed ? [] : [problem('wrong-issuer', `not issued by ${certificatePath(issuer)}`)];
 }
 

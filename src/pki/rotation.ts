@@ -122,11 +122,11 @@ export interface RotationMaterial {
 }
 
 /** Where the old or new copy of a shared file is kept during a rotation. */
-export function keptPath(when: 'before' | 'after', path: string): string {
+export function rotationCopyPath(when: 'before' | 'after', path: string): string {
   return `${ROTATION_DIR}/${when}/${path.slice(path.startsWith(PKI_DIR) ? PKI_DIR.length + 1 : '/etc/kubernetes/'.length)}`;
 }
 
-export function stateText({ kind, stage }: RotationState): string {
+export function formatRotationState({ kind, stage }: RotationState): string {
   return `${kind} ${stage}\n`;
 }
 
@@ -134,7 +134,7 @@ const STATES: ReadonlyMap<string, RotationState> = new Map(
   Object.entries(STAGES).flatMap(([kind, stages]) =>
     stages.map((stage): [string, RotationState] => {
       const state = { kind: kind as RotationKind, stage };
-      return [createHash('sha256').update(stateText(state)).digest('hex'), state];
+      return [createHash('sha256').update(formatRotationState(state)).digest('hex'), state];
     }),
   ),
 );
@@ -148,7 +148,7 @@ export function stateOfDigest(digest: string | undefined): RotationState | undef
  * The most advanced of the machines' states: a stage begins only when the one before is complete everywhere. Throws
  * ROTATION_UNFINISHED for two rotations at once, which quorate never starts.
  */
-export function furthest(states: readonly RotationState[]): RotationState | undefined {
+export function mostAdvancedState(states: readonly RotationState[]): RotationState | undefined {
   const [first] = states;
   if (first === undefined) return undefined;
   if (states.some(({ kind }) => kind !== first.kind)) {
@@ -201,14 +201,14 @@ export function rotationFiles(
 ): readonly FileContent[] {
   const paths = rotatedPaths(state.kind).filter((path) => held.includes(path));
   const kept = (['before', 'after'] as const).flatMap((when) =>
-    paths.map((path) => ({ path: keptPath(when, path), content: material[when][path] ?? '', mode: 0o600 })),
+    paths.map((path) => ({ path: rotationCopyPath(when, path), content: material[when][path] ?? '', mode: 0o600 })),
   );
   const contents = stageContents(state, material);
   const [signing] = certificatesIn(contents[certificatePath('ca')] ?? '');
   return [
     ...kept,
     ...(signing === undefined ? [] : [{ path: SIGNING_CERTIFICATE_PATH, content: signing, mode: 0o644 }]),
-    { path: ROTATION_STATE_PATH, content: stateText(state), mode: 0o600 },
+    { path: ROTATION_STATE_PATH, content: formatRotationState(state), mode: 0o600 },
     ...paths.map((path) => ({
       path,
       content: contents[path] ?? '',
@@ -252,7 +252,7 @@ export function encryptionKeys(text: string): readonly EncryptionKey[] {
 }
 
 /** The prefix of the etcd values that this configuration writes. Throws PKI_INVALID. */
-export function encryptionMark(text: string): string {
+export function encryptionPrefix(text: string): string {
   const { name, settings } = writingProvider(parse(text) as EncryptionConfiguration | null);
   return `k8s:enc:${name}:v1:${settings.keys[0]?.name}:`;
 }

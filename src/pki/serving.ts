@@ -45,7 +45,7 @@ export function servingPorts(spec: ClusterSpec, machine: MachineSpec): readonly 
 }
 
 /** Programs that read their client certificate only when they start, with its file. */
-export const READ_AT_START: Readonly<Record<string, string>> = {
+export const NEEDS_RESTART_TO_RELOAD: Readonly<Record<string, string>> = {
   'kube-controller-manager': '/etc/kubernetes/controller-manager.conf',
   'kube-scheduler': '/etc/kubernetes/scheduler.conf',
 };

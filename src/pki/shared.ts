@@ -8,7 +8,7 @@ import { writeYaml } from '../core/yaml.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { createCa, type KeyPair, newPrivateKey, publicKeyOf } from './certificate.ts';
 import {
-  AUTHORITIES,
+  CA_COMMON_NAMES,
   CA_NAMES,
   type CaName,
   certificatePath,
@@ -23,7 +23,7 @@ import {
 export type EncryptionProvider = 'secretbox' | 'aescbc';
 
 export interface SharedMaterial {
-  readonly authorities: Readonly<Record<CaName, KeyPair>>;
+  readonly cas: Readonly<Record<CaName, KeyPair>>;
   /** Signs and verifies service account tokens, PEM. */
   readonly serviceAccount: { readonly privateKey: string; readonly publicKey: string };
   /** EncryptionConfiguration (YAML): how Secrets are encrypted in etcd. */
@@ -41,7 +41,7 @@ export function sharedPathsOf(spec: ClusterSpec, machine: MachineSpec): readonly
 }
 
 /** The machines that have shared files. */
-export function sharingMachines(spec: ClusterSpec): readonly MachineSpec[] {
+export function machinesWithSharedPki(spec: ClusterSpec): readonly MachineSpec[] {
   return [...controlPlanes(spec), ...machinesOf(spec, 'etcd')];
 }
 
@@ -52,13 +52,13 @@ export async function generateSharedMaterial(
   { fips }: Pick<ClusterSpec, 'fips'> = {},
 ): Promise<SharedMaterial> {
   const [ca, etcd, frontProxy, privateKey] = await Promise.all([
-    createCa(AUTHORITIES.ca, nowMs),
-    createCa(AUTHORITIES['etcd/ca'], nowMs),
-    createCa(AUTHORITIES['front-proxy-ca'], nowMs),
+    createCa(CA_COMMON_NAMES.ca, nowMs),
+    createCa(CA_COMMON_NAMES['etcd/ca'], nowMs),
+    createCa(CA_COMMON_NAMES['front-proxy-ca'], nowMs),
     newPrivateKey(),
   ]);
   const material: SharedMaterial = {
-    authorities: { ca, 'etcd/ca': etcd, 'front-proxy-ca': frontProxy },
+    cas: { ca, 'etcd/ca': etcd, 'front-proxy-ca': frontProxy },
     serviceAccount: { privateKey, publicKey: publicKeyOf(privateKey) },
     encryptionConfig: newEncryptionConfig(fips ? 'aescbc' : 'secretbox'),
   };
@@ -82,7 +82,7 @@ function newEncryptionConfig(provider: EncryptionProvider): string {
 export function sharedFiles(material: SharedMaterial): FileContent[] {
   const { privateKey, publicKey } = material.serviceAccount;
   return [
-    ...CA_NAMES.flatMap((name) => pairFiles(name, material.authorities[name])),
+    ...CA_NAMES.flatMap((name) => keyPairFiles(name, material.cas[name])),
     { path: SA_KEY_PATH, content: privateKey, mode: 0o600 },
     { path: SA_PUB_PATH, content: publicKey, mode: 0o644 },
     { path: ENCRYPTION_CONFIG_PATH, content: material.encryptionConfig, mode: 0o600 },
@@ -90,7 +90,7 @@ export function sharedFiles(material: SharedMaterial): FileContent[] {
 }
 
 /** The two files of a certificate below pki/. The key comes first: a certificate never lacks its key. */
-export function pairFiles(name: string, pair: KeyPair): FileContent[] {
+export function keyPairFiles(name: string, pair: KeyPair): FileContent[] {
   return [
     { path: keyPath(name), content: pair.privateKey, mode: 0o600 },
     { path: certificatePath(name), content: pair.certificate, mode: 0o644 },
@@ -114,7 +114,7 @@ export function parseSharedMaterial(
   const text = (path: string) => Buffer.from(files[path] ?? '').toString();
   const pairOf = (name: CaName) => checkPair(name, text(certificatePath(name)), text(keyPath(name)));
   const material: SharedMaterial = {
-    authorities: { ca: pairOf('ca'), 'etcd/ca': pairOf('etcd/ca'), 'front-proxy-ca': pairOf('front-proxy-ca') },
+    cas: { ca: pairOf('ca'), 'etcd/ca': pairOf('etcd/ca'), 'front-proxy-ca': pairOf('front-proxy-ca') },
     serviceAccount: checkServiceAccount(text(SA_KEY_PATH), text(SA_PUB_PATH)),
     encryptionConfig: text(ENCRYPTION_CONFIG_PATH),
   };
@@ -156,7 +156,7 @@ function mismatch(privatePath: string, publicPath: string): QuorateError {
 
 /** The redactor knows PEM keys by their form, but neither the encryption key nor a key in base64. */
 function registerSecrets(ctx: Pick<Context, 'redactor'>, material: SharedMaterial): void {
-  const keys = [...Object.values(material.authorities), material.serviceAccount].map((pair) => pair.privateKey);
+  const keys = [...Object.values(material.cas), material.serviceAccount].map((pair) => pair.privateKey);
   for (const key of keys) ctx.redactor.add(Buffer.from(key).toString('base64'));
   for (const [, secret] of material.encryptionConfig.matchAll(/^\s*(?:- )?secret:\s*(\S+)/gm)) {
     if (secret !== undefined) ctx.redactor.add(secret);
@@ -167,7 +167,7 @@ function registerSecrets(ctx: Pick<Context, 'redactor'>, material: SharedMateria
  * etcd's --initial-cluster-token keeps members of different clusters apart. Derived from etcd's CA (PEM), it is
  * the same on every control plane and need not be stored.
  */
-export function etcdClusterToken(etcdAuthority: string, clusterName: string): string {
-  const { raw } = new X509Certificate(etcdAuthority);
+export function etcdClusterToken(etcdCa: string, clusterName: string): string {
+  const { raw } = new X509Certificate(etcdCa);
   return `${clusterName}-${createHash('sha256').update(raw).digest('hex').slice(0, 8)}`;
 }

@@ -47,6 +47,6 @@ function matches(rule: AuditRule, { verb, group, resource }: AuditedRequest): bo
   );
 }
 
-export function levelOf(policy: { readonly rules?: readonly AuditRule[] }, request: AuditedRequest): AuditLevel {
+export function auditLevelFor(policy: { readonly rules?: readonly AuditRule[] }, request: AuditedRequest): AuditLevel {
   return policy.rules?.find((rule) => matches(rule, request))?.level ?? 'None';
 }

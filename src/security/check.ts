@@ -7,12 +7,19 @@ import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { BENCHMARK, type Control, type ControlFinding, type SeenCluster, someOf, unseen } from './control.ts';
-import { PLACES, unreadable } from './controls/flags.ts';
-import { IN_FORCE_CONTROLS } from './controls/in-force.ts';
-import { CONTROLS, isIn, SECTIONS, sectionOf } from './controls/index.ts';
+import {
+  abbreviateNames,
+  BENCHMARK,
+  type ClusterFacts,
+  type Control,
+  type ControlFinding,
+  unknownFinding,
+} from './control.ts';
+import { PROGRAM_MACHINES, unreadableFileFinding } from './controls/flags.ts';
+import { RUNTIME_STATE_CONTROLS } from './controls/in-force.ts';
+import { CONTROLS, isInSection, SECTIONS, sectionOf } from './controls/index.ts';
 import { collectSecurityFacts, type ProgramName, type SecurityFacts } from './machine.ts';
-import { readObjects, type SeenObjects } from './objects.ts';
+import { type ClusterObjects, readObjects } from './objects.ts';
 
 /** Each machine needs one process on the operator's host. */
 const MACHINES_AT_ONCE = 16;
@@ -40,7 +47,7 @@ export interface CheckedControl {
   readonly fixes: readonly string[];
 }
 
-export interface Unresponsive {
+export interface UnreachableMachine {
   /** A machine, or `API`. */
   readonly name: string;
   readonly reason: string;
@@ -53,10 +60,10 @@ export interface SecurityReport {
   readonly controls: readonly CheckedControl[];
   /** Checks that the benchmark lacks. `counts` leaves them out. */
   readonly inForce: readonly CheckedControl[];
-  readonly silent: readonly Unresponsive[];
+  readonly silent: readonly UnreachableMachine[];
 }
 
-export interface SecurityChoice {
+export interface SecurityFilter {
   /** Only these machines, and no control of the whole cluster. */
   readonly machines?: readonly string[];
   /** Section numbers, such as 1, 1.2 or 1.2.16. */
@@ -64,16 +71,16 @@ export interface SecurityChoice {
 }
 
 /** The collected facts. `objects` is absent if the API server was unreachable or not queried. */
-export interface Seen extends Omit<SeenCluster, 'objects'> {
-  readonly objects?: SeenObjects;
-  readonly silent: readonly Unresponsive[];
+export interface CollectedFacts extends Omit<ClusterFacts, 'objects'> {
+  readonly objects?: ClusterObjects;
+  readonly silent: readonly UnreachableMachine[];
 }
 
 /** Throws USAGE, MACHINE_NOT_FOUND. */
 export async function checkSecurity(
   ctx: Context,
   spec: ClusterSpec,
-  choice: SecurityChoice = {},
+  choice: SecurityFilter = {},
   options: DriverOptions = {},
 ): Promise<SecurityReport> {
   const fleet = openFleet(ctx, spec, options);
@@ -81,13 +88,13 @@ export async function checkSecurity(
   for (const name of choice.machines ?? []) machineNamed(fleet, name);
   const names = choice.machines ?? spec.machines.map(({ name }) => name);
   const asksApi = controls.some((control) => !('on' in control));
-  const more = (choice.sections ?? []).length === 0 ? IN_FORCE_CONTROLS : [];
-  return judge(controls, await look(ctx, fleet, names, asksApi), names, more);
+  const more = (choice.sections ?? []).length === 0 ? RUNTIME_STATE_CONTROLS : [];
+  return evaluateControls(controls, await collectFacts(ctx, fleet, names, asksApi), names, more);
 }
 
 /** Throws USAGE for sections that do not exist. */
-export function chosenControls({ machines = [], sections = [] }: SecurityChoice): readonly Control[] {
-  const unknown = sections.filter((section) => !CONTROLS.some((control) => isIn(section, control)));
+export function chosenControls({ machines = [], sections = [] }: SecurityFilter): readonly Control[] {
+  const unknown = sections.filter((section) => !CONTROLS.some((control) => isInSection(section, control)));
   if (unknown.length > 0) {
     const hint = `choose among: ${[...SECTIONS.keys()].join(', ')}`;
     throw new QuorateError('USAGE', `the benchmark has no section ${unknown.join(', ')}`, { hint });
@@ -95,13 +102,18 @@ export function chosenControls({ machines = [], sections = [] }: SecurityChoice)
   return CONTROLS.filter(
     (control) =>
       (machines.length === 0 || 'on' in control) &&
-      (sections.length === 0 || sections.some((section) => isIn(section, control))),
+      (sections.length === 0 || sections.some((section) => isInSection(section, control))),
   );
 }
 
-async function look(ctx: Context, fleet: Fleet, names: readonly string[], asksApi: boolean): Promise<Seen> {
-  const silent: Unresponsive[] = [];
-  const unlessSilent = async <T>(name: string, work: Promise<T>): Promise<T | undefined> => {
+async function collectFacts(
+  ctx: Context,
+  fleet: Fleet,
+  names: readonly string[],
+  asksApi: boolean,
+): Promise<CollectedFacts> {
+  const silent: UnreachableMachine[] = [];
+  const unlessUnreachable = async <T>(name: string, work: Promise<T>): Promise<T | undefined> => {
     try {
       return await work;
     } catch (error) {
@@ -111,8 +123,10 @@ async function look(ctx: Context, fleet: Fleet, names: readonly string[], asksAp
     }
   };
   const [machines, objects] = await Promise.all([
-    mapLimit(names, MACHINES_AT_ONCE, (name) => unlessSilent(name, collectSecurityFacts(ctx, fleet.machine(name)))),
-    asksApi ? unlessSilent('API', connectKube(ctx, fleet).then(readObjects)) : undefined,
+    mapLimit(names, MACHINES_AT_ONCE, (name) =>
+      unlessUnreachable(name, collectSecurityFacts(ctx, fleet.machine(name))),
+    ),
+    asksApi ? unlessUnreachable('API', connectKube(ctx, fleet).then(readObjects)) : undefined,
   ]);
   return {
     spec: fleet.spec,
@@ -123,9 +137,9 @@ async function look(ctx: Context, fleet: Fleet, names: readonly string[], asksAp
 }
 
 /** `names`: the machines that were asked. */
-export function judge(
+export function evaluateControls(
   controls: readonly Control[],
-  seen: Seen,
+  seen: CollectedFacts,
   names: readonly string[],
   inForce: readonly Control[] = [],
 ): SecurityReport {
@@ -143,7 +157,7 @@ export function judge(
 
 type PlacedFinding = ControlFinding & { readonly machine?: string };
 
-function judgeControl(control: Control, seen: Seen, names: readonly string[]): CheckedControl {
+function judgeControl(control: Control, seen: CollectedFacts, names: readonly string[]): CheckedControl {
   const findings = 'on' in control ? findOnMachines(control, seen, names) : [findInCluster(control, seen)];
   const { id, cis, title, owner, expects } = control;
   const state = stateOf(findings, owner);
@@ -166,40 +180,44 @@ function judgeControl(control: Control, seen: Seen, names: readonly string[]): C
 
 function findOnMachines(
   control: Extract<Control, { on: unknown }>,
-  { spec, machines }: Seen,
+  { spec, machines }: CollectedFacts,
   names: readonly string[],
 ): readonly PlacedFinding[] {
   const asked = spec.machines.filter((machine) => names.includes(machine.name) && control.on(machine, spec));
   return asked.flatMap(({ name }) => {
     const machine = machines.find((candidate) => candidate.name === name);
     if (machine === undefined) return [{ verdict: 'unseen', found: 'no answer', machine: name }];
-    const finding = control.look(machine, spec);
+    const finding = control.check(machine, spec);
     return finding === undefined ? [] : [{ ...finding, machine: name }];
   });
 }
 
-function findInCluster(control: Exclude<Control, { on: unknown }>, seen: Seen): ControlFinding {
+function findInCluster(control: Exclude<Control, { on: unknown }>, seen: CollectedFacts): ControlFinding {
   const { objects } = seen;
-  if (objects === undefined) return unseen('the API server is unreachable');
+  if (objects === undefined) return unknownFinding('the API server is unreachable');
   const empty = NEVER_EMPTY.filter((kind) => objects[kind].length === 0);
-  if (empty.length > 0) return unseen(`the API listed no ${empty.join(' and no ')}`);
-  const finding = control.look({ ...seen, objects });
+  if (empty.length > 0) return unknownFinding(`the API listed no ${empty.join(' and no ')}`);
+  const finding = control.check({ ...seen, objects });
   const unread = control.reads === undefined || finding.verdict !== 'good' ? [] : unreadOn(seen, ...control.reads);
-  return unread.length === 0 ? finding : unseen(`the active configuration is unknown on ${someOf(unread)}`);
+  return unread.length === 0
+    ? finding
+    : unknownFinding(`the active configuration is unknown on ${abbreviateNames(unread)}`);
 }
 
 /** Every cluster has objects of these kinds, so an empty list is a faulty response. */
 const NEVER_EMPTY = ['namespaces', 'pods', 'roles', 'bindings'] as const;
 
 /** Machines whose component may be using a configuration other than the one that was read. */
-function unreadOn({ spec, machines }: Seen, name: ProgramName, flag: string): readonly string[] {
+function unreadOn({ spec, machines }: CollectedFacts, name: ProgramName, flag: string): readonly string[] {
   const programs = new Map(machines.map((machine) => [machine.name, machine.programs[name]]));
   return spec.machines
-    .filter((machine) => PLACES[name](machine, spec))
+    .filter((machine) => PROGRAM_MACHINES[name](machine, spec))
     .map((machine) => machine.name)
     .filter((machine) => {
       const program = programs.get(machine);
-      return program === undefined || unreadable(program, flag) !== undefined || program.files[flag]?.isStale;
+      return (
+        program === undefined || unreadableFileFinding(program, flag) !== undefined || program.files[flag]?.isStale
+      );
     });
 }
 

@@ -2,7 +2,7 @@
 // page docs/reference/security.md.
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
 import type { ProgramName, SecurityFacts } from './machine.ts';
-import type { SeenObjects } from './objects.ts';
+import type { ClusterObjects } from './objects.ts';
 
 /** Controls are numbered after this benchmark. */
 export const BENCHMARK = 'CIS Kubernetes Benchmark 1.12';
@@ -30,49 +30,49 @@ interface Described {
 }
 
 /** Selects the machines that a control applies to. */
-export type ControlPlace = (machine: MachineSpec, spec: ClusterSpec) => boolean;
+export type MachineSelector = (machine: MachineSpec, spec: ClusterSpec) => boolean;
 
 export interface MachineControl extends Described {
-  readonly on: ControlPlace;
+  readonly on: MachineSelector;
   /** Undefined: the control does not apply to this machine. */
-  look(machine: SecurityFacts, spec: ClusterSpec): ControlFinding | undefined;
+  check(machine: SecurityFacts, spec: ClusterSpec): ControlFinding | undefined;
 }
 
 /** All collected facts. Unreachable machines are left out. */
-export interface SeenCluster {
+export interface ClusterFacts {
   readonly spec: ClusterSpec;
   readonly machines: readonly SecurityFacts[];
-  readonly objects: SeenObjects;
+  readonly objects: ClusterObjects;
 }
 
 export interface ClusterControl extends Described {
   /** The control also depends on the configuration file that this flag of this component names. */
   readonly reads?: readonly [program: ProgramName, flag: string];
-  look(cluster: SeenCluster): ControlFinding;
+  check(cluster: ClusterFacts): ControlFinding;
 }
 
 export type Control = MachineControl | ClusterControl;
 
-export const CONTROL_PLANES: ControlPlace = ({ role }) => role === 'control-plane';
-export const ETCD_MACHINES: ControlPlace = ({ name }, spec) =>
+export const CONTROL_PLANES: MachineSelector = ({ role }) => role === 'control-plane';
+export const ETCD_MACHINES: MachineSelector = ({ name }, spec) =>
   etcdMachines(spec).some((member) => member.name === name);
-export const NODES: ControlPlace = (machine) => isNode(machine);
-export const PROXIED_NODES: ControlPlace = (machine, { networking }) =>
+export const NODES: MachineSelector = (machine) => isNode(machine);
+export const KUBE_PROXY_NODES: MachineSelector = (machine, { networking }) =>
   isNode(machine) && networking.cilium?.kubeProxyReplacement !== true;
 
 /** The fix for values that quorate itself sets. */
-export const UP = 'quorate up';
+export const FIX_RUN_UP = 'quorate up';
 
-export function judged(isGood: boolean, found: string, fix?: string): ControlFinding {
-  return { verdict: isGood ? 'good' : 'bad', found, ...(isGood || fix === undefined ? {} : { fix }) };
+export function toFinding(isCompliant: boolean, found: string, fix?: string): ControlFinding {
+  return { verdict: isCompliant ? 'good' : 'bad', found, ...(isCompliant || fix === undefined ? {} : { fix }) };
 }
 
-export function unseen(found: string): ControlFinding {
+export function unknownFinding(found: string): ControlFinding {
   return { verdict: 'unseen', found };
 }
 
 /** The first names, and how many more there are. */
-export function someOf(names: readonly string[], shown = 3): string {
+export function abbreviateNames(names: readonly string[], shown = 3): string {
   const rest = names.length - shown;
   return rest <= 0 ? names.join(', ') : `${names.slice(0, shown).join(', ')} and ${rest} more`;
 }

@@ -16,7 +16,7 @@ export type ProgramName =
   | 'kubelet'
   | 'kube-proxy';
 
-export interface SeenFile {
+export interface FileFacts {
   readonly path: string;
   readonly mode: number;
   /** root:root */
@@ -42,10 +42,10 @@ export interface Program {
 export interface SecurityFacts {
   readonly name: string;
   readonly hostname: string;
-  readonly files: readonly SeenFile[];
+  readonly files: readonly FileFacts[];
   readonly programs: Readonly<Partial<Record<ProgramName, Program>>>;
   /** SHA-256 of CA certificates by path. */
-  readonly authorities: Readonly<Record<string, string>>;
+  readonly caDigests: Readonly<Record<string, string>>;
   /** Kinds of encryption providers of the API server; the first encrypts new data. */
   readonly providers: readonly string[];
   /** Flags in the manifests of static pods that can be read. */
@@ -70,11 +70,11 @@ export const SECURITY_SCRIPT: string = renderScript(script);
 /** Throws MACHINE_UNREACHABLE and the errors of `machine.exec`. */
 export async function collectSecurityFacts(ctx: Context, machine: Machine): Promise<SecurityFacts> {
   const argv = ['sh', '-c', SECURITY_SCRIPT, 'security', ...PATHS];
-  return parseSecurity(machine.name, (await machine.exec(ctx, argv, { timeoutMs: 60_000 })).stdout);
+  return parseSecurityFacts(machine.name, (await machine.exec(ctx, argv, { timeoutMs: 60_000 })).stdout);
 }
 
 /** Parses what the script prints. */
-export function parseSecurity(name: string, text: string): SecurityFacts {
+export function parseSecurityFacts(name: string, text: string): SecurityFacts {
   const records = text.split('\n').map((line) => line.split('\t'));
   const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
   const [firewall] = of('firewall').map(([data = '']) => fromBase64(data));
@@ -92,7 +92,7 @@ export function parseSecurity(name: string, text: string): SecurityFacts {
       ...(kind === 'd' ? { isDirectory: true } : {}),
     })),
     programs: programsOf(of('word'), of('config')),
-    authorities: Object.fromEntries(of('authority').map(([path = '', sum = '']) => [path, sum.slice(0, 64)])),
+    caDigests: Object.fromEntries(of('authority').map(([path = '', sum = '']) => [path, sum.slice(0, 64)])),
     providers: of('provider').map(([provider = '']) => provider),
   };
 }
@@ -107,7 +107,7 @@ function programsOf(words: readonly string[][], configs: readonly string[][]): S
       return [
         program.split('/').at(-1) ?? '',
         {
-          flags: flagsOf(rest),
+          flags: parseFlags(rest),
           files: Object.fromEntries(
             files.flatMap(([, flag = '', state, data = '']) => {
               const content = contentOf(data);
@@ -129,11 +129,11 @@ function contentOf(base64: string): ConfigFile['content'] | undefined {
 function manifestFlags(program: string, base64: string): Program['flags'] | undefined {
   const containers = (contentOf(base64)?.spec as { readonly containers?: unknown } | undefined)?.containers;
   const own = Array.isArray(containers) ? containers.find((container) => container?.name === program) : undefined;
-  return own && flagsOf([own.command ?? [], own.args ?? []].flat().map(String));
+  return own && parseFlags([own.command ?? [], own.args ?? []].flat().map(String));
 }
 
 /** `--flag=value`, `--flag value`, and `--flag` for true. Underscores are hyphens, as in Kubernetes. */
-export function flagsOf(words: readonly string[]): Program['flags'] {
+export function parseFlags(words: readonly string[]): Program['flags'] {
   const flags: Record<string, string[]> = {};
   for (const [index, word] of words.entries()) {
     const [, name, value] = /^--?([\w-]+)(?:=(.*))?$/.exec(word) ?? [];

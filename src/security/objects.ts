@@ -9,9 +9,9 @@ import type {
   V1RoleBinding,
   V1ServiceAccount,
 } from '@kubernetes/client-node';
-import { hasPolicy, readClosingPolicies } from '../cluster/hubble/isolation.ts';
+import { hasPolicy, readIsolatingPolicies } from '../cluster/hubble/isolation.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
-import { perObject } from '../core/per-object.ts';
+import { memoizeByObject } from '../core/per-object.ts';
 import { addonObjects } from '../node/addons/index.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
@@ -21,7 +21,7 @@ export type { RbacV1Subject as Subject, V1Pod as Pod };
 export type RbacRole = V1ClusterRole | V1Role;
 export type Binding = V1ClusterRoleBinding | V1RoleBinding;
 
-export interface SeenObjects {
+export interface ClusterObjects {
   readonly namespaces: readonly V1Namespace[];
   readonly pods: readonly V1Pod[];
   readonly accounts: readonly V1ServiceAccount[];
@@ -37,7 +37,7 @@ export interface SeenObjects {
 const FROM_MEMORY = { resourceVersion: '0' };
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readObjects(kube: KubeClient): Promise<SeenObjects> {
+export async function readObjects(kube: KubeClient): Promise<ClusterObjects> {
   const { api, library, request } = kube;
   const core = api(library.CoreV1Api);
   const rbac = api(library.RbacAuthorizationV1Api);
@@ -52,7 +52,7 @@ export async function readObjects(kube: KubeClient): Promise<SeenObjects> {
       list('roles', () => rbac.listRoleForAllNamespaces(FROM_MEMORY)),
       list('cluster role bindings', () => rbac.listClusterRoleBinding(FROM_MEMORY)),
       list('role bindings', () => rbac.listRoleBindingForAllNamespaces(FROM_MEMORY)),
-      readClosingPolicies(kube),
+      readIsolatingPolicies(kube),
       list('DaemonSets', () => api(library.AppsV1Api).listDaemonSetForAllNamespaces(FROM_MEMORY)),
     ]);
   return {
@@ -67,7 +67,7 @@ export async function readObjects(kube: KubeClient): Promise<SeenObjects> {
 }
 
 /** `kind/namespace/name` of the objects that quorate applies. Labels prove nothing: everyone can write them. */
-export const ownObjects = perObject((spec: ClusterSpec): ReadonlySet<string> => {
+export const managedObjectKeys = memoizeByObject((spec: ClusterSpec): ReadonlySet<string> => {
   const objects = addonObjects(spec, { caCertificate: '' });
   return new Set(objects.map(({ kind, metadata }) => `${kind}/${metadata.namespace ?? ''}/${metadata.name}`));
 });
@@ -75,8 +75,8 @@ export const ownObjects = perObject((spec: ClusterSpec): ReadonlySet<string> => 
 const KUBERNETES_NAMESPACES = ['kube-system', 'kube-public', 'kube-node-lease'];
 
 /** Namespaces that neither Kubernetes nor quorate creates for itself. */
-export function userNamespaces(spec: ClusterSpec, { namespaces }: SeenObjects): readonly V1Namespace[] {
-  const own = ownObjects(spec);
+export function userNamespaces(spec: ClusterSpec, { namespaces }: ClusterObjects): readonly V1Namespace[] {
+  const own = managedObjectKeys(spec);
   return namespaces.filter(({ metadata }) => {
     const name = metadata?.name ?? '';
     return !KUBERNETES_NAMESPACES.includes(name) && !own.has(`Namespace//${name}`);
@@ -84,7 +84,7 @@ export function userNamespaces(spec: ClusterSpec, { namespaces }: SeenObjects): 
 }
 
 /** Pods in user namespaces that have not terminated. */
-export function userPods(spec: ClusterSpec, objects: SeenObjects): readonly V1Pod[] {
+export function userPods(spec: ClusterSpec, objects: ClusterObjects): readonly V1Pod[] {
   const names = new Set(userNamespaces(spec, objects).map(({ metadata }) => metadata?.name));
   return objects.pods.filter(
     ({ metadata, status }) =>

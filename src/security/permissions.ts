@@ -2,7 +2,7 @@
 import type { V1PolicyRule } from '@kubernetes/client-node';
 import { CLUSTER_ADMINS } from '../pki/names.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Binding, ownObjects, type RbacRole, type SeenObjects, type Subject } from './objects.ts';
+import { type Binding, type ClusterObjects, managedObjectKeys, type RbacRole, type Subject } from './objects.ts';
 
 /** One of the verbs on the resource is enough. */
 export interface Permission {
@@ -12,13 +12,13 @@ export interface Permission {
   readonly resource: string;
 }
 
-export function allows({ apiGroups = [], resources = [], verbs }: V1PolicyRule, right: Permission): boolean {
-  const [, subresource] = right.resource.split('/');
-  const names = [right.resource, '*', ...(subresource === undefined ? [] : [`*/${subresource}`])];
+export function allows({ apiGroups = [], resources = [], verbs }: V1PolicyRule, permission: Permission): boolean {
+  const [, subresource] = permission.resource.split('/');
+  const names = [permission.resource, '*', ...(subresource === undefined ? [] : [`*/${subresource}`])];
   return (
-    apiGroups.some((group) => group === '*' || group === right.group) &&
+    apiGroups.some((group) => group === '*' || group === permission.group) &&
     resources.some((resource) => names.includes(resource)) &&
-    verbs.some((verb) => verb === '*' || right.verbs.includes(verb))
+    verbs.some((verb) => verb === '*' || permission.verbs.includes(verb))
   );
 }
 
@@ -39,12 +39,12 @@ function nameOf({ kind, name, namespace }: Subject): string {
 }
 
 /** Users and workloads bound to a role for which `passes` is true. */
-export function boundTo(
+export function subjectsBoundTo(
   spec: ClusterSpec,
-  { bindings, roles }: SeenObjects,
+  { bindings, roles }: ClusterObjects,
   passes: (role: RbacRole) => boolean,
 ): readonly string[] {
-  const own = ownObjects(spec);
+  const own = managedObjectKeys(spec);
   const keyOf = (kind: string, namespace: string, name: string) => `${kind}/${namespace}/${name}`;
   const passing = new Set(
     roles.filter(passes).map(({ metadata }) => {
@@ -61,17 +61,21 @@ export function boundTo(
 }
 
 /** Users and workloads that have any of the permissions, in the whole cluster or in a namespace. */
-export function holdersOf(spec: ClusterSpec, objects: SeenObjects, rights: readonly Permission[]): readonly string[] {
-  return boundTo(spec, objects, ({ rules }) =>
-    (rules ?? []).some((rule) => rights.some((right) => allows(rule, right))),
+export function subjectsWithPermission(
+  spec: ClusterSpec,
+  objects: ClusterObjects,
+  permissions: readonly Permission[],
+): readonly string[] {
+  return subjectsBoundTo(spec, objects, ({ rules }) =>
+    (rules ?? []).some((rule) => permissions.some((permission) => allows(rule, permission))),
   );
 }
 
 const DEFAULT_ROLES = /^(cluster-admin|admin|edit|view|system:.*)$/;
 
 /** Roles with a wildcard that neither Kubernetes nor quorate creates. */
-export function wildcardRoles(spec: ClusterSpec, { roles }: SeenObjects): readonly string[] {
-  const own = ownObjects(spec);
+export function wildcardRoles(spec: ClusterSpec, { roles }: ClusterObjects): readonly string[] {
+  const own = managedObjectKeys(spec);
   return roles.flatMap(({ metadata, rules }) => {
     const { name = '', namespace = '', labels } = metadata ?? {};
     const isDefault = DEFAULT_ROLES.test(name) && labels?.['kubernetes.io/bootstrapping'] === 'rbac-defaults';

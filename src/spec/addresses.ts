@@ -1,11 +1,11 @@
 // Assigns machine addresses. An address depends only on earlier machines, so appending a machine changes no other
 // address.
 import { type Cidr, cidrOf, formatIPv4, nthAddress, parseIPv4 } from './cidr.ts';
-import { FIRST_OFFSET, GATEWAY_OFFSET, LOCAL_PREFIX_LENGTH } from './defaults.ts';
+import { FIRST_MACHINE_OFFSET, GATEWAY_OFFSET, LOCAL_PREFIX_LENGTH } from './defaults.ts';
 import type { DriverKind, Role } from './types.ts';
 
 /** Fields may be missing, because checks also run on unfinished files. */
-export interface Addressee {
+export interface AddressableMachine {
   readonly role: Role | undefined;
   readonly driver: DriverKind | undefined;
   /** As written in the file; null if the value is not an address. */
@@ -27,7 +27,7 @@ export function gatewayOf(network: Cidr): string {
 
 /** A machine without an address gets the first free address in its role's range; undefined if the range is full. */
 export function assignAddresses(
-  machines: readonly Addressee[],
+  machines: readonly AddressableMachine[],
   network: Cidr | undefined,
   vip: string | undefined,
 ): readonly (string | undefined)[] {
@@ -40,14 +40,18 @@ export function assignAddresses(
   });
 }
 
-function addressOf(machine: Addressee, network: Cidr | undefined, taken: ReadonlySet<string>): string | undefined {
+function addressOf(
+  machine: AddressableMachine,
+  network: Cidr | undefined,
+  taken: ReadonlySet<string>,
+): string | undefined {
   if (machine.address === null) return undefined;
   if (machine.address !== undefined) return machine.address;
   const { driver, role, sshHost } = machine;
   if (driver === 'ssh') return sshHost !== undefined && parseIPv4(sshHost) !== undefined ? sshHost : undefined;
   if (driver === undefined || role === undefined || network === undefined) return undefined;
   // The last address is the broadcast address.
-  for (let offset: number = FIRST_OFFSET[role]; offset < network.size - 1; offset++) {
+  for (let offset: number = FIRST_MACHINE_OFFSET[role]; offset < network.size - 1; offset++) {
     const candidate = nthAddress(network, offset);
     if (candidate !== undefined && !taken.has(candidate)) return candidate;
   }

@@ -1,13 +1,13 @@
 // Reports invisible and lookalike characters in cluster.yaml, instead of the errors that they cause.
-import { asMeant, hiddenCharacter, wrongCharacters } from '../core/yaml-characters.ts';
+import { hiddenCharacter, normalizeCharacters, suspiciousCharacters } from '../core/yaml-characters.ts';
 import { type Finding, type Problem, type SpecPath, warning } from './problem.ts';
-import { show } from './shape.ts';
+import { formatValue } from './shape.ts';
 
 /** Warns of invisible characters in values that may have them, such as paths. */
 export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<Finding> {
   if (typeof value === 'string') {
     const hidden = hiddenCharacter(value);
-    if (hidden) yield warning(path, `${show(value)} has ${hidden.what}`, `${hidden.fix}, unless it is intended`);
+    if (hidden) yield warning(path, `${formatValue(value)} has ${hidden.what}`, `${hidden.fix}, unless it is intended`);
   } else if (typeof value === 'object' && value !== null) {
     for (const [key, child] of Object.entries(value)) {
       yield* checkCharacters(child, [...path, Array.isArray(value) ? Number(key) : key]);
@@ -18,7 +18,7 @@ export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<
 const MAX_SHOWN = 20;
 
 /** `check` finds the problems of another text. */
-export function blameCharacters(
+export function attributeToBadCharacters(
   text: string,
   problems: readonly Problem[],
   check: (text: string) => readonly Problem[],
@@ -27,9 +27,11 @@ export function blameCharacters(
   if (errors.length === 0) return problems;
   // A syntax error has no path, and any line may have caused it.
   const isBroken = errors.some(({ path }) => path === '');
-  const wrong = wrongCharacters(text).filter(({ line }) => isBroken || errors.some((error) => error.line === line));
+  const wrong = suspiciousCharacters(text).filter(
+    ({ line }) => isBroken || errors.some((error) => error.line === line),
+  );
   if (wrong.length === 0) return problems;
-  const problemsAsMeant = check(asMeant(text));
+  const problemsAsMeant = check(normalizeCharacters(text));
   const isBetter = problemsAsMeant.filter(isError).length < errors.length;
   const blamed = isBetter ? wrong : wrong.filter(({ isUnreadable }) => isUnreadable);
   // Saving the file as UTF-8 fixes all undecodable characters at once.

@@ -46,16 +46,19 @@ export function resolveSettings(spec: ClusterFile['spec']): ComponentSettings {
   const { featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy } = spec;
   return {
     featureGates,
-    apiServer: apiServer && { ...apiServer, extraArgs: asText(apiServer.extraArgs) },
-    controllerManager: controllerManager && { ...controllerManager, extraArgs: asText(controllerManager.extraArgs) },
-    scheduler: scheduler && { ...scheduler, extraArgs: asText(scheduler.extraArgs) },
+    apiServer: apiServer && { ...apiServer, extraArgs: stringifyArgs(apiServer.extraArgs) },
+    controllerManager: controllerManager && {
+      ...controllerManager,
+      extraArgs: stringifyArgs(controllerManager.extraArgs),
+    },
+    scheduler: scheduler && { ...scheduler, extraArgs: stringifyArgs(scheduler.extraArgs) },
     kubelet,
     kubeProxy,
   };
 }
 
 /** cluster.yaml may have numbers and booleans as values of flags. */
-export function asText(args: Readonly<Record<string, unknown>> | undefined): ExtraArgs | undefined {
+export function stringifyArgs(args: Readonly<Record<string, unknown>> | undefined): ExtraArgs | undefined {
   if (args === undefined) return undefined;
   const textOf = (value: unknown) => (Array.isArray(value) ? value.map(String) : String(value));
   return Object.fromEntries(Object.entries(args).map(([name, value]) => [name, textOf(value)]));

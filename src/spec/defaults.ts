@@ -29,7 +29,7 @@ export const GATEWAY_OFFSET = 1;
 /** The virtual IP of `quorate init`. */
 export const VIP_OFFSET = 10;
 /** The first address for machines without one. */
-export const FIRST_OFFSET = { 'control-plane': 11, worker: 21, etcd: 31, loadbalancer: 41 } as const;
+export const FIRST_MACHINE_OFFSET = { 'control-plane': 11, worker: 21, etcd: 31, loadbalancer: 41 } as const;
 
 /** Pod network of each node, the controller manager's default. */
 export const NODE_CIDR_PREFIX_LENGTH = 24;

@@ -10,11 +10,11 @@ import {
   type YAMLError,
 } from 'yaml';
 import { messageOf } from '../core/errors.ts';
-import { withoutLastMarker } from '../core/yaml.ts';
-import { brokenAlias, nodeAt, pathOfPair, plainTextAt, respeltKeys } from './nodes.ts';
-import { placeOfOtherDocuments } from './other-tools.ts';
+import { stripTrailingDocumentMarker } from '../core/yaml.ts';
+import { brokenAlias, coercedNumericKeys, nodeAt, pathOfPair, plainTextAt } from './nodes.ts';
+import { extraDocumentsHint } from './other-tools.ts';
 import { formatPath, type SpecPath } from './problem.ts';
-import { hasIPv6, NO_IPV6 } from './syntax.ts';
+import { hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
 
 /** Line and column start at 1. */
 interface Place {
@@ -51,7 +51,7 @@ export interface SpecDocument {
 /** Never throws: errors are in the result. */
 export function readDocument(text: string): SpecDocument {
   const lines = new LineCounter();
-  const document = parseDocument(withoutLastMarker(text), {
+  const document = parseDocument(stripTrailingDocumentMarker(text), {
     lineCounter: lines,
     prettyErrors: false,
     logLevel: 'error',
@@ -78,7 +78,7 @@ export function readDocument(text: string): SpecDocument {
     },
     has: (path) => find(path).depth === path.length,
     written: (path) => plainTextAt(document, path),
-    respeltKeys: respeltKeys(document),
+    respeltKeys: coercedNumericKeys(document),
     place: (path, at = 'value') => {
       const found = find(path);
       // For a missing path, the key of its parent is the best place.
@@ -152,9 +152,9 @@ function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string
   if (address !== undefined && hasIPv6(address)) {
     const fix = 'write an IPv4 address';
     const place = { ...placeOf([start, end], text, lines), path: '', breaksStructure: true };
-    return { ...place, isUnsupported: true, message: `${address} is IPv6, ${NO_IPV6}`, fix };
+    return { ...place, isUnsupported: true, message: `${address} is IPv6, ${IPV6_UNSUPPORTED}`, fix };
   }
-  const fix = error.code === 'MULTIPLE_DOCS' ? placeOfOtherDocuments(text) : FIXES[error.code];
+  const fix = error.code === 'MULTIPLE_DOCS' ? extraDocumentsHint(text) : FIXES[error.code];
   const message =
     error.code === 'MULTIPLE_DOCS' ? 'the file has more than one YAML document' : lowerFirst(error.message);
   return {

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isCollection, isPair, isSeq, type Node, parseDocument, type YAMLSeq } from 'yaml';
 import { QuorateError } from '../core/errors.ts';
-import { quoteTexts, writeYaml } from '../core/yaml.ts';
-import { asParsed, dataOf, isFlow, lineStart, withLines } from './edit.ts';
+import { quoteAmbiguousStrings, writeYaml } from '../core/yaml.ts';
+import { insertLines, isFlowStyle, lineStart, normalizeLineEndings, parseYamlData } from './edit.ts';
 import { formatPath, type SpecPath } from './problem.ts';
 
 /** Adds an entry below the entry at `after`, in the same style: flow or block. */
@@ -13,8 +13,8 @@ export function withEntry(text: string, path: SpecPath, after: number, value: un
       const neighbour = list.items[after] as Node;
       const start = list.range?.[0] ?? 0;
       const indent = ' '.repeat(start - lineStart(source.slice(0, start)));
-      const yaml = isFlow(neighbour) ? `- ${writeYaml(value, { flow: true })}` : writeYaml([value]);
-      return withLines(text, { at: lineAfter(source, neighbour), indent }, yaml);
+      const yaml = isFlowStyle(neighbour) ? `- ${writeYaml(value, { flow: true })}` : writeYaml([value]);
+      return insertLines(text, { at: lineAfter(source, neighbour), indent }, yaml);
     },
     layout: (list, createNode) => list.items.splice(after + 1, 0, createNode(value)),
   });
@@ -39,17 +39,17 @@ interface Ways {
 }
 
 function withChange(text: string, path: SpecPath, change: (entries: unknown[]) => unknown, ways: Ways): string {
-  const source = asParsed(text);
+  const source = normalizeLineEndings(text);
   const document = parseDocument(source);
   const list = document.getIn(path, true);
   if (!isSeq(list)) throw new QuorateError('SPEC_INVALID', `${formatPath(path)} is not a list`);
-  const wanted = dataOf(text);
+  const wanted = parseYamlData(text);
   change(entriesAt(wanted, path));
-  const result = isFlow(list) ? '' : ways.lines(source, list);
+  const result = isFlowStyle(list) ? '' : ways.lines(source, list);
   if (hasData(result, wanted)) return result;
   ways.layout(list, (value) => {
     const node = document.createNode(value) as Node;
-    quoteTexts(node);
+    quoteAmbiguousStrings(node);
     return node;
   });
   const whole = layoutOf(() => document.toString({ lineWidth: 0 }));
@@ -74,7 +74,7 @@ function layoutOf(write: () => string): string {
 
 function hasData(text: string, wanted: unknown): boolean {
   try {
-    return isDeepStrictEqual(dataOf(text), wanted);
+    return isDeepStrictEqual(parseYamlData(text), wanted);
   } catch {
     return false;
   }
@@ -89,7 +89,7 @@ function lineAfter(source: string, node: Node): number {
 
 /** The range of a map or list on several lines can include comments below it. */
 function lastOf(node: Node): Node {
-  const item = isCollection(node) && !isFlow(node) ? node.items.at(-1) : undefined;
+  const item = isCollection(node) && !isFlowStyle(node) ? node.items.at(-1) : undefined;
   const last = isPair(item) ? (item.value ?? item.key) : item;
   return last === undefined || last === null ? node : lastOf(last as Node);
 }

@@ -15,10 +15,10 @@ import {
 } from 'yaml';
 import { replaceUserFile } from '../core/atomic-file.ts';
 import { decodeText, encodeText } from '../core/user-text.ts';
-import { quoteTexts, withoutLastMarker, writeYaml } from '../core/yaml.ts';
+import { quoteAmbiguousStrings, stripTrailingDocumentMarker, writeYaml } from '../core/yaml.ts';
 import { nodeAt } from './nodes.ts';
 import type { SpecPath } from './problem.ts';
-import { isMap as isFields, merged, nested, valueIn } from './values.ts';
+import { deepMerge, isMap as isFields, nestAtPath, ownValue } from './values.ts';
 
 export interface Edit {
   readonly path: SpecPath;
@@ -49,7 +49,7 @@ export function withValues(text: string, edits: readonly Edit[]): string {
 
 /** Expands aliases on the path to a value, and aliases that would change with the value. */
 function withoutSharing(text: string, path: SpecPath): string {
-  const document = parseDocument(asParsed(text), { merge: true });
+  const document = parseDocument(normalizeLineEndings(text), { merge: true });
   const way = path.map((_key, index) => document.getIn(path.slice(0, index + 1), true));
   const changing = new Set<unknown>(way);
   const last = way.at(-1);
@@ -68,11 +68,11 @@ function withoutSharing(text: string, path: SpecPath): string {
 
 /** A new map would hide the map that `<<` merges in, so it gets a copy of the merged fields. */
 function withInherited(text: string, { path, value }: Edit): Edit {
-  const document = parseDocument(asParsed(text));
+  const document = parseDocument(normalizeLineEndings(text));
   const depth = path.findIndex((_key, index) => !document.hasIn(path.slice(0, index + 1))) + 1;
   const inherited = depth > 0 && depth < path.length ? valueAt(text, path.slice(0, depth)) : undefined;
   if (!isFields(inherited)) return { path, value };
-  return { path: path.slice(0, depth), value: merged(inherited, nested(path.slice(depth), value)) };
+  return { path: path.slice(0, depth), value: deepMerge(inherited, nestAtPath(path.slice(depth), value)) };
 }
 
 /** Comments inside a replaced value move above the new value. */
@@ -82,13 +82,13 @@ function withComments(before: string, after: string, path: SpecPath): string {
     (one) => !kept.includes(one) || kept.splice(kept.indexOf(one), 1).length === 0,
   );
   if (lost.length === 0) return after;
-  const { key, node } = nodeAt(parseDocument(asParsed(after)), path);
+  const { key, node } = nodeAt(parseDocument(normalizeLineEndings(after)), path);
   const at = lineStart(after.slice(0, (key ?? node)?.range?.[0] ?? 0));
-  return withLines(after, { at, indent: /^ */.exec(after.slice(at))?.[0] ?? '' }, lost.join('\n'));
+  return insertLines(after, { at, indent: /^ */.exec(after.slice(at))?.[0] ?? '' }, lost.join('\n'));
 }
 
 export function commentsOf(text: string): string[] {
-  return [...new Lexer().lex(asParsed(text))].filter(isComment).map((one) => one.trim());
+  return [...new Lexer().lex(normalizeLineEndings(text))].filter(isComment).map((one) => one.trim());
 }
 
 /** The lexer emits a marker before a scalar, which may also begin with #. */
@@ -96,35 +96,35 @@ const isComment = (token: string, index: number, all: readonly string[]) =>
   token.startsWith('#') && all[index - 1] !== CST.SCALAR;
 
 function withValue(text: string, { path, value }: Edit): string {
-  const source = asParsed(text);
-  const document = parseDocument(withoutLastMarker(source));
+  const source = normalizeLineEndings(text);
+  const document = parseDocument(stripTrailingDocumentMarker(source));
   // `kubelet:` without a value.
   const bare = path.findIndex((_key, index) => index > 0 && document.getIn(path.slice(0, index)) === null);
-  if (bare > 0) return withValue(text, { path: path.slice(0, bare), value: nested(path.slice(bare), value) });
+  if (bare > 0) return withValue(text, { path: path.slice(0, bare), value: nestAtPath(path.slice(bare), value) });
   const node = document.getIn(path, true) as Node | undefined;
-  const inBraces = path.findIndex((_key, index) => isFlow(document.getIn(path.slice(0, index), true)));
+  const inBraces = path.findIndex((_key, index) => isFlowStyle(document.getIn(path.slice(0, index), true)));
   const place = node === undefined && inBraces < 0 ? placeFor(source, document, path) : undefined;
   const wanted = document.createNode(value) as Node;
-  quoteTexts(wanted);
+  quoteAmbiguousStrings(wanted);
   document.setIn(path, wanted);
   const whole = document.toString({ lineWidth: 0 });
   const changed = () => {
     if (node !== undefined)
-      return node.range ? replaced(text, node.range, value, isFlow(node) || !isCollection(node)) : '';
-    if (place !== undefined) return withLines(text, place, writeYaml(nested(path.slice(place.depth), value)));
+      return node.range ? replaced(text, node.range, value, isFlowStyle(node) || !isCollection(node)) : '';
+    if (place !== undefined) return insertLines(text, place, writeYaml(nestAtPath(path.slice(place.depth), value)));
     const braces = document.getIn(path.slice(0, inBraces), true) as YAMLMap | undefined;
     return braces?.range ? replaced(text, braces.range, braces.toJS(document), true) : '';
   };
   const result = changed();
   // The whole file in the parser's own layout is the last resort.
-  return isDeepStrictEqual(dataOf(result), dataOf(whole)) ? result : whole.replaceAll('\n', endOf(text));
+  return isDeepStrictEqual(parseYamlData(result), parseYamlData(whole)) ? result : whole.replaceAll('\n', endOf(text));
 }
 
 /** The parser does not recognize CR line endings. Replacing them keeps all offsets. */
-export const asParsed = (text: string) => text.replace(/\r(?!\n)/g, '\n');
+export const normalizeLineEndings = (text: string) => text.replace(/\r(?!\n)/g, '\n');
 
 /** In flow style: braces or brackets. */
-export const isFlow = (node: unknown) => isCollection(node) && node.flow === true;
+export const isFlowStyle = (node: unknown) => isCollection(node) && node.flow === true;
 
 /** `isInline`: on one line, in braces or brackets. */
 function replaced(text: string, [start, end]: readonly number[], value: unknown, isInline: boolean): string {
@@ -159,7 +159,7 @@ function placeFor(source: string, document: Document.Parsed, path: SpecPath): Pl
   return { at: lineEnd < 0 ? source.length : lineEnd + 1, indent: ' '.repeat(column), depth };
 }
 
-export function withLines(text: string, { at, indent }: Pick<Place, 'at' | 'indent'>, yaml: string): string {
+export function insertLines(text: string, { at, indent }: Pick<Place, 'at' | 'indent'>, yaml: string): string {
   const end = endOf(text);
   const lines = yaml.trimEnd().split('\n');
   const added = lines.map((line) => `${indent}${line}${end}`).join('');
@@ -167,12 +167,12 @@ export function withLines(text: string, { at, indent }: Pick<Place, 'at' | 'inde
   return `${text.slice(0, at)}${isLineOpen ? end : ''}${added}${text.slice(at)}`;
 }
 
-export function dataOf(text: string): unknown {
-  const document = parseDocument(withoutLastMarker(asParsed(text)), { merge: true });
+export function parseYamlData(text: string): unknown {
+  const document = parseDocument(stripTrailingDocumentMarker(normalizeLineEndings(text)), { merge: true });
   return document.errors.length === 0 ? document.toJS() : undefined;
 }
 
 /** Undefined if the path is not in the file. */
 export function valueAt(text: string, path: SpecPath): unknown {
-  return valueIn(dataOf(text), path);
+  return ownValue(parseYamlData(text), path);
 }

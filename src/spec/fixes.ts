@@ -30,7 +30,7 @@ export function typeFix(path: SpecPath, value: unknown, written?: string): strin
     if (typeof value === 'object') return exampleFix(path);
     return accepts(schema, text) ? `put it in quotes: ${assignment(path, text)}` : formatFix(path, text);
   }
-  const pairs = schema?.type === 'object' ? pairsOf(value) : undefined;
+  const pairs = schema?.type === 'object' ? parseKeyValuePairs(value) : undefined;
   if (pairs !== undefined) return mapFix(path, pairs);
   const meant = typeof value === 'string' ? readAs(schema, value.trim()) : undefined;
   return meant === undefined ? exampleFix(path) : `write: ${assignment(path, meant)}`;
@@ -39,7 +39,7 @@ export function typeFix(path: SpecPath, value: unknown, written?: string): strin
 type Pairs = readonly (readonly [name: string, value: unknown])[];
 
 /** Other tools write maps as `- name: x, value: y`, `- x=y` or `--x=y --z`. Undefined if a part would be lost. */
-export function pairsOf(value: unknown): Pairs | undefined {
+export function parseKeyValuePairs(value: unknown): Pairs | undefined {
   if (isMap(value)) return Object.entries(value);
   const items: readonly unknown[] =
     typeof value === 'string' ? value.trim().split(/\s+(?=-|[^\s=]+=)/) : [value].flat();
@@ -73,16 +73,16 @@ function mapFix(path: SpecPath, pairs: Pairs): string {
   const lost = repeats
     ? []
     : all.flatMap(([name, values]) => values.slice(0, -1).map((one) => assignment([name], one)));
-  return withLosses(`write: ${assignment(path, Object.fromEntries(map))}`, lost);
+  return withDroppedFields(`write: ${assignment(path, Object.fromEntries(map))}`, lost);
 }
 
 /** A fix that rewrites the user's text must name the parts that it drops. */
-export function withLosses(fix: string, lost: readonly string[]): string {
+export function withDroppedFields(fix: string, lost: readonly string[]): string {
   return lost.length === 0 ? fix : `${fix}; this leaves out ${lost.join(', ')}`;
 }
 
 /** The fix `remove it`, naming the nested fields that would be removed too. */
-export function removal(value: unknown): string {
+export function removalFix(value: unknown): string {
   const fields = isMap(value) ? Object.keys(value) : [];
   return fields.length === 0 ? 'remove it' : `remove it with its fields (${fields.join(', ')})`;
 }
@@ -94,7 +94,7 @@ export function formatFix(path: SpecPath, value: unknown): string {
   const picksOne = [IPV4_PATTERN.source, CIDR_PATTERN.source].includes(schema?.pattern ?? '');
   const parts = picksOne ? String(value).split(/[\s,]+/) : [];
   const others = parts.filter((part) => part !== '' && !part.split(/[/:]/).includes(text) && part !== text);
-  return withLosses(`write: ${assignment(path, text)}`, others);
+  return withDroppedFields(`write: ${assignment(path, text)}`, others);
 }
 
 /** Undefined if the intended value cannot be guessed. */

@@ -2,12 +2,12 @@
 import { QuorateError } from '../core/errors.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './cidr.ts';
-import { DEFAULTS, DEMO, FIRST_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
+import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
 import { parseSpec } from './load.ts';
 import type { Problem } from './problem.ts';
 import { DEFAULT_KUBERNETES_VERSION } from './releases.ts';
 import { SECURITY_DEFAULTS_YAML } from './security-defaults.ts';
-import { hasIPv6, NO_IPV6 } from './syntax.ts';
+import { hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
 import type { ClusterSpec } from './types.ts';
 
 /** Options of `quorate init`. */
@@ -76,7 +76,7 @@ function subnetOf({ driver, subnet }: InitOptions) {
   const text = subnet ?? (driver === 'ssh' ? EXAMPLE_SUBNET : DEMO.subnet);
   const cidr = parseCidr(text);
   if (hasIPv6(text)) {
-    throw new QuorateError('USAGE', `subnet "${text}" is IPv6, ${NO_IPV6}`, {
+    throw new QuorateError('USAGE', `subnet "${text}" is IPv6, ${IPV6_UNSUPPORTED}`, {
       hint: `write a private IPv4 network, for example ${DEMO.subnet}`,
     });
   }
@@ -159,8 +159,8 @@ function countComment({ single, controlPlanes = DEMO.controlPlanes }: InitOption
 
 function machineLines(options: InitOptions, network: ReturnType<typeof cidrOf>): readonly string[] {
   const { controlPlanes = DEMO.controlPlanes, workers = DEMO.workers, loadBalancers = 0, driver = 'local' } = options;
-  const line = (name: string, role: keyof typeof FIRST_OFFSET, index: number) => {
-    const address = nthAddress(network, FIRST_OFFSET[role] + index) ?? '';
+  const line = (name: string, role: keyof typeof FIRST_MACHINE_OFFSET, index: number) => {
+    const address = nthAddress(network, FIRST_MACHINE_OFFSET[role] + index) ?? '';
     const where = driver === 'local' ? 'local: {}' : `ssh: { host: ${address}, user: ops, keyPath: ~/.ssh/id_ed25519 }`;
     return `    - { name: ${name}, role: ${role}, zone: ${ZONES[index % ZONES.length]}, address: ${address}, ${where} }`;
   };

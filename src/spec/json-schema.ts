@@ -46,12 +46,12 @@ export function schemaAt(path: SpecPath): JsonSchema | undefined {
 }
 
 /** Where below spec a field of this name is: `spec.networking.podSubnet`, `spec.machines[].zone`. */
-export function placesOf(name: string, schema = schemaAt(['spec']), place = 'spec'): readonly string[] {
-  if (schema?.items !== undefined) return placesOf(name, schema.items, `${place}[]`);
+export function findFieldPaths(name: string, schema = schemaAt(['spec']), place = 'spec'): readonly string[] {
+  if (schema?.items !== undefined) return findFieldPaths(name, schema.items, `${place}[]`);
   const fields = Object.entries(schema?.properties ?? {});
   return [
     ...fields.flatMap(([key]) => (key === name ? [`${place}.${key}`] : [])),
-    ...fields.flatMap(([key, child]) => placesOf(name, child, `${place}.${key}`)),
+    ...fields.flatMap(([key, child]) => findFieldPaths(name, child, `${place}.${key}`)),
   ];
 }
 

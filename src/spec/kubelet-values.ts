@@ -4,7 +4,7 @@
 export const KUBELET_SHUTDOWN = { shutdownGracePeriod: '20s', shutdownGracePeriodCriticalPods: '10s' } as const;
 
 /** For local machines, which share this host's disk. */
-export const SHARED_DISK = {
+export const SHARED_DISK_SETTINGS = {
   evictionHard: {
     'memory.available': '100Mi',
     'nodefs.available': '1Gi',

@@ -4,17 +4,17 @@ import { resolve } from 'node:path';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { hidePasswords } from '../core/redact.ts';
 import { decodeText, withUnixLines } from '../core/user-text.ts';
-import { blameCharacters, checkCharacters } from './characters.ts';
-import { checkMeaning } from './checks/index.ts';
+import { attributeToBadCharacters, checkCharacters } from './characters.ts';
+import { checkSemantics } from './checks/index.ts';
 import { readDocument, type SpecDocument } from './document.ts';
 import { withValues } from './edit.ts';
 import { clusterFileText } from './export.ts';
-import { otherFile } from './other-tools.ts';
+import { detectOtherToolFile } from './other-tools.ts';
 import { type Finding, formatPath, formatReport, type Problem, warning } from './problem.ts';
-import { todayIs } from './releases.ts';
+import { isoDate } from './releases.ts';
 import { resolveSpec } from './resolve.ts';
 import type { ClusterFile } from './schema.ts';
-import { checkShape } from './shape.ts';
+import { checkSchema } from './shape.ts';
 import type { ClusterSpec } from './types.ts';
 
 export interface ParseOptions {
@@ -32,7 +32,7 @@ export interface LoadedSpec {
 /** Throws SPEC_NOT_FOUND, SPEC_INVALID, and SPEC_UNSUPPORTED if a valid file uses an unsupported feature. */
 export async function loadSpec(path: string, options: ParseOptions = {}): Promise<LoadedSpec> {
   const text = await readSpecFile(path);
-  const { spec, warnings } = parseSpec(text, path, { today: todayIs(), ...options });
+  const { spec, warnings } = parseSpec(text, path, { today: isoDate(), ...options });
   return { spec: Object.freeze({ ...spec, file: resolve(path) }), warnings };
 }
 
@@ -64,7 +64,9 @@ async function readSpecFile(path: string): Promise<string> {
 /** `file` is only for messages. The thrown error has the report as message, and the list as `data.problems`. */
 export function parseSpec(text: string, file = 'cluster.yaml', options: ParseOptions = {}): LoadedSpec {
   const found = check(text, options);
-  const problems = sortProblems(blameCharacters(text, found.problems, (meant) => check(meant, options).problems));
+  const problems = sortProblems(
+    attributeToBadCharacters(text, found.problems, (meant) => check(meant, options).problems),
+  );
   const errors = problems.filter(({ kind }) => kind !== 'warning');
   const warnings = problems.filter(({ kind }) => kind === 'warning');
   if (errors.length === 0 && found.file !== undefined) return { spec: resolveSpec(found.file), warnings };
@@ -79,7 +81,7 @@ export function parseSpec(text: string, file = 'cluster.yaml', options: ParseOpt
 
 /** Shows no excerpt, because files of other tools contain tokens and keys. */
 function refuseOtherFile(text: string, file: string): void {
-  const other = otherFile(text);
+  const other = detectOtherToolFile(text);
   if (other === undefined) return;
   const message = `${file} is ${other.what}, not a quorate cluster.yaml`;
   const place = { path: '', line: 1, column: 1, length: 1 };
@@ -90,8 +92,8 @@ function refuseOtherFile(text: string, file: string): void {
 function check(text: string, options: ParseOptions): { readonly problems: readonly Problem[]; file?: ClusterFile } {
   const document = readDocument(text);
   if (document.value === undefined) return { problems: syntaxProblems(document) };
-  const { findings, draft, file } = checkShape(document);
-  const meaning = checkMeaning(draft, options.today);
+  const { findings, draft, file } = checkSchema(document);
+  const meaning = checkSemantics(draft, options.today);
   const all = [...findings, ...meaning, ...checkKeys(document), ...checkCharacters(file)];
   const problems = placed(
     document,

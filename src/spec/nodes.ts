@@ -76,7 +76,7 @@ function isKeyed(entry: unknown): entry is { key: { value: unknown } } {
 }
 
 /** Keys that YAML parses as a different number than written: 1.30 becomes 1.3. */
-export function respeltKeys(
+export function coercedNumericKeys(
   document: Document.Parsed,
 ): readonly { readonly path: SpecPath; readonly written: string }[] {
   const keys: { path: SpecPath; written: string }[] = [];

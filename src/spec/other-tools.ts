@@ -1,14 +1,14 @@
 // Recognises files of other tools, to report one clear error instead of many field errors.
 import { parseAllDocuments } from 'yaml';
-import { type Fields, isMap, isScalar, valueIn } from './values.ts';
+import { type Fields, isMap, isScalar, ownValue } from './values.ts';
 
-export interface OtherFile {
+export interface OtherToolFile {
   /** Printed after `cluster.yaml is `. */
   readonly what: string;
   readonly hint: string;
 }
 
-interface Format extends OtherFile {
+interface Format extends OtherToolFile {
   readonly matches: (document: Fields) => boolean;
 }
 
@@ -73,7 +73,7 @@ const FORMATS: readonly Format[] = [
   tool('an eksctl configuration', ofGroup(/^eksctl\.io\//), 'for a cluster on AWS, see docs/guides/aws.md'),
   tool(
     'a Talos machine configuration',
-    (document) => hasKey(/^(?:machine|cluster)$/)(document) && TALOS_FIELDS.some((path) => valueIn(document, path)),
+    (document) => hasKey(/^(?:machine|cluster)$/)(document) && TALOS_FIELDS.some((path) => ownValue(document, path)),
     translate('your settings into it'),
   ),
   tool('a talhelper configuration for Talos', hasKey(/^talosVersion$/)),
@@ -90,7 +90,7 @@ const FORMATS: readonly Format[] = [
   ),
   tool(
     'an RKE cluster.yml',
-    (document) => hasKey(/^nodes$/)(document) && valueIn(document, ['nodes', 0, 'address']) !== undefined,
+    (document) => hasKey(/^nodes$/)(document) && ownValue(document, ['nodes', 0, 'address']) !== undefined,
   ),
   tool('an RKE2 or k3s config.yaml', hasKey(RANCHER_KEYS), translate('your settings into it')),
   ...Object.entries(FIELDS).map(([kind, field]) => tool(`Kubernetes' ${kind}`, ofKind(kind), inField(field))),
@@ -105,7 +105,7 @@ const FORMATS: readonly Format[] = [
 
 /** Also matches a policy whose apiVersion is wrong or missing. */
 function isOurs(document: Fields): boolean {
-  const has = (field: string) => valueIn(document.spec ?? (document.apiVersion ? {} : document), [field]);
+  const has = (field: string) => ownValue(document.spec ?? (document.apiVersion ? {} : document), [field]);
   return (
     /^quorate/i.test(textOf(document.apiVersion)) ||
     Array.isArray(has('machines')) ||
@@ -126,7 +126,7 @@ function documentsOf(text: string): readonly Fields[] {
 }
 
 /** Undefined for a cluster.yaml, even an invalid one, and for an unrecognised file. */
-export function otherFile(text: string): OtherFile | undefined {
+export function detectOtherToolFile(text: string): OtherToolFile | undefined {
   const documents = documentsOf(text);
   if (documents.some(isOurs) || /^\W*apiVersion\W+quorate/m.test(text)) return undefined;
   const isIni = text.split('\n').some((line) => /^\[[\w:-]+\]\s*$/.test(line) && KUBESPRAY_GROUPS.test(line));
@@ -134,10 +134,10 @@ export function otherFile(text: string): OtherFile | undefined {
 }
 
 /** Where the other documents of a cluster.yaml belong. */
-export function placeOfOtherDocuments(text: string): string {
+export function extraDocumentsHint(text: string): string {
   const moves = documentsOf(text).flatMap((document) => {
     const kind = textOf(document.kind);
-    const field = isAuditPolicy(document) ? AUDIT_POLICY : valueIn(FIELDS, [kind]);
+    const field = isAuditPolicy(document) ? AUDIT_POLICY : ownValue(FIELDS, [kind]);
     return field === undefined ? [] : [`the fields of ${kind} to ${field}, `];
   });
   return `keep one document in this file: move ${moves.join('')}${moves.length > 0 ? 'and ' : ''}other documents to files of their own`;

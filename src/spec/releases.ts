@@ -54,11 +54,11 @@ export function testedRelease(version: string): string {
 }
 
 /** The day on which support for a version ended; undefined while it lasts. `today`: 2026-12-20. */
-export function endedOn(version: string, today: string): string | undefined {
+export function endOfLifeDate(version: string, today: string): string | undefined {
   const endOfLife = minorRelease(version)?.endOfLife;
   return endOfLife !== undefined && endOfLife < today ? endOfLife : undefined;
 }
 
-export function todayIs(now: Date = new Date()): string {
+export function isoDate(now: Date = new Date()): string {
   return now.toISOString().slice(0, 10);
 }

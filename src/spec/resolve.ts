@@ -1,12 +1,12 @@
 // From a checked cluster.yaml to the frozen ClusterSpec that all other code reads.
 import { assignAddresses, gatewayOf, machineNetworkOf } from './addresses.ts';
 import { formatCidr, nthAddress, parseCidr, parseIPv4 } from './cidr.ts';
-import { asText, resolveSettings } from './component-settings.ts';
+import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS } from './defaults.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
 import type { ClusterSpec, DriverKind, Endpoint, MachineSpec } from './types.ts';
-import { withV } from './versions.ts';
+import { withVPrefix } from './versions.ts';
 
 /** Fills in everything that can be derived. Only for files without problems. */
 export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
@@ -22,7 +22,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
   return deepFreeze(
     withoutUndefined({
       name: metadata.name,
-      kubernetesVersion: withV(spec.kubernetesVersion),
+      kubernetesVersion: withVPrefix(spec.kubernetesVersion),
       endpoint,
       certSANs: endpoint.name === undefined ? spec.certSANs : [...new Set([...spec.certSANs, endpoint.name])],
       networking: {
@@ -32,7 +32,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
         dnsServiceIP: (services && nthAddress(services, 10)) ?? '',
       },
       loadBalancer: { type: spec.loadBalancer.type, preferLocal: spec.loadBalancer.preferLocal || undefined },
-      etcd: { ...spec.etcd, extraArgs: asText(spec.etcd.extraArgs) },
+      etcd: { ...spec.etcd, extraArgs: stringifyArgs(spec.etcd.extraArgs) },
       cloud: spec.cloud,
       failover: spec.failover,
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,

@@ -8,7 +8,7 @@ import { cilium } from './schema/cilium.ts';
 import { cloud } from './schema/cloud.ts';
 import { components } from './schema/components.ts';
 import { etcd } from './schema/etcd.ts';
-import { about, cidr, label, matching, text } from './schema/field.ts';
+import { cidr, fieldDocs, label, patternString, text } from './schema/field.ts';
 import { machine } from './schema/machine.ts';
 import { proxy } from './schema/proxy.ts';
 import { registries } from './schema/registries.ts';
@@ -16,65 +16,65 @@ import { security } from './schema/security.ts';
 import * as syntax from './syntax.ts';
 
 const networking = z.strictObject({
-  podSubnet: about(
+  podSubnet: fieldDocs(
     cidr().default(DEFAULTS.podSubnet),
     'Pod CIDR. Each node gets a /24 of this network.',
     '10.42.0.0/16',
   ),
-  serviceSubnet: about(
+  serviceSubnet: fieldDocs(
     cidr().default(DEFAULTS.serviceSubnet),
     'Service CIDR, from /12 to /28. The first address is the API, and the tenth is the cluster DNS.',
     '10.43.0.0/16',
   ),
-  dnsDomain: about(z.string().default(DEFAULTS.dnsDomain), 'DNS domain of Services and pods.', 'cluster.local'),
+  dnsDomain: fieldDocs(z.string().default(DEFAULTS.dnsDomain), 'DNS domain of Services and pods.', 'cluster.local'),
   // `none` comes first, so that it is suggested for the names of other CNI plugins.
-  cni: about(
+  cni: fieldDocs(
     z.enum(['none', 'flannel', 'cilium']).default('flannel'),
     'Pod network. flannel: small, does not enforce NetworkPolicy. cilium: enforces it, and shows connections. none: you ' +
       'install one, such as Calico, and configure it to use podSubnet. A running cluster can only change from ' +
       'flannel to cilium.',
     'flannel',
   ),
-  cilium: about(cilium.optional(), 'Settings of Cilium, with cni: cilium.', { kubeProxyReplacement: true }),
+  cilium: fieldDocs(cilium.optional(), 'Settings of Cilium, with cni: cilium.', { kubeProxyReplacement: true }),
 });
 
 /** Without braces: Prometheus expands annotations as templates. */
 const RUNBOOK_BASE_URL = /^https?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/[A-Za-z0-9._~%@+-]*)*$/;
 
 const monitoring = z.strictObject({
-  enabled: about(
+  enabled: fieldDocs(
     z.boolean().default(false),
     'Runs two copies of Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Switching it off ' +
       'removes them with all recorded data.',
     true,
   ),
-  alertmanagerConfig: about(
+  alertmanagerConfig: fieldDocs(
     text().optional(),
     "File on the operator's host that says where alerts go: an alertmanager.yml. It becomes a Secret of the cluster. " +
       'Without it, alerts are only displayed.',
     '~/alertmanager.yml',
   ),
-  runbookBaseURL: about(
-    matching(RUNBOOK_BASE_URL, 'is not the URL of a directory (https://HOST[:PORT][/PATH])').optional(),
+  runbookBaseURL: fieldDocs(
+    patternString(RUNBOOK_BASE_URL, 'is not the URL of a directory (https://HOST[:PORT][/PATH])').optional(),
     'URL of your copy of docs/runbooks. Each alert links to a page below it. Without it, alerts have only the path of the page.',
     'https://git.example.com/ops/quorate/blob/main/docs/runbooks',
   ),
 });
 
 const loadBalancer = z.strictObject({
-  type: about(
+  type: fieldDocs(
     z.enum(['haproxy', 'nginx', 'external']).default('haproxy'),
     'haproxy: HAProxy, and keepalived for the virtual IP, on machines of role loadbalancer or else on the control planes. It ' +
       'checks whether every API server is ready. nginx: NGINX instead, which notices a dead API server only when connections ' +
       'fail. external: your own load balancer at controlPlaneEndpoint, which can then be a name.',
     'haproxy',
   ),
-  virtualIP: about(
-    matching(IPV4_PATTERN, 'is not an IPv4 address').optional(),
+  virtualIP: fieldDocs(
+    patternString(IPV4_PATTERN, 'is not an IPv4 address').optional(),
     'The virtual IP, if controlPlaneEndpoint is a DNS name. Machines use the address, so they need no DNS for it.',
     '10.87.0.10',
   ),
-  preferLocal: about(
+  preferLocal: fieldDocs(
     z.boolean().optional(),
     'With type external: control planes use their own API server while it is ready, and your load balancer otherwise. For ' +
       'load balancers that cannot send a client back to itself, such as one of AWS that keeps client addresses.',
@@ -83,63 +83,63 @@ const loadBalancer = z.strictObject({
 });
 
 const spec = z.strictObject({
-  kubernetesVersion: about(
-    matching(syntax.KUBERNETES_VERSION, 'is not a Kubernetes release (vMAJOR.MINOR.PATCH)'),
+  kubernetesVersion: fieldDocs(
+    patternString(syntax.KUBERNETES_VERSION, 'is not a Kubernetes release (vMAJOR.MINOR.PATCH)'),
     'Version of Kubernetes on all machines.',
     'v1.37.3',
   ),
-  controlPlaneEndpoint: about(
-    matching(syntax.ENDPOINT, 'is not host:port'),
+  controlPlaneEndpoint: fieldDocs(
+    patternString(syntax.ENDPOINT, 'is not host:port'),
     'The address for all clients, as host:port: the virtual IP, the name of your own load balancer, or a DNS name for ' +
       'loadBalancer.virtualIP. Default port: ' +
       `${DEFAULTS.port}. Local machines are in the /24 of the virtual IP, and this host is its .1.`,
     '10.87.0.10:6443',
   ),
-  certSANs: about(
+  certSANs: fieldDocs(
     z.array(z.string()).default([...DEFAULTS.certSANs]),
     "More DNS names and IP addresses for the API servers' certificates.",
     ['localhost', '127.0.0.1'],
   ),
-  networking: about(networking.prefault({}), 'Networks inside the cluster.', { podSubnet: '10.42.0.0/16' }),
-  loadBalancer: about(loadBalancer.prefault({}), 'Distributes clients over the API servers.', { type: 'haproxy' }),
-  etcd: about(etcd.prefault({}), 'Where etcd runs, and its backups.', { topology: 'stacked' }),
-  cloud: about(cloud.optional(), 'The cloud that the machines are in. Default: none.', { provider: 'aws' }),
-  failover: about(
+  networking: fieldDocs(networking.prefault({}), 'Networks inside the cluster.', { podSubnet: '10.42.0.0/16' }),
+  loadBalancer: fieldDocs(loadBalancer.prefault({}), 'Distributes clients over the API servers.', { type: 'haproxy' }),
+  etcd: fieldDocs(etcd.prefault({}), 'Where etcd runs, and its backups.', { topology: 'stacked' }),
+  cloud: fieldDocs(cloud.optional(), 'The cloud that the machines are in. Default: none.', { provider: 'aws' }),
+  failover: fieldDocs(
     z.enum(['default', 'fast']).default('default'),
     "How quickly failures are detected. default: upstream's values, with leader leases of 15s/10s/2s and nodes lost after 50s; " +
       'load balancers drop an unresponsive API server after 3.3s. fast: 6s/4s/1s, 20s and 1.4s; etcd elects a leader after half a ' +
       'second, and pods are evicted from a lost node after 30s. For machines on one LAN with their own disks. See docs/reference/measurements.md.',
     'fast',
   ),
-  timeFactor: about(
+  timeFactor: fieldDocs(
     z.number().min(1).max(MAX_TIME_FACTOR).optional(),
     'For slow machines: multiplies the timeouts of commands, of timers on the machines, and of the probes of pods. Default: 1. ' +
       'A change restarts the control planes one at a time, and the add-ons. See docs/troubleshooting/slow-machines.md.',
     3,
   ),
-  monitoring: about(monitoring.prefault({}), 'Metrics and alerts of the cluster.', { enabled: true }),
+  monitoring: fieldDocs(monitoring.prefault({}), 'Metrics and alerts of the cluster.', { enabled: true }),
   ...components,
-  security: about(security.optional(), 'What pods may do.', { podSecurity: { enforce: 'baseline' } }),
-  allowSchedulingOnControlPlanes: about(
+  security: fieldDocs(security.optional(), 'What pods may do.', { podSecurity: { enforce: 'baseline' } }),
+  allowSchedulingOnControlPlanes: fieldDocs(
     z.boolean().optional(),
     'true: control planes also run ordinary pods, as small sites and single machines need. Pods and etcd then share ' +
       'memory and disks. A change restarts nothing.',
     true,
   ),
-  fips: about(
+  fips: fieldDocs(
     z.boolean().optional(),
     'true: builds all cluster components from source with the Go FIPS 140-3 module, which takes much longer than a ' +
       'download, and encrypts Secrets and backups with AES. For new clusters. docs/guides/fips.md says what it does not cover.',
     true,
   ),
-  registries: about(registries.optional(), 'Mirrors, credentials and CA certificates of container registries.', {
+  registries: fieldDocs(registries.optional(), 'Mirrors, credentials and CA certificates of container registries.', {
     mirrors: { 'docker.io': ['https://mirror.example.com'] },
   }),
-  proxy: about(proxy.optional(), 'Proxies through which the machines pull images and install packages.', {
+  proxy: fieldDocs(proxy.optional(), 'Proxies through which the machines pull images and install packages.', {
     http: 'http://proxy.example.com:3128',
     https: 'http://proxy.example.com:3128',
   }),
-  machines: about(
+  machines: fieldDocs(
     z.array(machine),
     'The machines. An odd number of control planes, at most 7; 3 survive the loss of any one.',
     [{ name: 'cp1', role: 'control-plane', local: {} }],
@@ -148,14 +148,14 @@ const spec = z.strictObject({
 
 /** Every object refuses unknown keys. */
 export const clusterSchema = z.strictObject({
-  apiVersion: about(z.literal('quorate/v1alpha1'), 'Version of this format.', 'quorate/v1alpha1'),
-  kind: about(z.literal('Cluster'), 'Kind of the document.', 'Cluster'),
-  metadata: about(
-    z.strictObject({ name: about(label(), 'Name of the cluster, at most 32 characters.', 'demo') }),
+  apiVersion: fieldDocs(z.literal('quorate/v1alpha1'), 'Version of this format.', 'quorate/v1alpha1'),
+  kind: fieldDocs(z.literal('Cluster'), 'Kind of the document.', 'Cluster'),
+  metadata: fieldDocs(
+    z.strictObject({ name: fieldDocs(label(), 'Name of the cluster, at most 32 characters.', 'demo') }),
     'Identity of the cluster.',
     { name: 'demo' },
   ),
-  spec: about(spec, 'Specification of the cluster.', { kubernetesVersion: 'v1.37.3' }),
+  spec: fieldDocs(spec, 'Specification of the cluster.', { kubernetesVersion: 'v1.37.3' }),
 });
 
 /** cluster.yaml as written, without defaults. */

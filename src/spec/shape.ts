@@ -1,13 +1,13 @@
 // First part of the checks: the type and form of every value. Translates zod's issues to messages with a fix.
 import type * as z from 'zod';
 import type { SpecDocument } from './document.ts';
-import { assignment, exampleFix, formatFix, removal, typeFix } from './fixes.ts';
-import { placesOf, schemaAt } from './json-schema.ts';
+import { assignment, exampleFix, formatFix, removalFix, typeFix } from './fixes.ts';
+import { findFieldPaths, schemaAt } from './json-schema.ts';
 import { type Finding, formatPath, invalid, type SpecPath, unsupported } from './problem.ts';
 import { type ClusterFile, type ClusterInput, clusterSchema } from './schema.ts';
 import { didYouMean } from './suggest.ts';
-import { hasIPv6, NO_IPV6, TAKES_ADDRESSES } from './syntax.ts';
-import { isMap, valueIn } from './values.ts';
+import { ADDRESS_PATTERNS, hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
+import { isMap, ownValue } from './values.ts';
 
 /** undefined: not written. null: written, but invalid, which was already reported. */
 export type Draft<T> = T extends readonly (infer Item)[]
@@ -28,7 +28,7 @@ interface Shape {
 
 type Source = Pick<SpecDocument, 'value' | 'written'>;
 
-export function checkShape(source: Source): Shape {
+export function checkSchema(source: Source): Shape {
   const { value } = source;
   if (value === null || value === undefined) {
     const finding = invalid([], 'the file is empty', 'write a commented one with: quorate init');
@@ -59,7 +59,7 @@ function prune(value: unknown, issues: readonly Issue[]): unknown {
   for (const issue of issues) {
     if (issue.code === 'unrecognized_keys') continue;
     const path = ['value', ...(issue.path as SpecPath)];
-    const parent = valueIn(root, path.slice(0, -1));
+    const parent = ownValue(root, path.slice(0, -1));
     const key = path.at(-1) ?? 'value';
     if (typeof parent === 'object' && parent !== null && Object.hasOwn(parent, key)) {
       (parent as Record<string | number, unknown>)[key] = null;
@@ -72,11 +72,13 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
   const path = issue.path as SpecPath;
   const root = source.value;
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey([...path, key], root));
-  const value = valueIn(root, path);
+  const value = ownValue(root, path);
   if (value === undefined) return [missing(path)];
   const name = path.length === 0 ? 'the document' : formatPath(path);
-  if (TAKES_ADDRESSES.has(schemaAt(path)?.pattern ?? '') && hasIPv6(String(value))) {
-    return [unsupported(path, `${name} ${show(value)} is IPv6, ${NO_IPV6}`, formatFix(path, String(value)))];
+  if (ADDRESS_PATTERNS.has(schemaAt(path)?.pattern ?? '') && hasIPv6(String(value))) {
+    return [
+      unsupported(path, `${name} ${formatValue(value)} is IPv6, ${IPV6_UNSUPPORTED}`, formatFix(path, String(value))),
+    ];
   }
   switch (issue.code) {
     case 'invalid_type':
@@ -84,14 +86,14 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
     case 'invalid_value': {
       const values = issue.values.map(String);
       const what = values.length === 1 ? `must be ${values[0]}` : `must be one of ${values.join(', ')}`;
-      return [invalid(path, `${name} ${what}, not ${describe(value)}`, choiceFix(path, value, values))];
+      return [invalid(path, `${name} ${what}, not ${describeValue(value)}`, choiceFix(path, value, values))];
     }
     case 'too_small':
-      return [invalid(path, `${name} ${show(value)} is ${tooSmall(issue)}`, exampleFix(path))];
+      return [invalid(path, `${name} ${formatValue(value)} is ${tooSmall(issue)}`, exampleFix(path))];
     case 'too_big':
-      return [invalid(path, `${name} ${show(value)} is more than ${issue.maximum}`, exampleFix(path))];
+      return [invalid(path, `${name} ${formatValue(value)} is more than ${issue.maximum}`, exampleFix(path))];
     default:
-      return [invalid(path, `${name} ${show(value)} ${issue.message}`, formatFix(path, value))];
+      return [invalid(path, `${name} ${formatValue(value)} ${issue.message}`, formatFix(path, value))];
   }
 }
 
@@ -110,7 +112,7 @@ function tooSmall(issue: Extract<Issue, { code: 'too_small' }>): string {
 function unknownKey(path: SpecPath, root: unknown): ShapeFinding {
   const parent = path.slice(0, -1);
   const known = Object.keys(schemaAt(parent)?.properties ?? {});
-  const present = new Set(Object.keys((valueIn(root, parent) as object | undefined) ?? {}));
+  const present = new Set(Object.keys((ownValue(root, parent) as object | undefined) ?? {}));
   const key = String(path.at(-1));
   const message = `${formatPath(path)} is not a field of quorate/v1alpha1`;
   // Other tools have some fields of spec elsewhere.
@@ -119,12 +121,12 @@ function unknownKey(path: SpecPath, root: unknown): ShapeFinding {
   }
   const free = known.filter((name) => !present.has(name));
   const meant = didYouMean(key, free) ?? didYouMean(key, known);
-  const value = valueIn(root, path);
+  const value = ownValue(root, path);
   const moved = meant === undefined ? moveFix(path, value, known) : undefined;
   if (moved !== undefined) return invalid(path, message, moved, { at: 'key' });
   const where = parent.length === 0 ? 'the top of the file' : formatPath(parent);
   const fix =
-    meant === undefined ? `${removal(value)}; ${where} accepts: ${known.join(', ')}` : `did you mean ${meant}?`;
+    meant === undefined ? `${removalFix(value)}; ${where} accepts: ${known.join(', ')}` : `did you mean ${meant}?`;
   const finding = invalid(path, message, fix, { at: 'key' });
   return meant === undefined ? finding : { ...finding, meant: formatPath([...parent, meant]) };
 }
@@ -135,7 +137,7 @@ function moveFix(path: SpecPath, value: unknown, known: readonly string[]): stri
   if (fields.some((field) => known.includes(field)) && schemaAt(['spec', ...path.slice(-1)]) === undefined) {
     return `move its fields (${fields.join(', ')}) up into ${formatPath(path.slice(0, -1)) || 'the top of the file'}`;
   }
-  const places = placesOf(String(path.at(-1)));
+  const places = findFieldPaths(String(path.at(-1)));
   return places.length === 0 ? undefined : `move it to ${places.slice(0, 4).join(' or ')}`;
 }
 
@@ -147,7 +149,7 @@ function missing(path: SpecPath): ShapeFinding {
 
 function typeProblem(path: SpecPath, name: string, expected: string, value: unknown, written?: string): Finding {
   const isPlain = typeof value === 'number' || typeof value === 'boolean';
-  const found = isPlain ? `the ${typeof value} ${written ?? value}` : describe(value);
+  const found = isPlain ? `the ${typeof value} ${written ?? value}` : describeValue(value);
   return invalid(path, `${name} must be ${article(expected)}, not ${found}`, typeFix(path, value, written));
 }
 
@@ -165,15 +167,15 @@ function article(type: string): string {
   return ARTICLES[type] ?? type;
 }
 
-export function describe(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (value === null) return 'empty';
   if (Array.isArray(value)) return 'a list';
   if (typeof value === 'object') return 'a map';
-  return show(value);
+  return formatValue(value);
 }
 
 /** Formats a value for messages: strings are quoted, and long strings are truncated. */
-export function show(value: unknown): string {
+export function formatValue(value: unknown): string {
   const text = typeof value === 'string' ? JSON.stringify(value) : String(value);
   return text.length <= 80 ? text : `${text.slice(0, 77)}...`;
 }

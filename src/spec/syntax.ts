@@ -115,13 +115,13 @@ export function toNoProxy(text: string): string {
 }
 
 /** Patterns of fields with addresses. */
-export const TAKES_ADDRESSES: ReadonlySet<string> = new Set(
+export const ADDRESS_PATTERNS: ReadonlySet<string> = new Set(
   [IPV4_PATTERN, CIDR_PATTERN, ENDPOINT, STORE_URL, REGISTRY_PREFIX, MIRROR_URL, PROXY_URL, NO_PROXY].map(
     ({ source }) => source,
   ),
 );
 
-export const NO_IPV6 = 'which this release does not support';
+export const IPV6_UNSUPPORTED = 'which this release does not support';
 
 /** True for 2001:db8::10, [2001:db8::10]:6443 and fd00::/56, also beside IPv4. */
 export function hasIPv6(text: string): boolean {

@@ -1,5 +1,5 @@
 // The cluster specification: cluster.yaml with all defaults, frozen.
-import { perObject } from '../core/per-object.ts';
+import { memoizeByObject } from '../core/per-object.ts';
 import type { ComponentSettings, ConfigFields, ExtraArgs } from './component-settings.ts';
 
 /** Only control planes and workers are Kubernetes nodes (isNode). */
@@ -68,7 +68,7 @@ export interface CiliumSettings {
 }
 
 /** Pod networks that a running cluster can change between. */
-export type OwnNetwork = 'flannel' | 'cilium';
+export type ManagedPodNetwork = 'flannel' | 'cilium';
 
 /** Networks of Pods and Services. */
 export interface Networking {
@@ -76,9 +76,9 @@ export interface Networking {
   readonly serviceSubnet: string;
   readonly dnsDomain: string;
   /** Which pod network quorate brings: node/cni.ts. */
-  readonly cni: OwnNetwork | 'none';
+  readonly cni: ManagedPodNetwork | 'none';
   /** The previous CNI, while some nodes still run it. Found in the cluster (cluster/observe/former-network.ts). */
-  readonly former?: OwnNetwork;
+  readonly former?: ManagedPodNetwork;
   /** Set if and only if cni or former is cilium. */
   readonly cilium?: CiliumSettings;
   /** The Service `kubernetes`: the first address of serviceSubnet. */
@@ -205,7 +205,7 @@ export function machinesOf(spec: ClusterSpec, role: Role): readonly MachineSpec[
   return byRole(spec.machines).get(role) ?? [];
 }
 
-const byRole = perObject((machines: readonly MachineSpec[]) => {
+const byRole = memoizeByObject((machines: readonly MachineSpec[]) => {
   const roles = new Set(machines.map(({ role }) => role));
   return new Map([...roles].map((role) => [role, machines.filter((machine) => machine.role === role)]));
 });

@@ -12,7 +12,7 @@ export function isScalar(value: unknown): value is string | number | boolean {
 }
 
 /** Only own keys: a label can be called "constructor". */
-export function valueIn(value: unknown, path: SpecPath): unknown {
+export function ownValue(value: unknown, path: SpecPath): unknown {
   return path.reduce<unknown>(
     (parent, key) =>
       typeof parent === 'object' && parent !== null && Object.hasOwn(parent, key) ? (parent as Fields)[key] : undefined,
@@ -21,17 +21,17 @@ export function valueIn(value: unknown, path: SpecPath): unknown {
 }
 
 /** `{ a: { b: value } }` for the path a.b. */
-export function nested([key = '', ...rest]: SpecPath, value: unknown): Fields {
-  return { [key]: rest.length === 0 ? value : nested(rest, value) };
+export function nestAtPath([key = '', ...rest]: SpecPath, value: unknown): Fields {
+  return { [key]: rest.length === 0 ? value : nestAtPath(rest, value) };
 }
 
 /** Maps are merged at every depth, other values replaced. null sets nothing, as in Kubernetes' own files. */
-export function merged(own: Fields, ...others: readonly (Fields | undefined)[]): Fields {
+export function deepMerge(own: Fields, ...others: readonly (Fields | undefined)[]): Fields {
   const result: Record<string, unknown> = { ...own };
   for (const other of others) {
     for (const [key, value] of Object.entries(other ?? {})) {
       const before = result[key];
-      if (value !== null) result[key] = isMap(before) && isMap(value) ? merged(before, value) : value;
+      if (value !== null) result[key] = isMap(before) && isMap(value) ? deepMerge(before, value) : value;
     }
   }
   return result;

@@ -1,7 +1,7 @@
 import { count } from '../core/terminal/format.ts';
 
 /** cluster.yaml may have v1.36.3 or 1.36.3. */
-export function withV(version: string): string {
+export function withVPrefix(version: string): string {
   return version.startsWith('v') ? version : `v${version}`;
 }
 

@@ -6,7 +6,7 @@ export function quorum(voters: number): number {
 }
 
 /** Voters that may fail at the same time. */
-export function tolerance(voters: number): number {
+export function failureTolerance(voters: number): number {
   return Math.max(0, voters - quorum(voters));
 }
 

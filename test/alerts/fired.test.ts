@@ -15,7 +15,7 @@ useSharedCluster();
 /** Each look starts a program, which takes CPU time from the cluster. */
 const POLL = { everyMs: 10_000 };
 /** EtcdProposalsFail fires for this long after the last failed write. */
-const LOOK_BACK_MS = 15 * 60_000;
+const LOOKBACK_MS = 15 * 60_000;
 
 const SHORT_FOR_SECONDS = 60;
 
@@ -88,7 +88,7 @@ async function untilQuiet(alerts: readonly string[]): Promise<void> {
     expect(names.filter((name) => alerts.includes(name))).toEqual([]);
     return true;
   };
-  await until('none of its alerts is active', isQuiet, { ...POLL, deadlineMs: LOOK_BACK_MS + DEADLINE_MS });
+  await until('none of its alerts is active', isQuiet, { ...POLL, deadlineMs: LOOKBACK_MS + DEADLINE_MS });
 }
 
 describe('a drill', () => {

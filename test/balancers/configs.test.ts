@@ -1,12 +1,12 @@
 // The load balancers come from the image of local machines, so none of them is installed or started on this host.
 import { afterAll, beforeAll } from 'vitest';
-import { releaseOf } from '../../src/machines/debian.ts';
+import { debianCodename } from '../../src/machines/debian.ts';
 import { describeBalancerConfigs } from '../support/balancer-configs.ts';
 import { Userland } from '../support/userland.ts';
 
 let userland: Userland;
 beforeAll(async () => {
-  userland = await Userland.of(await releaseOf(undefined));
+  userland = await Userland.of(await debianCodename(undefined));
 });
 afterAll(() => userland?.remove());
 

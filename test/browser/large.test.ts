@@ -1,13 +1,13 @@
 // The dashboard's page with 500 machines.
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import type { Picture } from '../../src/dashboard/monitor/picture.ts';
+import type { ClusterState } from '../../src/dashboard/monitor/picture.ts';
 import { useBrowser } from './browser.ts';
 
 const UPDATES = 20;
 
 /** Worker `w(index * 7 + 1)` is down, and the one before is back. */
-function changed(picture: Picture, index: number): Picture {
+function changed(picture: ClusterState, index: number): ClusterState {
   const machines = picture.status.machines.map((machine) =>
     machine.name === `w${index * 7 + 1}` ? { ...machine, node: 'NotReady' as const } : machine,
   );

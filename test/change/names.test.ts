@@ -45,7 +45,7 @@ describe('names, labels and taints', () => {
   });
 });
 
-describe('what a living cluster cannot change', () => {
+describe('what a running cluster cannot change', () => {
   it('is refused with the reason, before anything is done', async () => {
     const file = await variant((document) => document.setIn(['spec', 'networking'], { podSubnet: '10.44.0.0/16' }));
     const run = await quorate(['apply', '--yes', '-f', file]);

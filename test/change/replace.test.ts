@@ -4,7 +4,7 @@ import { CLUSTER_FILE, json, onCluster, onMachine, quorate } from '../support/cl
 import { expectHealthy, untilStatus, useSharedCluster } from '../support/health.ts';
 import { get, type List } from '../support/kubectl.ts';
 import { underLoad } from '../support/load.ts';
-import { loseForGood } from '../support/loss.ts';
+import { losePermanently } from '../support/loss.ts';
 
 useSharedCluster();
 
@@ -16,7 +16,7 @@ describe('the holder of the virtual IP, dead for good', () => {
     const before = await untilStatus({ endpoint: { vipHolders: [expect.any(String)] }, quorum: { up: 3 } });
     const [holder = ''] = before.endpoint.vipHolders;
     const old = before.etcd.find(({ name }) => name === holder)?.id;
-    await loseForGood([holder]);
+    await losePermanently([holder]);
     const refused = await quorate(['up', '--yes', '-f', CLUSTER_FILE]);
     expect(refused.exitCode).toBe(6);
     expect(refused.stderr).toContain('code: ETCD_MEMBER_LOST');
@@ -35,7 +35,7 @@ describe('the holder of the virtual IP, dead for good', () => {
         return exitCode === 0 ? [name] : [];
       }),
     );
-    const newest = joined.flat()[0] ?? expect.fail('no member has joined the living cluster');
+    const newest = joined.flat()[0] ?? expect.fail('no member has joined the running cluster');
     const other = members.find(({ name }) => name !== newest)?.name ?? '';
     await onCluster('etcd', 'move-leader', newest);
     for (let start = 1; start <= 2; start++) {

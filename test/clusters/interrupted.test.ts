@@ -11,7 +11,7 @@ const NAME = 'kill';
 const FILE = resolve(import.meta.dirname, 'interrupted.yaml');
 const UP = ['up', '--yes', '-f', FILE];
 
-/** The phases of a new cluster. Those of a living one are interrupted in test/upgrades. */
+/** The phases of a new cluster. Those of a running one are interrupted in test/upgrades. */
 const PLACES: readonly Place[] = [
   { phase: 'prepare-host', steps: 0 },
   { phase: 'start-machines', steps: 1 },

@@ -10,8 +10,8 @@ import type { RehearsalReport } from '../../src/backup/rehearse.ts';
 import type { ArtifactReport } from '../../src/cli/commands/artifacts/shared.ts';
 import type { UpReport } from '../../src/cli/operations/up.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { releaseOf } from '../../src/machines/debian.ts';
-import { findPart } from '../../src/machines/local/kept-images.ts';
+import { debianCodename } from '../../src/machines/debian.ts';
+import { findImagePart } from '../../src/machines/local/kept-images.ts';
 import { ensureBaseImage } from '../../src/machines/local/rootfs.ts';
 import { ROOT, VERSION } from '../support/cli.ts';
 import { buildTrusting, publishFromCache } from './online/upstream.ts';
@@ -67,10 +67,10 @@ async function stop(process: ResultPromise | undefined): Promise<void> {
 beforeAll(async () => {
   launcher = buildTrusting(join(dir, 'program'), await publishFromCache(dir));
   // The replica has no Debian mirror, so the operating system of the machines is all that the cache starts with.
-  const id = await ensureBaseImage(silentContext(), await releaseOf(undefined));
+  const id = await ensureBaseImage(silentContext(), await debianCodename(undefined));
   const rootfs = join(env.QUORATE_CACHE_DIR, 'rootfs', id);
   mkdirSync(dirname(rootfs), { recursive: true });
-  await execa('cp', ['--archive', '--reflink=auto', (await findPart('rootfs', id)) ?? '', rootfs]);
+  await execa('cp', ['--archive', '--reflink=auto', (await findImagePart('rootfs', id)) ?? '', rootfs]);
   namespace = execa('unshare', [
     '--net',
     '--mount',

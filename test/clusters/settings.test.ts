@@ -11,7 +11,7 @@ import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { get, kubectl, type List } from '../support/kubectl.ts';
 import { LIMITS } from '../support/limits.ts';
 import { underLoad } from '../support/load.ts';
-import { loseForGood } from '../support/loss.ts';
+import { losePermanently } from '../support/loss.ts';
 import { type OidcProvider, startOidcProvider } from '../support/oidc.ts';
 import { runningVersions } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
@@ -30,7 +30,7 @@ const settings = () => ({
     authentication: {
       jwt: [
         {
-          issuer: { url: provider.issuer, audiences: ['kubernetes'], certificateAuthority: provider.authority },
+          issuer: { url: provider.issuer, audiences: ['kubernetes'], certificateAuthority: provider.ca },
           claimMappings: { username: { claim: 'email', prefix: 'oidc:' } },
         },
       ],
@@ -100,7 +100,7 @@ describe('settings of components', () => {
     try {
       const saved = await mustRun(['etcd', 'snapshot', 'save', '--to', directory, '-f', file, '-o', 'json']);
       const { path } = JSON.parse(saved.stdout) as { path: string };
-      await loseForGood(CONTROL_PLANES, file);
+      await losePermanently(CONTROL_PLANES, file);
       await mustRun(['restore', path, '--confirm', CLUSTER, '-f', file]);
       await expectHealthy(file);
       await expectSettings();

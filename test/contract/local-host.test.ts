@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Context, silentContext } from '../../src/core/context.ts';
 import { runtimeDir } from '../../src/core/paths.ts';
-import { releaseOf } from '../../src/machines/debian.ts';
+import { debianCodename } from '../../src/machines/debian.ts';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
-import { findPart } from '../../src/machines/local/kept-images.ts';
+import { findImagePart } from '../../src/machines/local/kept-images.ts';
 import { bridgeName, clusterDir, linkName, machineLayout, rootfsDir } from '../../src/machines/local/layout.ts';
 import { readMachineRecord } from '../../src/machines/local/records.ts';
 import { ensureBaseImage } from '../../src/machines/local/rootfs.ts';
@@ -92,7 +92,7 @@ describe('local machines on this host', () => {
   it('says how a machine gets the release that its file asks for', async () => {
     const spec = specOf('ct-release', '10.88.29');
     await bringUp(spec);
-    const other = (await releaseOf(undefined)) === 'trixie' ? 'debian-12' : 'debian-13';
+    const other = (await debianCodename(undefined)) === 'trixie' ? 'debian-12' : 'debian-13';
     const machine = { ...onlyMachine(spec), local: { os: other } } as const;
     const recording = recordingContext();
     await provider.prepareHost(recording, { ...spec, machines: [machine] });
@@ -221,7 +221,7 @@ describe('local machines on this host', () => {
   describe('when the cache is deleted', () => {
     let cache: string;
     beforeAll(async () => {
-      const image = (await findPart('rootfs', await ensureBaseImage(ctx, await releaseOf(undefined)))) ?? '';
+      const image = (await findImagePart('rootfs', await ensureBaseImage(ctx, await debianCodename(undefined)))) ?? '';
       cache = mkdtempSync(join(tmpdir(), 'quorate-cache-'));
       process.env.QUORATE_CACHE_DIR = cache;
       sh(`mkdir ${cache}/rootfs && cp -al ${image} ${cache}/rootfs/`);
@@ -247,7 +247,7 @@ describe('local machines on this host', () => {
       const { rootfs = '' } = (await readMachineRecord(spec.name, 'cp1')) ?? {};
       await bringDown(spec);
       // For the next cluster.
-      expect(await findPart('rootfs', rootfs)).toBe(rootfsDir(rootfs));
+      expect(await findImagePart('rootfs', rootfs)).toBe(rootfsDir(rootfs));
     });
 
     it('makes the image of a machine again that had it in the cache only, and keeps its data', async () => {
@@ -258,7 +258,7 @@ describe('local machines on this host', () => {
         .writeFiles(ctx, [{ path: '/etc/mark', content: 'kept', mode: 0o600 }]);
       await provider.stop(ctx, spec, onlyMachine(spec));
       const { rootfs = '' } = (await readMachineRecord(spec.name, 'cp1')) ?? {};
-      rmSync((await findPart('rootfs', rootfs)) ?? '', { recursive: true });
+      rmSync((await findImagePart('rootfs', rootfs)) ?? '', { recursive: true });
       expect(await provider.isHostPrepared(ctx, spec)).toBe(false);
       await provider.start(ctx, spec, onlyMachine(spec));
       expect(await run(spec, 'cat', '/etc/mark')).toBe('kept');

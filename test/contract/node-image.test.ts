@@ -9,7 +9,7 @@ import { cachedArtifact, lookUpArtifact } from '../../src/artifacts/list.ts';
 import type { BinaryArtifact, CachedArtifact } from '../../src/artifacts/types.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { bakeNodeImage, createLocalDriver } from '../../src/machines/local/index.ts';
-import { findPart } from '../../src/machines/local/kept-images.ts';
+import { findImagePart } from '../../src/machines/local/kept-images.ts';
 import { imagesStoreDir, layerDir } from '../../src/machines/local/layout.ts';
 import { type NodeImage, nodeImageId } from '../../src/machines/local/node-image.ts';
 import type { MachineProvider } from '../../src/machines/machine.ts';
@@ -116,7 +116,7 @@ describe('node image', () => {
     await machine.writeFiles(ctx, [{ path: installPath, content: 'broken', mode: 0o755 }]);
     const other = await driver.machine(spec, second).exec(ctx, ['ctr', '-n', 'k8s.io', 'images', 'list', '--quiet']);
     expect(other.stdout).toContain('registry.example/one:v1');
-    const layer = (await findPart('layers', image.id)) ?? '';
+    const layer = (await findImagePart('layers', image.id)) ?? '';
     for (const path of [original.path, join(layer, installPath)])
       expect(createHash('sha256').update(readFileSync(path)).digest('hex')).toBe(original.sha256);
   });

@@ -23,8 +23,8 @@ const IN_NAMESPACE = ['ip', 'netns', 'exec', NAMESPACE];
 
 describe('registries', () => {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-registries-'));
-  const logins = join(dir, 'logins.json');
-  const authority = join(dir, 'authority.pem');
+  const credentials = join(dir, 'logins.json');
+  const ca = join(dir, 'authority.pem');
   let servers: ChildProcess;
   let containerd: ChildProcess;
 
@@ -62,7 +62,7 @@ describe('registries', () => {
     for (const path of [SETTINGS, dir]) rmSync(path, { recursive: true, force: true });
   });
 
-  const write = (auths: object) => writeFileSync(logins, JSON.stringify({ auths }));
+  const write = (auths: object) => writeFileSync(credentials, JSON.stringify({ auths }));
   beforeEach(() => {
     writeFileSync(join(dir, 'requests.log'), '');
     const auth = Buffer.from('ops:s3cret').toString('base64');
@@ -90,10 +90,10 @@ describe('registries', () => {
       const { status, stderr } = spawnSync('ip', argv, { encoding: 'utf8' });
       return { status, stderr };
     }
-    const caFiles = { 'tokens.test': authority, 'basic.test': authority };
+    const caFiles = { 'tokens.test': ca, 'basic.test': ca };
 
     it.each(['tokens.test', 'basic.test'])('images of ours come from %s, with its login', async (host) => {
-      const settings = { default: `${host}/k8s`, credentialsFile: logins, caFiles };
+      const settings = { default: `${host}/k8s`, credentialsFile: credentials, caFiles };
       expect(await fetch('registry.k8s.io/pause:3.10.2', settings)).toMatchObject({ status: 0 });
       const asked = requests();
       expect(asked[0]).toMatch(new RegExp(`^HEAD ${host}/v2/k8s/pause/manifests/3.10.2 Basic$`));
@@ -102,7 +102,7 @@ describe('registries', () => {
 
     it('mirrors are tried in order, then the registry itself', async () => {
       const mirrors = { 'docker.io': ['https://basic.test/v2/none', 'https://tokens.test'] };
-      const settings = { mirrors, credentialsFile: logins, caFiles: { ...caFiles, 'docker.io': authority } };
+      const settings = { mirrors, credentialsFile: credentials, caFiles: { ...caFiles, 'docker.io': ca } };
       expect(await fetch('docker.io/library/nginx:1', settings)).toMatchObject({ status: 0 });
       expect(requests()[0]).toBe('HEAD basic.test/v2/none/library/nginx/manifests/1 Basic');
       expect(requests()).toContain('HEAD tokens.test/v2/library/nginx/manifests/1 Bearer');
@@ -119,8 +119,8 @@ describe('registries', () => {
     const settingsOf = (registry: string) => `
   registries:
     default: ${registry}/k8s
-    credentialsFile: ${logins}
-    caFiles: { tokens.test: ${authority}, basic.test: ${authority} }
+    credentialsFile: ${credentials}
+    caFiles: { tokens.test: ${ca}, basic.test: ${ca} }
 `;
     const pull = (registry: string, name = 'pause') => {
       const text = readFileSync(CLUSTER_FILE, 'utf8');

@@ -74,7 +74,7 @@ export function tarOf({ files, meta }: Contents): Promise<Uint8Array> {
 }
 
 /** Seals any bytes to a recipient. */
-export async function seal(content: Uint8Array, recipient: string): Promise<Buffer> {
+export async function cipher(content: Uint8Array, recipient: string): Promise<Buffer> {
   const { stdout } = await execa('age', ['--encrypt', '--recipient', recipient], {
     input: content,
     encoding: 'buffer',
@@ -84,19 +84,19 @@ export async function seal(content: Uint8Array, recipient: string): Promise<Buff
 }
 
 /** The label of a sealed file. */
-export function labelOf(meta: ArchiveMeta, name: string, sealed: Uint8Array, recipient: string): ArchiveLabel {
+export function labelOf(meta: ArchiveMeta, name: string, encrypted: Uint8Array, recipient: string): ArchiveLabel {
   const { files: _files, ...facts } = meta;
   return {
     ...facts,
     archive: name + CIPHER_FORMATS.age.suffix,
-    sizeBytes: sealed.length,
-    sha256: sha256(sealed),
+    sizeBytes: encrypted.length,
+    sha256: sha256(encrypted),
     recipients: [recipient],
   };
 }
 
 /** Writes an archive, with its label unless told otherwise. Returns its path. */
-export async function sealArchive(
+export async function encryptArchive(
   directory: string,
   what: Contents | Uint8Array,
   recipient: string,
@@ -104,12 +104,12 @@ export async function sealArchive(
 ): Promise<string> {
   const name = options.name ?? 'demo-20261121T114500Z-cp1';
   const path = join(directory, name + CIPHER_FORMATS.age.suffix);
-  const sealed = await seal(what instanceof Uint8Array ? what : await tarOf(what), recipient);
-  await writeFile(path, sealed);
+  const encrypted = await cipher(what instanceof Uint8Array ? what : await tarOf(what), recipient);
+  await writeFile(path, encrypted);
   if (options.label !== false && !(what instanceof Uint8Array)) {
     await writeFile(
       join(directory, name + LABEL_SUFFIX),
-      JSON.stringify(labelOf(what.meta, name, sealed, recipient), null, 2),
+      JSON.stringify(labelOf(what.meta, name, encrypted, recipient), null, 2),
     );
   }
   return path;

@@ -36,16 +36,16 @@ export async function startTlsServer(
   dir: string,
   listener: RequestListener,
   port = 0,
-): Promise<Place & { readonly authorityFile: string }> {
-  const authority = await createCa('test authority', Date.now());
-  const issue = await loadCa(authority);
+): Promise<Place & { readonly caFile: string }> {
+  const ca = await createCa('test authority', Date.now());
+  const issue = await loadCa(ca);
   const request = { commonName: 'test', organizations: [], sans: names, usages: ['server'] } as const;
   const { certificate, privateKey } = await issue(request, Date.now());
-  const authorityFile = join(dir, 'authority.pem');
-  writeFileSync(authorityFile, authority.certificate);
+  const caFile = join(dir, 'authority.pem');
+  writeFileSync(caFile, ca.certificate);
   return {
     ...(await listen(https.createServer({ cert: certificate, key: privateKey }, listener), port)),
-    authorityFile,
+    caFile,
   };
 }
 

@@ -1,6 +1,6 @@
 // Scenarios and repetitions made by hand, for tests of what is around them.
 import type { DrillRunReport, ScenarioReport } from '../../src/drills/judging/report-model.ts';
-import { type Verdict, worst } from '../../src/drills/judging/report-model.ts';
+import { type Verdict, worstVerdict } from '../../src/drills/judging/report-model.ts';
 import type { Scenario } from '../../src/drills/scenarios/scenario.ts';
 
 /** A scenario that kills one API server, unless told otherwise. */
@@ -65,7 +65,7 @@ export function sumUp(scenario: Scenario, runs: readonly DrillRunReport[]): Scen
     description,
     proves,
     profile: runs[0]?.profile ?? 'default',
-    verdict: worst(runs.map(({ verdict }) => verdict)),
+    verdict: worstVerdict(runs.map(({ verdict }) => verdict)),
     spreads: [],
     checks: runs.flatMap(({ checks }) => checks),
     runs,

@@ -8,9 +8,9 @@ export const DEADLINE_MS = 300_000;
  * `stepMs` before each look.
  */
 export function eventually<T>(check: () => T | Promise<T>, stepMs = 0): Promise<T> {
-  const look = () => {
+  const poll = () => {
     if (stepMs > 0) vi.advanceTimersByTime(stepMs);
     return check();
   };
-  return vi.waitFor(look, { timeout: DEADLINE_MS, interval: 10 });
+  return vi.waitFor(poll, { timeout: DEADLINE_MS, interval: 10 });
 }

@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { QuorateError } from '../../src/core/errors.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import type { Problem } from '../../src/spec/problem.ts';
-import { type Fields, isMap, merged, valueIn } from '../../src/spec/values.ts';
+import { deepMerge, type Fields, isMap, ownValue } from '../../src/spec/values.ts';
 
 type Path = readonly (string | number)[];
 type Changeable = Record<string | number, unknown>;
@@ -56,7 +56,7 @@ function addTo(map: Changeable, fields: Fields): void {
   for (const [key, value] of Object.entries(fields)) {
     const before = map[key];
     if (Array.isArray(before) && Array.isArray(value) && value.length > 0) before.push(...value);
-    else map[key] = isMap(before) && isMap(value) ? merged(before, value) : value;
+    else map[key] = isMap(before) && isMap(value) ? deepMerge(before, value) : value;
   }
 }
 
@@ -90,6 +90,6 @@ function follow(file: Fields, path: Path, fix: string): void {
   ];
   const [pattern, act] = ways.find(([words]) => words.test(fix)) ?? [];
   const [, text = '', more = ''] = pattern?.exec(fix) ?? [];
-  if (act === undefined) throw new Error(`cannot follow "${fix}" for ${JSON.stringify(valueIn(file, path))}`);
+  if (act === undefined) throw new Error(`cannot follow "${fix}" for ${JSON.stringify(ownValue(file, path))}`);
   act(text, more);
 }

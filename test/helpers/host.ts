@@ -2,7 +2,7 @@
 
 import type { BundleOpener } from '../../src/artifacts/bundle/open.ts';
 import { silentContext } from '../../src/core/context.ts';
-import type { Host, Ran } from '../../src/doctor/host/host.ts';
+import type { Host, HostCommandResult } from '../../src/doctor/host/host.ts';
 import { HOST_CHECKS, runHostCheck } from '../../src/doctor/host/index.ts';
 import type { HostCheck } from '../../src/doctor/host/types.ts';
 import { demoSpec } from '../../src/spec/init.ts';
@@ -51,7 +51,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
 export function fakeHost(setup: HostSetup = {}): Host {
   const files: Record<string, string> = { ...FILES, ...setup.files };
   const commands: Record<string, string> = { ...COMMANDS, ...setup.commands };
-  const run = async (_ctx: unknown, argv: readonly string[]): Promise<Ran> => {
+  const run = async (_ctx: unknown, argv: readonly string[]): Promise<HostCommandResult> => {
     const line = argv.join(' ');
     const known = Object.keys(commands).find((start) => line.startsWith(start));
     if (known === undefined) return { exitCode: 1, stdout: '', stderr: '' };

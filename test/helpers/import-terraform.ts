@@ -20,13 +20,17 @@ export async function importOnce(
 ): Promise<Verdict> {
   const options = { file, output: 'plain', debug: false, color: false, yes: true } as const;
   const { session, close } = openSession(fakeIo().io, options, false);
-  const look = async () => {
+  const inspectMachines = async () => {
     if (has === 'unreachable') throw new QuorateError('MACHINE_UNREACHABLE', 'no answer');
     if (has === 'foreign') return { isBuilt: false, foreign: ['cp1'], has: () => false, isSetUp: () => false };
     return { isBuilt: has.length > 0, has: (name: string) => has.includes(name), isSetUp: () => false };
   };
   try {
-    const { data, text, exitCode = 0 } = await importTerraform(session, { args: [source], options: flags }, look);
+    const {
+      data,
+      text,
+      exitCode = 0,
+    } = await importTerraform(session, { args: [source], options: flags }, inspectMachines);
     return { exitCode, data, text: text(PLAIN_THEME) };
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { componentVersions, requiredArtifacts } from '../../src/artifacts/catalog.ts';
-import { copyPath } from '../../src/change/files/written.ts';
+import { writtenCopyPath } from '../../src/change/files/written.ts';
 import { addonDigest, addonKey } from '../../src/cluster/kube/addons.ts';
 import type { Observed, ObservedMachine } from '../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../src/core/context.ts';
@@ -11,7 +11,7 @@ import { HOST_PACKAGES } from '../../src/machines/packages.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { kubeadmClusterConfiguration } from '../../src/node/addons/kubeadm-config.ts';
 import { allUnitsOf, CATALOGUE, OBSERVED_UNITS } from '../../src/node/catalogue.ts';
-import { finishedRecord } from '../../src/node/cluster-record.ts';
+import { recordAfterChange } from '../../src/node/cluster-record.ts';
 import { recipientsFile } from '../../src/node/components/backup.ts';
 import { haproxy } from '../../src/node/components/haproxy.ts';
 import { exporter } from '../../src/node/components/node-exporter.ts';
@@ -21,7 +21,7 @@ import { textFile } from '../../src/node/file.ts';
 import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/alertmanager.ts';
 import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
-import { FORMED_PATH } from '../../src/node/paths.ts';
+import { BOOTSTRAPPED_MARKER_PATH } from '../../src/node/paths.ts';
 import { expectedCertificates } from '../../src/pki/expected.ts';
 import { controlPlaneKubeletConf, issueCertificates } from '../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/pki/names.ts';
@@ -70,7 +70,7 @@ export async function healthyCluster(spec: ClusterSpec): Promise<Observed> {
 /** The machines before their first `up` has ended. */
 export function withoutFormedMark({ machines }: Observed): Observed['machines'] {
   const entries = Object.values(machines).map(({ facts, ...seen }) => {
-    const { [FORMED_PATH]: _mark, ...files } = facts?.files ?? {};
+    const { [BOOTSTRAPPED_MARKER_PATH]: _mark, ...files } = facts?.files ?? {};
     return [seen.name, { ...seen, facts: facts && { ...facts, files } }];
   });
   return Object.fromEntries(entries);
@@ -160,7 +160,7 @@ function observedOf(
       },
       addons: {
         ...Object.fromEntries(
-          addonObjects(spec, { caCertificate: material.authorities.ca.certificate }).map((object) => [
+          addonObjects(spec, { caCertificate: material.cas.ca.certificate }).map((object) => [
             addonKey(object),
             addonDigest(object),
           ]),
@@ -177,7 +177,7 @@ function observedOf(
       staticPods: Object.fromEntries(
         controlPlanes(spec).flatMap((machine) => podsOf(spec, machine, machines[machine.name]?.facts)),
       ),
-      record: finishedRecord(spec, undefined),
+      record: recordAfterChange(spec, undefined),
       clusterConfiguration: toYaml(kubeadmClusterConfiguration(spec)),
     },
   };
@@ -214,7 +214,7 @@ function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
     files: {},
     units: {},
     certificates: {},
-    authorities: {},
+    embeddedCas: {},
     images,
     pinnedImages: images,
     binaries: Object.fromEntries(
@@ -235,9 +235,9 @@ async function secretsOf(
   material: SharedMaterial,
   now: number,
 ): Promise<FileContent[]> {
-  const authority = { path: certificatePath('ca'), content: material.authorities.ca.certificate, mode: 0o644 };
-  if (machine.role === 'loadbalancer') return [authority];
-  if (machine.role === 'worker') return [authority, { path: KUBELET_CONF_PATH, content: 'kubelet.conf', mode: 0o600 }];
+  const ca = { path: certificatePath('ca'), content: material.cas.ca.certificate, mode: 0o644 };
+  if (machine.role === 'loadbalancer') return [ca];
+  if (machine.role === 'worker') return [ca, { path: KUBELET_CONF_PATH, content: 'kubelet.conf', mode: 0o600 }];
   const shared = sharedPathsOf(spec, machine);
   return [
     ...sharedFiles(material).filter(({ path }) => shared.includes(path)),
@@ -259,7 +259,7 @@ async function filesOf(
   const keyed = {
     ...bare,
     files: Object.fromEntries(secrets.map((file) => [file.path, stateOf(file, now)])),
-    certificates: certificatesOf(secrets, material.authorities.ca.certificate),
+    certificates: certificatesOf(secrets, material.cas.ca.certificate),
   };
   const others = CATALOGUE.filter((component) => component !== staticPods);
   const managed = [
@@ -269,11 +269,11 @@ async function filesOf(
   return [
     ...secrets,
     ...managed,
-    ...managed.map((file) => ({ ...file, path: copyPath(file.path), mode: 0o600 })),
+    ...managed.map((file) => ({ ...file, path: writtenCopyPath(file.path), mode: 0o600 })),
     ...(machine.role === 'control-plane' && spec.etcd.snapshots.recipients.length === 0
       ? [recipientsFile([RECIPIENT])]
       : []),
-    ...(isMember ? [textFile(FORMED_PATH, 'Written by quorate once the cluster was whole.\n')] : []),
+    ...(isMember ? [textFile(BOOTSTRAPPED_MARKER_PATH, 'Written by quorate once the cluster was whole.\n')] : []),
   ];
 }
 
@@ -298,7 +298,7 @@ function factsOf(
           unit !== 'systemd-resolved.service' && (spec.monitoring.enabled || !allUnitsOf(exporter).includes(unit)),
       ).map((unit) => [unit, { active: true, enabled: true, activeSinceMs: now - 60_000, state: 'active' }]),
     ),
-    certificates: certificatesOf(files, material.authorities.ca.certificate),
+    certificates: certificatesOf(files, material.cas.ca.certificate),
     backends: asksApiServers ? Object.fromEntries(controlPlanes(spec).map(({ name }) => [name, 'UP'])) : {},
     hasEtcdData: isMember,
     running: [...(isMember ? ['etcd'] : []), ...(machine.role === 'control-plane' ? ['kube-apiserver'] : [])],

@@ -1,16 +1,16 @@
 // Pictures of clusters that do not exist, made by the functions that make real ones.
 
 import type { Observed } from '../../src/cluster/observe/observed.ts';
-import { composePicture } from '../../src/dashboard/monitor/compose.ts';
-import type { Picture } from '../../src/dashboard/monitor/picture.ts';
+import { buildClusterState } from '../../src/dashboard/monitor/compose.ts';
+import type { ClusterState } from '../../src/dashboard/monitor/picture.ts';
 import { healthyCluster } from './observed.ts';
 import { makeSpec } from './spec.ts';
 
 /** A healthy cluster, and the same with cp1 switched off. */
-export async function twoPictures(): Promise<readonly [Picture, Picture]> {
+export async function twoPictures(): Promise<readonly [ClusterState, ClusterState]> {
   const spec = makeSpec();
   const healthy = await healthyCluster(spec);
-  return [composePicture(spec, healthy), composePicture(spec, switchedOff(healthy, 'cp1'))];
+  return [buildClusterState(spec, healthy), buildClusterState(spec, switchedOff(healthy, 'cp1'))];
 }
 
 /** The same cluster after machines lost their power. */

@@ -8,20 +8,20 @@ const newKeys = () => generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const bytesOf = (view: ArrayBufferView) => Buffer.from(view.buffer, view.byteOffset, view.byteLength);
 
 /** Its certificates expired long ago, as those of real releases have. */
-export async function newAuthority({ hasLog = true } = {}) {
+export async function newCa({ hasLog = true } = {}) {
   const clock = new Date('2024-01-01T00:00:00Z');
   const log = await initializeCTLog(newKeys(), clock);
   // The root certificate takes its dates from the system's clock.
   vi.setSystemTime(clock);
-  const authority = await initializeCA(newKeys(), hasLog ? log : undefined, clock).finally(() => vi.useRealTimers());
+  const ca = await initializeCA(newKeys(), hasLog ? log : undefined, clock).finally(() => vi.useRealTimers());
   const raw = (view: ArrayBufferView) => ({ rawBytes: bytesOf(view).toString('base64') });
   const root = TrustedRoot.fromJSON({
-    certificateAuthorities: [{ certChain: { certificates: [raw(authority.rootCertificate)] } }],
+    certificateAuthorities: [{ certChain: { certificates: [raw(ca.rootCertificate)] } }],
     ctlogs: [{ logId: { keyId: raw(log.logID).rawBytes }, publicKey: raw(log.publicKey) }],
   });
   const signer = async (identity: string, issuer: string): Promise<TestSigner> => {
     const { publicKey, privateKey } = newKeys();
-    const der = await authority.issueCertificate({
+    const der = await ca.issueCertificate({
       publicKey: new Uint8Array(publicKey.export({ format: 'der', type: 'spki' })),
       subjectAltName: identity,
       extensions: [{ oid: '1.3.6.1.4.1.57264.1.8', value: issuer }],

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
 import type { Situation } from '../../src/cluster/health/situations.ts';
 import { interrupt } from '../support/interrupt.ts';
-import { loseForGood } from '../support/loss.ts';
+import { losePermanently } from '../support/loss.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 import type { Cluster } from './cluster.ts';
 import type { Ledger } from './ledger.ts';
@@ -38,7 +38,7 @@ async function restore(cluster: Cluster, ledger: Ledger): Promise<void> {
 async function loseQuorum(cluster: Cluster, ledger: Ledger, lost: readonly string[]): Promise<void> {
   await ledger.pause();
   for (const name of cluster.shape.planes) await cluster.mustOn(name, 'etcdctl get / >/dev/null');
-  await loseForGood(lost, cluster.file, cluster.name);
+  await losePermanently(lost, cluster.file, cluster.name);
   ledger.resume();
 }
 

@@ -40,8 +40,8 @@ describe('kubeadm certs', () => {
     const output = await mustOnMachine(name, 'kubeadm certs check-expiration');
     for (const certificate of CERTIFICATES)
       expect(output).toMatch(new RegExp(`^${certificate} +\\w+ \\d+, \\d{4}.* +no *$`, 'm'));
-    for (const authority of ['ca', 'etcd-ca', 'front-proxy-ca'])
-      expect(output).toMatch(new RegExp(`^${authority} +\\w+ \\d+, \\d{4} \\S+ UTC +9y +no *$`, 'm'));
+    for (const ca of ['ca', 'etcd-ca', 'front-proxy-ca'])
+      expect(output).toMatch(new RegExp(`^${ca} +\\w+ \\d+, \\d{4} \\S+ UTC +9y +no *$`, 'm'));
     expect(output).not.toMatch(/MISSING|<invalid>|error/i);
   });
 });

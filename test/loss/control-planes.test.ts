@@ -8,7 +8,7 @@ import { addressOf, CLUSTER, CLUSTER_FILE, json, mustRun, onCluster } from '../s
 import { fillDatabase } from '../support/fill.ts';
 import { expectHealthy, useSharedCluster } from '../support/health.ts';
 import { get, kubectl, type List } from '../support/kubectl.ts';
-import { loseForGood } from '../support/loss.ts';
+import { losePermanently } from '../support/loss.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 import { startWatching } from '../support/watcher.ts';
@@ -60,7 +60,7 @@ describe('total loss', () => {
     await until('the watchers have begun', async () =>
       watchers.every((w) => w.report().lists > 0) ? true : undefined,
     );
-    await loseForGood(['cp1', 'cp2', 'cp3']);
+    await losePermanently(['cp1', 'cp2', 'cp3']);
     const file = await newMachines();
     const run = await mustRun(['restore', archive, '--confirm', CLUSTER, '-o', 'json', '-f', file]);
     const report = JSON.parse(run.stdout) as RestoreReport;

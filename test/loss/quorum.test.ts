@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { CLUSTER, CLUSTER_FILE, mustRun, onMachine, quorate } from '../support/cli.ts';
 import { untilStatus, useSharedCluster } from '../support/health.ts';
 import { lastRun, stepsOf } from '../support/journal.ts';
-import { loseForGood, RECOVER_QUORUM } from '../support/loss.ts';
+import { losePermanently, RECOVER_QUORUM } from '../support/loss.ts';
 import { until } from '../support/wait.ts';
 import { startWriting } from '../support/writer.ts';
 
@@ -35,7 +35,7 @@ describe('a quorum that is lost for good', () => {
     const writer = await startWriting('survivor');
     await until('writes are acknowledged', async () => (writer.acknowledged.length > 20 ? true : undefined));
     // Both at once, perhaps with the leader: cp1 may not know yet that its last entries are committed.
-    await loseForGood(['cp2', 'cp3']);
+    await losePermanently(['cp2', 'cp3']);
     await writer.stop();
     const [situation] = (await diagnose()).situations;
     expect(situation).toMatchObject({

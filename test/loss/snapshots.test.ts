@@ -8,7 +8,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openArchive } from '../../src/backup-archive/open.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { type AgeKey, contents, newAgeKey, sealArchive } from '../helpers/archive.ts';
+import { type AgeKey, contents, encryptArchive, newAgeKey } from '../helpers/archive.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun, quorate, start } from '../support/cli.ts';
 import { expectError } from '../support/errors.ts';
@@ -145,7 +145,7 @@ describe('a rehearsal', () => {
       [path]: otherKeys,
     });
     await archive.close();
-    const run = await rehearse(await sealArchive(directory, made, key.recipient, { name: 'other-content' }));
+    const run = await rehearse(await encryptArchive(directory, made, key.recipient, { name: 'other-content' }));
     const { conditions, outcome } = JSON.parse(run.stdout) as Report;
     const failed = conditions.filter((condition) => condition.state === 'failed').map(({ id }) => id);
     expect(failed).toContain('content-hash');

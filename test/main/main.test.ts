@@ -9,7 +9,7 @@ import { clustersOnHost, kernelSettings, traces } from '../support/host-state.ts
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { get, kubectl } from '../support/kubectl.ts';
 import { underLoad } from '../support/load.ts';
-import { loseForGood } from '../support/loss.ts';
+import { losePermanently } from '../support/loss.ts';
 import { servedNames } from '../support/served-names.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
@@ -101,7 +101,7 @@ describe('a cluster of three control planes and two workers', () => {
       const { archives } = await json<{ archives: readonly { label: Label }[] }>('etcd', 'snapshot', 'list');
       await kubectl(['create', 'configmap', 'after-the-backup']);
       const pods = await workloadPods();
-      await loseForGood(CONTROL_PLANES);
+      await losePermanently(CONTROL_PLANES);
       const restored = await json<Label>('restore', path, '--confirm', CLUSTER);
       const { keys, contentHash } = archives[0]?.label ?? {};
       expect(restored).toMatchObject({ keys, contentHash });

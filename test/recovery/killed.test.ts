@@ -3,7 +3,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { CLUSTER_FILE, mustRun, onMachine, quorate, start } from '../support/cli.ts';
 import { untilStatus, useSharedCluster } from '../support/health.ts';
-import { loseForGood, RECOVER_QUORUM } from '../support/loss.ts';
+import { losePermanently, RECOVER_QUORUM } from '../support/loss.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();
@@ -11,7 +11,7 @@ afterAll(() => mustRun(['up', '--yes', '-f', CLUSTER_FILE]));
 
 describe('a recovery of the quorum that is killed', () => {
   it('is known as such, and ended by the same command', async () => {
-    await loseForGood(['cp2', 'cp3']);
+    await losePermanently(['cp2', 'cp3']);
     // The survivor needs a moment to miss its leader.
     await until('the quorum is lost', async () =>
       (await quorate(['status', '-f', CLUSTER_FILE])).stdout.includes('quorum lost') ? true : undefined,

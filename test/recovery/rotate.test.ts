@@ -26,7 +26,7 @@ async function rotate(...args: readonly string[]): Promise<Rotation> {
 }
 
 const stagesOf = ({ stages }: Rotation) => stages.map(({ stage }) => stage);
-const authorities = () => Promise.all(CONTROL_PLANES.map((name) => mustOnMachine(name, SHARED)));
+const cas = () => Promise.all(CONTROL_PLANES.map((name) => mustOnMachine(name, SHARED)));
 
 /** The kubeconfig that was in use before anything was replaced. */
 let former = '';
@@ -40,16 +40,16 @@ async function handOut(): Promise<string> {
 
 describe('the certificate authorities', () => {
   it('come back byte for byte from the first stage', async () => {
-    const before = await authorities();
+    const before = await cas();
     expect(stagesOf(await rotate('rotate-ca', '--until', 'trust'))).toEqual(['trust']);
-    expect(await authorities()).not.toEqual(before);
+    expect(await cas()).not.toEqual(before);
     expect(stagesOf(await rotate('rotate-ca', '--rollback'))).toEqual(['restore']);
-    expect(await authorities()).toEqual(before);
+    expect(await cas()).toEqual(before);
     expect((await mustRun(['up', '--yes', '-f', CLUSTER_FILE])).stdout).toContain('nothing to do');
   });
 
   it('are all three replaced, stage after stage, one of them killed in the middle: no request fails twice', async () => {
-    const before = await authorities();
+    const before = await cas();
     former = await readFile(await kubeconfigPath(), 'utf8');
     await underLoad('rotate-ca', async ({ use }) => {
       const killed = await interrupt(['certs', 'rotate-ca', '--until', 'trust', '--yes', '-f', CLUSTER_FILE], {
@@ -64,7 +64,7 @@ describe('the certificate authorities', () => {
       use(await handOut());
       expect((await rotate('rotate-ca')).state).toBeUndefined();
     });
-    const after = await authorities();
+    const after = await cas();
     expect(new Set(after).size).toBe(1);
     expect(after[0]).not.toBe(before[0]);
     expect(await mustOnMachine('cp1', 'ls /etc/kubernetes/pki')).not.toContain('rotation');

@@ -1,4 +1,4 @@
-// A living cluster goes back to a backup on its own machines: what was written since is gone, what was there before
+// A running cluster goes back to a backup on its own machines: what was written since is gone, what was there before
 // the restore is kept aside, and a second restore of the same backup goes on above the first.
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

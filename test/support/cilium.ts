@@ -12,7 +12,7 @@ import { answerAt, answersByName, startWorkload, workloadPods } from './workload
 const PORT = 8080;
 const HOST_PORT = 8099;
 /** A connection that is blocked gets no answer at all. */
-const PATIENCE = '5s';
+const REQUEST_TIMEOUT = '5s';
 
 /** `settings`: spec.networking.cilium. */
 export function describeCilium(title: string, settings: { readonly kubeProxyReplacement?: boolean; routing?: string }) {
@@ -99,7 +99,7 @@ async function addressOf(pod: string): Promise<string> {
 /** `connected`, or why not: TIMEOUT, REFUSED. */
 async function connect(from: string, address: string): Promise<string> {
   try {
-    await kubectl(['exec', from, '--', '/agnhost', 'connect', `--timeout=${PATIENCE}`, `${address}:${PORT}`]);
+    await kubectl(['exec', from, '--', '/agnhost', 'connect', `--timeout=${REQUEST_TIMEOUT}`, `${address}:${PORT}`]);
     return 'connected';
   } catch (error) {
     const reason = /^(TIMEOUT|REFUSED)$/m.exec(String(error))?.[1];

@@ -2,7 +2,7 @@
 
 import { openFleet } from '../../src/change/open-cluster.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { leavesOf } from '../../src/pki/expected.ts';
+import { leafCertificatesOf } from '../../src/pki/expected.ts';
 import { issueCertificates } from '../../src/pki/issue.ts';
 import { SHARED_PATHS } from '../../src/pki/names.ts';
 import { parseSharedMaterial } from '../../src/pki/shared.ts';
@@ -21,7 +21,9 @@ export async function expireCertificates(names: readonly string[]): Promise<void
   );
   const material = await parseSharedMaterial(Object.fromEntries(shared), ctx);
   for (const machine of spec.machines.filter(({ name }) => names.includes(name))) {
-    const files = await issueCertificates(material, spec, leavesOf(spec, machine), { nowMs: Date.now() - 2 * YEAR_MS });
+    const files = await issueCertificates(material, spec, leafCertificatesOf(spec, machine), {
+      nowMs: Date.now() - 2 * YEAR_MS,
+    });
     await fleet.machine(machine.name).writeFiles(ctx, files);
   }
 }

@@ -25,7 +25,7 @@ export async function interrupt(
   signal: 'SIGKILL' | 'SIGINT' = 'SIGKILL',
 ): Promise<Interrupted> {
   const run = start([...args, '--debug', '-o', 'json']);
-  const reaches = lookOutFor(place);
+  const reaches = watchFor(place);
   createInterface({ input: run.stderr }).on('line', (line) => {
     if (line.startsWith('{"t"') && reaches(JSON.parse(line) as QuorateEvent)) run.kill(signal);
   });
@@ -34,7 +34,7 @@ export async function interrupt(
 }
 
 /** Returns whether an event is the one that reaches the place: true once. */
-function lookOutFor({ phase, steps = 0, commands = 0 }: Place): (event: QuorateEvent) => boolean {
+function watchFor({ phase, steps = 0, commands = 0 }: Place): (event: QuorateEvent) => boolean {
   const left = [
     ...(phase === undefined ? [] : ['phase.started']),
     ...Array<string>(steps).fill('step.finished'),

@@ -165,7 +165,7 @@ async function withAgent<T>(work: (agent: https.Agent) => Promise<T>): Promise<T
 async function runSeries(signal: AbortSignal, request: () => Promise<void>): Promise<SeriesReport> {
   const reasons: Record<string, number> = {};
   const report = { requests: 0, unanswered: 0, broken: 0, failures: 0, longestGapMs: 0, slowestMs: 0, reasons };
-  let lastGood = Date.now();
+  let lastSuccess = Date.now();
   let hasFailed = false;
   /** undefined for a good answer, otherwise why it was none. */
   const attempt = async (): Promise<string | undefined> => {
@@ -174,8 +174,8 @@ async function runSeries(signal: AbortSignal, request: () => Promise<void>): Pro
       await request();
       const now = Date.now();
       report.slowestMs = Math.max(report.slowestMs, now - start);
-      if (hasFailed) report.longestGapMs = Math.max(report.longestGapMs, now - lastGood);
-      [lastGood, hasFailed] = [now, false];
+      if (hasFailed) report.longestGapMs = Math.max(report.longestGapMs, now - lastSuccess);
+      [lastSuccess, hasFailed] = [now, false];
       return undefined;
     } catch (error) {
       if (signal.aborted) return undefined;

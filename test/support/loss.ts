@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { CLUSTER, CLUSTER_FILE, mustRun } from './cli.ts';
 
 /** Pulls the plug of all of them at once, then removes their disks: what power alone cannot bring back. */
-export async function loseForGood(
+export async function losePermanently(
   machines: readonly string[],
   file: string = CLUSTER_FILE,
   cluster: string = CLUSTER,

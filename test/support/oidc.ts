@@ -16,7 +16,7 @@ const HOUR_S = 3_600;
 export interface OidcProvider {
   readonly issuer: string;
   /** PEM, for issuer.certificateAuthority. */
-  readonly authority: string;
+  readonly ca: string;
   /** A token for the audience `kubernetes` with this claim `email`. */
   tokenFor(email: string): string;
   close(): void;
@@ -46,7 +46,7 @@ export async function startOidcProvider(): Promise<OidcProvider> {
   };
   return {
     issuer,
-    authority: certificate,
+    ca: certificate,
     tokenFor: (email) => token(privateKey, { iss: issuer, aud: 'kubernetes', sub: email, email, email_verified: true }),
     close: () => server.close(),
   };

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const INTERVAL_MS = 50;
 /** A call that takes longer has failed. */
-const PATIENCE_MS = 2_000;
+const RESPONSE_TIMEOUT_MS = 2_000;
 
 export interface Calls {
   readonly made: number;
@@ -37,7 +37,7 @@ export function startCalling(urls: Readonly<Record<string, string>>): Caller {
     longestPauseMs = Math.max(longestPauseMs, Date.now() - calledMs);
     calledMs = Date.now();
     try {
-      const response = await fetch(url, { signal: AbortSignal.timeout(PATIENCE_MS) });
+      const response = await fetch(url, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });
       await response.text();
       const now = Date.now();
       longestGapMs = Math.max(longestGapMs, now - (answeredMs.get(machine) ?? now));

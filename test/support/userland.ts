@@ -5,9 +5,9 @@ import { basename, dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { silentContext } from '../../src/core/context.ts';
 import type { FileContent } from '../../src/core/file.ts';
-import { writeSources } from '../../src/machines/debian.ts';
+import { writeAptSources } from '../../src/machines/debian.ts';
 import { BASE_PACKAGES } from '../../src/machines/local/base-packages.ts';
-import { findPart } from '../../src/machines/local/kept-images.ts';
+import { findImagePart } from '../../src/machines/local/kept-images.ts';
 import { ensureBaseImage } from '../../src/machines/local/rootfs.ts';
 import { ROOT } from './cli.ts';
 
@@ -68,7 +68,7 @@ export class Userland {
       return new Userland(root, directory);
     }
     const id = await ensureBaseImage(silentContext(), suite);
-    return new Userland((await findPart('rootfs', id)) ?? '', directory);
+    return new Userland((await findImagePart('rootfs', id)) ?? '', directory);
   }
 
   async write(files: readonly FileContent[]): Promise<void> {
@@ -94,7 +94,7 @@ export class Userland {
 }
 
 async function bootstrap(suite: 'bullseye' | 'sid', root: string, directory: string): Promise<void> {
-  const sources = await writeSources(suite, directory);
+  const sources = await writeAptSources(suite, directory);
   // HAProxy and OpenSSL are in experimental first.
   const next = 'chroot "$1" apt-get install --yes -t experimental haproxy openssl';
   if (suite === 'sid')

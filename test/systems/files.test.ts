@@ -63,8 +63,8 @@ describe.each(RELEASES)('the programs of %s', (release) => {
     const names = ['haproxy', 'nginx', 'keepalived', 'openssl', 'nftables', 'systemd'];
     const { said } = await userland.run(['dpkg-query', '-W', ...names]);
     process.stdout.write(`${release}:\n${said}\n`);
-    const authority = `mkdir -p "$(dirname "$1")"; openssl req -x509 -newkey rsa:2048 -nodes -keyout /dev/null -out "$1" -subj /CN=kubernetes`;
-    expect(await run(authority, certificatePath('ca'))).toMatchObject({ exitCode: 0 });
+    const ca = `mkdir -p "$(dirname "$1")"; openssl req -x509 -newkey rsa:2048 -nodes -keyout /dev/null -out "$1" -subj /CN=kubernetes`;
+    expect(await run(ca, certificatePath('ca'))).toMatchObject({ exitCode: 0 });
   });
   afterAll(() => userland?.remove());
 

@@ -3,11 +3,11 @@ import { mkdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
-import { buildDir, orDiskFull } from '../cache.ts';
+import { buildDir, mapDiskFullError } from '../cache.ts';
 import type { ProgressState } from '../progress.ts';
 import type { BinaryRecipe } from '../recipes.ts';
 import { type CompileMeter, PACKAGE_FORMAT, readPackages, type SourcePackage } from './compile-meter.ts';
-import { type DownloadedModule, downloadModules, writeWrapper } from './modules.ts';
+import { type DownloadedModule, downloadModules, writeWrapperModule } from './modules.ts';
 import { modulesOf, type SourceBuild } from './projects.ts';
 import { goEnv } from './tools.ts';
 
@@ -23,15 +23,19 @@ export interface Compiler {
 }
 
 /** Downloads everything that a build needs. Returns the function that compiles it into `staging`. */
-export async function prepare(compiler: Compiler, build: SourceBuild, staging: string): Promise<() => Promise<void>> {
+export async function prepareBuild(
+  compiler: Compiler,
+  build: SourceBuild,
+  staging: string,
+): Promise<() => Promise<void>> {
   const { ctx, go } = compiler;
   const directory = buildDir(build.lead.id);
-  await orDiskFull(directory, () => mkdir(directory, { recursive: true }));
+  await mapDiskFullError(directory, () => mkdir(directory, { recursive: true }));
   const modules = await downloadModules(ctx, go, directory, modulesOf(build));
   if (build.lead.compiler === 'go') return await prepareGo(compiler, build, modules, staging);
   return async () => {
     for (const recipe of build.recipes) {
-      const output = join(staging, producedName(recipe));
+      const output = join(staging, outputFileName(recipe));
       const source = join(modules[0]?.dir ?? '', recipe.source);
       await runCommand(ctx, ['gcc', ...recipe.project.flags, '-o', output, source]);
     }
@@ -76,7 +80,7 @@ export async function loadPackages(
   build: SourceBuild,
   modules: readonly DownloadedModule[],
 ): Promise<readonly SourcePackage[]> {
-  await writeWrapper(ctx, go, buildDir(build.lead.id), build, modules);
+  await writeWrapperModule(ctx, go, buildDir(build.lead.id), build, modules);
   const programs = build.recipes.map(({ source }) => source);
   const argv = [go, 'list', ...loadFlags(build), '-deps', '-f', PACKAGE_FORMAT, ...programs];
   return await readPackages((await runCommand(ctx, argv, goOptions(build))).stdout);
@@ -101,6 +105,6 @@ export function goBuildArguments(build: SourceBuild, staging: string): readonly 
 }
 
 /** `go build` names a file after the last element of its import path, without a major version. */
-export function producedName(recipe: BinaryRecipe): string {
+export function outputFileName(recipe: BinaryRecipe): string {
   return recipe.project.compiler === 'gcc' ? recipe.name : basename(recipe.source.replace(/\/v\d+$/, ''));
 }

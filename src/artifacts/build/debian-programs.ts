@@ -5,12 +5,12 @@ import { runCommand } from '../../core/command.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { makeStaging, orDiskFull } from '../cache.ts';
+import { makeStagingDir, mapDiskFullError } from '../cache.ts';
 import { goArch } from '../components.ts';
 import { downloadPackages } from '../download/apt.ts';
 import { fileEntry, linkEntry, type TarEntry } from '../oci.ts';
 import { type ProgressState, withProgress } from '../progress.ts';
-import { filesBelow, treeEntries } from './file-tree.ts';
+import { listFilesRecursively, treeEntries } from './file-tree.ts';
 import { linkedLibraries } from './host-tools.ts';
 import listLibraries from './list-libraries.sh';
 import unpackPackages from './unpack-packages.sh';
@@ -28,12 +28,12 @@ const DEADLINE_MS = 10 * 60_000;
  * The programs and modules of packages, and the libraries that they are linked with. The files stay in the staging
  * directory, which is cleared with the lock of the cache. Throws ARTIFACT_UNAVAILABLE, DISK_FULL, ABORTED.
  */
-export async function packagePrograms(
+export async function extractPackagePrograms(
   ctx: Context,
   image: string,
   packages: readonly string[],
 ): Promise<readonly TarEntry[]> {
-  const staging = await makeStaging(`packages-${image}`);
+  const staging = await makeStagingDir(`packages-${image}`);
   const work = async (update: (state: ProgressState) => void) => {
     const archives = join(staging, 'archives');
     const files = await download(ctx, staging, archives, packages);
@@ -43,13 +43,15 @@ export async function packagePrograms(
       bash(ctx, unpackPackages, [root, ...names.map((name) => join(archives, name))]);
     const isWanted = (file: string) => packages.some((name) => file.startsWith(`${name}_`));
     await unpack(files.filter(isWanted));
-    const programs = await treeEntries(join(root, 'usr'), await filesBelow(join(root, 'usr')), 'usr');
+    const programs = await treeEntries(join(root, 'usr'), await listFilesRecursively(join(root, 'usr')), 'usr');
     await unpack(files.filter((file) => !isWanted(file)));
     await rm(archives, { recursive: true });
     const links = MERGED.map((name) => linkEntry(name, `usr/${name}`));
     return [...links, ...programs, ...(await libraryEntries(ctx, root, programs))];
   };
-  return await orDiskFull(staging, () => withProgress(ctx, image, 'download', { detail: 'Debian packages' }, work));
+  return await mapDiskFullError(staging, () =>
+    withProgress(ctx, image, 'download', { detail: 'Debian packages' }, work),
+  );
 }
 
 async function download(
@@ -62,7 +64,7 @@ async function download(
   const status = join(root, 'status');
   await writeFile(status, '');
   try {
-    return await orDiskFull(root, () => downloadPackages(ctx, { root, archives, status }, packages));
+    return await mapDiskFullError(root, () => downloadPackages(ctx, { root, archives, status }, packages));
   } catch (error) {
     if (!hasCode(error, 'COMMAND_FAILED', 'COMMAND_TIMED_OUT', 'COMMAND_NOT_FOUND')) throw error;
     throw new QuorateError('ARTIFACT_UNAVAILABLE', `cannot get Debian packages for an image: ${error.message}`, {

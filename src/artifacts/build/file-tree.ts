@@ -5,7 +5,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import { fileEntry, linkEntry, type TarEntry } from '../oci.ts';
 
 /** Relative paths of the files and links in a directory, sorted. */
-export async function filesBelow(directory: string): Promise<readonly string[]> {
+export async function listFilesRecursively(directory: string): Promise<readonly string[]> {
   const found = await readdir(directory, { recursive: true, withFileTypes: true });
   return found
     .filter((entry) => !entry.isDirectory())

@@ -7,9 +7,9 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
 import { cacheDir } from '../../core/paths.ts';
-import { makeStaging, orDiskFull, partialDir } from '../cache.ts';
+import { makeStagingDir, mapDiskFullError, partialDir } from '../cache.ts';
 import { goArch } from '../components.ts';
-import { type ReleaseNetwork, releaseNetwork, withoutSecrets } from '../download/http.ts';
+import { type ReleaseNetwork, redactUrl, releaseNetwork } from '../download/http.ts';
 import { downloadPublished } from '../download/releases.ts';
 import { type DownloadOptions, downloadResumable } from '../download/resume.ts';
 import { unpack } from '../download/unpack.ts';
@@ -51,14 +51,14 @@ interface GoOptions {
  * The path of a go command that can build everything; downloads it if necessary. The caller holds the lock of the
  * cache. Throws an Error with the reasons of all sources, ABORTED, DISK_FULL.
  */
-export async function obtainGo(ctx: Context, options: GoOptions = {}): Promise<string> {
+export async function ensureGo(ctx: Context, options: GoOptions = {}): Promise<string> {
   const { network = releaseNetwork(), release = RELEASE, env = process.env, find = findGo } = options;
   const found = await find(ctx, env);
   if (found !== undefined) return found.path;
   const target = join(cacheDir(), 'go', release.version);
   const go = join(target, 'bin/go');
   if (await exists(go, constants.X_OK)) return go;
-  const staging = await makeStaging(`go-${release.version}`);
+  const staging = await makeStagingDir(`go-${release.version}`);
   const proxies = await moduleProxies(ctx, env);
   try {
     await withProgress(ctx, `Go ${release.version}`, 'download', {}, async (update) => {
@@ -70,7 +70,7 @@ export async function obtainGo(ctx: Context, options: GoOptions = {}): Promise<s
         () => fromSite(ctx, network, release, staging, reports),
         ...proxies.map((proxy) => () => fromProxy(ctx, network, release, proxy, staging, reports)),
       ]);
-      await orDiskFull(target, () => mkdir(dirname(target), { recursive: true }));
+      await mapDiskFullError(target, () => mkdir(dirname(target), { recursive: true }));
       await rename(tree, target);
     });
     return go;
@@ -79,7 +79,7 @@ export async function obtainGo(ctx: Context, options: GoOptions = {}): Promise<s
   }
 }
 
-/** A small file on each host that obtainGo can use. If one of them can be downloaded, so can Go. */
+/** A small file on each host that ensureGo can use. If one of them can be downloaded, so can Go. */
 export async function toolchainUrls(ctx: Context, env: NodeJS.ProcessEnv): Promise<readonly string[]> {
   const proxies = await moduleProxies(ctx, env);
   return [`${archiveUrl(RELEASE)}.sha256`, ...proxies.map((proxy) => `${moduleUrl(proxy, RELEASE)}.mod`)];
@@ -135,10 +135,9 @@ async function fromProxy(
   const zip = join(partialDir(), `${name}.zip`);
   await downloadResumable(ctx, network, url, zip, options);
   const tree = join(staging, 'module');
-  const sum = await orDiskFull(tree, () => unpackModule(zip, `${MODULE}@${name}/`, tree));
+  const sum = await mapDiskFullError(tree, () => unpackModule(zip, `${MODULE}@${name}/`, tree));
   await rm(zip, { force: true });
-  if (sum !== release.moduleSums[goArch()])
-    throw new Error(`${withoutSecrets(url)} has the hash ${sum}, which is not Go's`);
+  if (sum !== release.moduleSums[goArch()]) throw new Error(`${redactUrl(url)} has the hash ${sum}, which is not Go's`);
   // Module zips do not store file modes.
   await runCommand(ctx, ['chmod', '-R', 'a+x', join(tree, 'bin'), join(tree, 'pkg/tool')]);
   return tree;

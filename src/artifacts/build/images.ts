@@ -8,8 +8,8 @@ import { goArch } from '../components.ts';
 import { fileEntry, imageArchive, linkEntry, storeArchive, type TarEntry, textEntry } from '../oci.ts';
 import { withProgress } from '../progress.ts';
 import type { ImageArtifact } from '../types.ts';
-import { packagePrograms } from './debian-programs.ts';
-import { filesBelow, treeEntries } from './file-tree.ts';
+import { extractPackagePrograms } from './debian-programs.ts';
+import { listFilesRecursively, treeEntries } from './file-tree.ts';
 import { hostToolEntries } from './host-tools.ts';
 import { type ImageRecipe, imageRecipe, type SourceFiles } from './image-recipes.ts';
 
@@ -17,7 +17,7 @@ import { type ImageRecipe, imageRecipe, type SourceFiles } from './image-recipes
 const FORMAT = 1;
 
 /** Identifies how an image is packed, not counting its binaries. */
-export function packingHash({ name, reference }: ImageArtifact): string {
+export function imageRecipeHash({ name, reference }: ImageArtifact): string {
   const facts = { format: FORMAT, arch: goArch(), reference, recipe: imageRecipe(name) };
   return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 16);
 }
@@ -39,7 +39,7 @@ export async function prepareImage(
     return await withProgress(ctx, name, 'pack', { detail: reference }, async () => {
       const files = layerEntries([...content, ...(await binaryEntries(recipe, binaries))]);
       const { entries } = await imageArchive({ reference, architecture: goArch(), ...recipe }, files);
-      const record = { source: 'pack', tookMs: Date.now() - start, recipe: packingHash(artifact) } as const;
+      const record = { source: 'pack', tookMs: Date.now() - start, recipe: imageRecipeHash(artifact) } as const;
       return await storeArchive(ctx, artifact, entries, record);
     });
   };
@@ -51,7 +51,7 @@ async function preparedContent(
   sourceCode: () => Promise<string>,
 ): Promise<readonly TarEntry[]> {
   const { directories = [], links = {}, texts = {}, hostTools = [], packages = [], sources = [] } = recipe;
-  const entries = packages.length === 0 ? [] : [...(await packagePrograms(ctx, recipe.name, packages))];
+  const entries = packages.length === 0 ? [] : [...(await extractPackagePrograms(ctx, recipe.name, packages))];
   if (sources.length > 0) {
     const module = await sourceCode();
     for (const files of sources) entries.push(...(await sourceEntries(module, files)));
@@ -72,7 +72,7 @@ async function sourceEntries(
   const source = join(module, from);
   const info = await stat(source);
   if (info.isFile()) return [fileEntry(to.slice(1), source, info.size, mode)];
-  const paths = await filesBelow(source);
+  const paths = await listFilesRecursively(source);
   const kept = paths.filter((path) => !except.includes(path.split('/')[0] ?? ''));
   return await treeEntries(source, kept, to.slice(1));
 }

@@ -6,14 +6,14 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { binaryKey, makeStaging, orDiskFull, store } from '../cache.ts';
+import { binaryKey, makeStagingDir, mapDiskFullError, storeInCache } from '../cache.ts';
 import type { ReleaseNetwork } from '../download/http.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe } from '../recipes.ts';
-import { type BinarySource, type Failures, failAll, isFatal } from '../source.ts';
-import { type Compiler, prepare, producedName } from './compile.ts';
+import { type BinarySource, failAll, isFatal, type SourceFailures } from '../source.ts';
+import { type Compiler, outputFileName, prepareBuild } from './compile.ts';
 import { CompileMeter } from './compile-meter.ts';
-import { obtainGo } from './go-toolchain.ts';
+import { ensureGo } from './go-toolchain.ts';
 import { downloadModules } from './modules.ts';
 import { planBuilds, type SourceBuild, type SourceProject } from './projects.ts';
 import { describeMissing, missingTools } from './tools.ts';
@@ -21,7 +21,7 @@ import { describeMissing, missingTools } from './tools.ts';
 export { GO_VERSION, moduleProxies, toolchainUrls } from './go-toolchain.ts';
 export { missingHostTools } from './host-tools.ts';
 export { type ImageRecipe, imageRecipe } from './image-recipes.ts';
-export { packingHash, prepareImage } from './images.ts';
+export { imageRecipeHash, prepareImage } from './images.ts';
 export type { SourceProject } from './projects.ts';
 export * as projects from './projects.ts';
 export { findGo } from './tools.ts';
@@ -36,7 +36,11 @@ export function buildSource(network?: ReleaseNetwork): BinarySource {
   return { name: 'build', obtain: (ctx, wanted) => buildAll(ctx, wanted, network) };
 }
 
-async function buildAll(ctx: Context, wanted: readonly BinaryRecipe[], network?: ReleaseNetwork): Promise<Failures> {
+async function buildAll(
+  ctx: Context,
+  wanted: readonly BinaryRecipe[],
+  network?: ReleaseNetwork,
+): Promise<SourceFailures> {
   const builds = planBuilds(wanted);
   // Check before the first build, not ten minutes into it.
   const missing = await missingTools(
@@ -46,7 +50,7 @@ async function buildAll(ctx: Context, wanted: readonly BinaryRecipe[], network?:
   if (missing.length > 0) return new Map(failAll(wanted, describeMissing(missing)));
   let go: string;
   try {
-    go = await obtainGo(ctx, { network });
+    go = await ensureGo(ctx, { network });
   } catch (error) {
     if (isFatal(error)) throw error;
     return new Map(failAll(wanted, `go is not installed and could not be downloaded: ${messageOf(error)}`));
@@ -76,10 +80,10 @@ async function buildAll(ctx: Context, wanted: readonly BinaryRecipe[], network?:
  * The directory with the source code of a project's main module. The caller holds the lock of the cache. Throws an
  * Error with the reason, ABORTED, DISK_FULL, ARTIFACT_CORRUPT.
  */
-export async function sourceCode(ctx: Context, project: SourceProject, network?: ReleaseNetwork): Promise<string> {
-  const go = await obtainGo(ctx, { network });
+export async function fetchSourceCode(ctx: Context, project: SourceProject, network?: ReleaseNetwork): Promise<string> {
+  const go = await ensureGo(ctx, { network });
   return await withProgress(ctx, project.id, 'download', { detail: 'source code' }, async () => {
-    const directory = await makeStaging(`source-${project.id}`);
+    const directory = await makeStagingDir(`source-${project.id}`);
     const [main] = await downloadModules(ctx, go, directory, project.modules.slice(0, 1));
     if (main === undefined) throw new RangeError(`${project.id} has no module`);
     return main.dir;
@@ -102,18 +106,18 @@ function queue(): Workshop['inTurn'] {
 }
 
 async function runBuild(shop: Workshop, build: SourceBuild): Promise<void> {
-  const staging = await makeStaging(`build-${build.lead.id}`);
+  const staging = await makeStagingDir(`build-${build.lead.id}`);
   const work = async () => {
-    const compile = await prepare(shop, build, staging).finally(() => shop.meter.announced());
+    const compile = await prepareBuild(shop, build, staging).finally(() => shop.meter.announced());
     await shop.inTurn(async () => {
       throwIfAborted(shop.ctx);
       const start = Date.now();
       await compile();
       for (const recipe of build.recipes) {
         const record = { source: 'build', tookMs: Date.now() - start } as const;
-        await store(binaryKey(recipe), join(staging, producedName(recipe)), record);
+        await storeInCache(binaryKey(recipe), join(staging, outputFileName(recipe)), record);
       }
     });
   };
-  await orDiskFull(staging, work).finally(() => rm(staging, { recursive: true, force: true }));
+  await mapDiskFullError(staging, work).finally(() => rm(staging, { recursive: true, force: true }));
 }

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { orDiskFull } from '../cache.ts';
+import { mapDiskFullError } from '../cache.ts';
 import { type GoModule, modulesOf, type SourceBuild, type SourceProject } from './projects.ts';
 import { goEnv, goSetting } from './tools.ts';
 
@@ -97,7 +97,7 @@ const goModSchema = z.object({
 type GoMod = z.infer<typeof goModSchema>;
 
 /** Writes the wrapper module, and beside it copies of modules that are changed before they are compiled. */
-export async function writeWrapper(
+export async function writeWrapperModule(
   ctx: Context,
   go: string,
   directory: string,
@@ -106,9 +106,9 @@ export async function writeWrapper(
 ): Promise<void> {
   const find = (module?: GoModule) => downloaded.find((candidate) => candidate.module.path === module?.path);
   const leadGoMod = await readGoMod(ctx, go, find(build.lead.modules[0])?.goMod ?? '');
-  await orDiskFull(directory, async () => {
+  await mapDiskFullError(directory, async () => {
     await rm(join(directory, 'modules'), { recursive: true, force: true });
-    await writeFile(join(directory, 'go.mod'), renderWrapper(build, leadGoMod));
+    await writeFile(join(directory, 'go.mod'), renderWrapperGoMod(build, leadGoMod));
   });
   for (const project of build.projects) {
     for (const module of changedModules(project)) {
@@ -136,7 +136,7 @@ async function copyModule(
   source: string,
   edits: NonNullable<SourceProject['edits']>,
 ): Promise<void> {
-  await orDiskFull(copy, async () => {
+  await mapDiskFullError(copy, async () => {
     await mkdir(dirname(copy), { recursive: true });
     // The module cache is read-only; the copy must be writable.
     await runCommand(ctx, ['cp', '-r', '--no-preserve=mode', source, copy]);
@@ -158,7 +158,7 @@ async function alignVersions(ctx: Context, go: string, goMod: string, lead: GoMo
 }
 
 /** The wrapper's go.mod, with the language version and GODEBUG defaults of the main module. */
-export function renderWrapper({ lead, projects }: Pick<SourceBuild, 'lead' | 'projects'>, goMod: GoMod): string {
+export function renderWrapperGoMod({ lead, projects }: Pick<SourceBuild, 'lead' | 'projects'>, goMod: GoMod): string {
   const lines = ['module quorate.local/build', '', `go ${goMod.Go ?? '1.24.0'}`, ''];
   for (const { Key, Value } of goMod.Godebug ?? []) lines.push(`godebug ${Key}=${Value}`);
   for (const { path, version } of modulesOf({ lead, projects })) lines.push(`require ${path} ${version}`);

@@ -174,12 +174,12 @@ export function cniPlugins(version: string): SourceProject {
 }
 
 /** Plugins with client libraries of clouds and tracing services. zplugin.go is generated from plugin.cfg. */
-export const COREDNS_WITHOUT = ['azure', 'clouddns', 'dnssec', 'nomad', 'route53', 'trace'] as const;
+export const COREDNS_EXCLUDED_PLUGINS = ['azure', 'clouddns', 'dnssec', 'nomad', 'route53', 'trace'] as const;
 
 export function coredns(version: string, kubernetesVersion: string): SourceProject {
   return goProject('coredns', [goModule('github.com/coredns/coredns', version)], {
     builtWith: kubernetes(kubernetesVersion),
-    edits: { 'core/plugin/zplugin.go': withoutPlugins(...COREDNS_WITHOUT) },
+    edits: { 'core/plugin/zplugin.go': withoutPlugins(...COREDNS_EXCLUDED_PLUGINS) },
   });
 }
 
@@ -228,14 +228,14 @@ export function versitygw(version: string): SourceProject {
 }
 
 /** Backends that a build from source lacks: udp is C, and tencentvpc needs modules that the module proxy lacks. */
-export const FLANNEL_WITHOUT = ['tencentvpc', 'udp'] as const;
+export const FLANNEL_EXCLUDED_BACKENDS = ['tencentvpc', 'udp'] as const;
 
 export function flannel(version: string, kubernetesVersion: string): SourceProject {
   const path = 'github.com/flannel-io/flannel';
   return goProject('flannel', [goModule(path, version)], {
     builtWith: kubernetes(kubernetesVersion),
     flags: [`-X ${path}/pkg/version.Version=${version}`],
-    edits: { 'main.go': withoutPlugins(...FLANNEL_WITHOUT) },
+    edits: { 'main.go': withoutPlugins(...FLANNEL_EXCLUDED_BACKENDS) },
   });
 }
 

@@ -66,8 +66,8 @@ export function goEnv(cgo: boolean, env: NodeJS.ProcessEnv = process.env): Recor
 /**
  * Memory for one compiler. One compiler runs per CPU; half of the memory stays free, and a linker needs 1 GiB.
  */
-export function memoryLimitMiB(totalBytes: number, processors: number): number {
-  const share = Math.floor(totalBytes / 2 / processors / 1024 ** 2);
+export function memoryLimitMiB(totalBytes: number, cpus: number): number {
+  const share = Math.floor(totalBytes / 2 / cpus / 1024 ** 2);
   return Math.min(1536, Math.max(1024, share));
 }
 

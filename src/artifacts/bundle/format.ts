@@ -3,20 +3,20 @@
 import { join } from 'node:path';
 
 /** Lists every other file. Written last, so that a partial copy is not taken for a bundle. */
-export const SUMS = 'SHA256SUMS';
+export const CHECKSUMS_FILE = 'SHA256SUMS';
 export const SIGNATURE = 'SHA256SUMS.sig';
 /** CycloneDX. It is written first. */
 export const SBOM = 'sbom.cdx.json';
 /** For people who find the bundle. */
 export const README = 'README.txt';
 /** quorate with Node.js. */
-export const PROGRAM = 'quorate';
+export const QUORATE_PROGRAM = 'quorate';
 
 /** The index of a package repository, as apt expects it (sources.list(5)). */
 export const PACKAGE_INDEX = 'Packages';
 
 /** A package repository without directories for one system: debian-12, ubuntu-24.04. */
-export function repositoryOf(system: string): string {
+export function packageRepositoryPath(system: string): string {
   return join('packages', system);
 }
 
@@ -31,6 +31,6 @@ export interface BundleFile {
 }
 
 /** The systems that have packages in a bundle. */
-export function systemsIn(sums: ReadonlyMap<string, string>): readonly string[] {
+export function bundledSystems(sums: ReadonlyMap<string, string>): readonly string[] {
   return [...sums.keys()].flatMap((path) => /^packages\/([^/]+)\/Packages$/.exec(path)?.[1] ?? []).sort();
 }

@@ -7,14 +7,22 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { exists, sha256File } from '../../core/file.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { binaryKey, type FileKey, fileKey, makeStaging, orDiskFull, relativePath, store } from '../cache.ts';
+import {
+  binaryKey,
+  type FileKey,
+  fileKey,
+  makeStagingDir,
+  mapDiskFullError,
+  relativePath,
+  storeInCache,
+} from '../cache.ts';
 import { goArch } from '../components.ts';
 import { parseSums } from '../download/releases.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe } from '../recipes.ts';
 import { type BinarySource, isFatal } from '../source.ts';
 import type { Artifact } from '../types.ts';
-import { SBOM, SIGNATURE, SUMS } from './format.ts';
+import { CHECKSUMS_FILE, SBOM, SIGNATURE } from './format.ts';
 import { fingerprintOf, isSignedBy, readVerificationKey } from './signature.ts';
 
 export interface Bundle {
@@ -29,7 +37,7 @@ export interface Bundle {
 export type BundleOpener = (ctx: Context) => Promise<Bundle>;
 
 /** `keyFile`: the public key that must have signed the bundle. */
-export function bundleAt(dir: string, keyFile?: string): BundleOpener {
+export function lazyBundle(dir: string, keyFile?: string): BundleOpener {
   return once((ctx: Context) => openBundle(ctx, dir, keyFile));
 }
 
@@ -38,14 +46,14 @@ export function bundleAt(dir: string, keyFile?: string): BundleOpener {
  * ARTIFACT_CORRUPT if a file is missing, BUNDLE_UNFIT, BUNDLE_UNTRUSTED, USAGE for a bad key file.
  */
 export async function openBundle(ctx: Context, dir: string, keyFile?: string): Promise<Bundle> {
-  const list = await readFile(join(dir, SUMS)).catch(async (error: unknown) => {
+  const list = await readFile(join(dir, CHECKSUMS_FILE)).catch(async (error: unknown) => {
     throw await noBundle(dir, error);
   });
   const signedBy = await verifySignature(ctx, dir, list, keyFile);
   const sums = parseSums(list.toString());
   for (const path of sums.keys()) {
     const file = join(dir, path);
-    if (!(await exists(file))) throw damaged(`${file} is missing, and ${SUMS} lists it`, file);
+    if (!(await exists(file))) throw corruptBundleError(`${file} is missing, and ${CHECKSUMS_FILE} lists it`, file);
     const architecture = await architectureOf(file);
     if (architecture === undefined || architecture === goArch()) continue;
     throw new QuorateError('BUNDLE_UNFIT', `${file} is for ${architecture}, and this host is ${goArch()}`, {
@@ -69,12 +77,12 @@ export async function refuseBadBundle(ctx: Context, bundle: BundleOpener | undef
 async function noBundle(dir: string, cause: unknown): Promise<QuorateError> {
   const isUnfinished = await exists(join(dir, SBOM));
   return isUnfinished
-    ? new QuorateError('BUNDLE_UNFIT', `${dir} is an unfinished bundle: it has no ${SUMS}`, {
+    ? new QuorateError('BUNDLE_UNFIT', `${dir} is an unfinished bundle: it has no ${CHECKSUMS_FILE}`, {
         hint: `resume writing the bundle: quorate artifacts bundle ${dir}`,
         cause,
       })
     : new QuorateError('ARTIFACT_UNAVAILABLE', `${dir} is not a bundle: ${messageOf(cause)}`, {
-        hint: `pass the directory that contains ${SUMS}`,
+        hint: `pass the directory that contains ${CHECKSUMS_FILE}`,
         cause,
       });
 }
@@ -105,7 +113,7 @@ async function verifySignature(
     throw untrusted(`${dir} is signed, and there is no key to verify it with`, hint);
   }
   if (isSignedBy(list, signature, key)) return fingerprintOf(key);
-  const text = `${join(dir, SUMS)} was changed after it was signed, or signed with a key other than ${keyFile}`;
+  const text = `${join(dir, CHECKSUMS_FILE)} was changed after it was signed, or signed with a key other than ${keyFile}`;
   throw untrusted(text, `confirm the fingerprint with the signer, and copy the bundle again: ${fingerprintOf(key)}`);
 }
 
@@ -114,7 +122,7 @@ function untrusted(message: string, hint: string): QuorateError {
 }
 
 /** `file`: the path in the bundle. */
-export function damaged(message: string, file: string): QuorateError {
+export function corruptBundleError(message: string, file: string): QuorateError {
   return new QuorateError('ARTIFACT_CORRUPT', message, {
     hint: 'repair the bundle where it was made, with the same command: quorate artifacts bundle DIR',
     data: { corrupt: [file] },
@@ -151,7 +159,7 @@ export async function checkBundle(ctx: Context, { dir, sums }: Bundle): Promise<
   });
   const [first] = corrupt;
   if (first === undefined) return;
-  const { hint } = damaged('', first);
+  const { hint } = corruptBundleError('', first);
   throw new QuorateError(
     'ARTIFACT_CORRUPT',
     `these files changed after the bundle was created:\n  ${corrupt.sort().join('\n  ')}`,
@@ -163,12 +171,12 @@ export async function checkBundle(ctx: Context, { dir, sums }: Bundle): Promise<
 }
 
 /** Whether a bundle has an artifact. */
-export function contains({ sums }: Bundle, artifact: Artifact): boolean {
+export function bundleContains({ sums }: Bundle, artifact: Artifact): boolean {
   return sums.has(relativePath(fileKey(artifact)));
 }
 
 /** The size of some artifacts in a bundle. */
-export async function sizeOf({ dir }: Bundle, artifacts: readonly Artifact[]): Promise<number> {
+export async function bundledSize({ dir }: Bundle, artifacts: readonly Artifact[]): Promise<number> {
   const files = await Promise.all(artifacts.map((artifact) => stat(join(dir, relativePath(fileKey(artifact))))));
   return files.reduce((sum, { size }) => sum + size, 0);
 }
@@ -176,22 +184,23 @@ export async function sizeOf({ dir }: Bundle, artifacts: readonly Artifact[]): P
 /** Copies a file from a bundle to this host. Throws ARTIFACT_CORRUPT if it is damaged, DISK_FULL. */
 export async function copyFromBundle({ dir, sums }: Bundle, path: string, target: string): Promise<string> {
   const sum = sums.get(path);
-  if (sum === undefined) throw new Error(`${join(dir, SUMS)} does not list ${path}`);
+  if (sum === undefined) throw new Error(`${join(dir, CHECKSUMS_FILE)} does not list ${path}`);
   const source = join(dir, path);
-  await orDiskFull(target, () => copyFile(source, target, constants.COPYFILE_FICLONE));
+  await mapDiskFullError(target, () => copyFile(source, target, constants.COPYFILE_FICLONE));
   const sha256 = await sha256File(target);
-  if (sha256 !== sum) throw damaged(`${source} is damaged: its sha256 is ${sha256}, ${SUMS} says ${sum}`, source);
+  if (sha256 !== sum)
+    throw corruptBundleError(`${source} is damaged: its sha256 is ${sha256}, ${CHECKSUMS_FILE} says ${sum}`, source);
   return sha256;
 }
 
 /** Copies one artifact to the cache. Throws an Error if the bundle lacks it, and the errors of copyFromBundle. */
-export async function takeFromBundle(bundle: Bundle, key: FileKey, recipe?: string): Promise<void> {
+export async function cacheFromBundle(bundle: Bundle, key: FileKey, recipe?: string): Promise<void> {
   const start = Date.now();
-  const staging = await makeStaging(`bundle-${key.name}-${key.file}`);
+  const staging = await makeStagingDir(`bundle-${key.name}-${key.file}`);
   try {
     const copy = join(staging, key.file);
     const sha256 = await copyFromBundle(bundle, relativePath(key), copy);
-    await store(key, copy, { source: 'bundle', tookMs: Date.now() - start, sha256, recipe });
+    await storeInCache(key, copy, { source: 'bundle', tookMs: Date.now() - start, sha256, recipe });
   } finally {
     await rm(staging, { recursive: true, force: true });
   }
@@ -205,7 +214,7 @@ export function bundleSource(bundle: Bundle): BinarySource {
       const failures = new Map<BinaryRecipe, string>();
       for (const recipe of wanted) {
         try {
-          await takeFromBundle(bundle, binaryKey(recipe));
+          await cacheFromBundle(bundle, binaryKey(recipe));
         } catch (error) {
           if (isFatal(error)) throw error;
           failures.set(recipe, messageOf(error));

@@ -27,13 +27,13 @@ export interface SbomComponent {
 const UPSTREAM_LICENCE = 'Apache-2.0';
 
 /** `digest`: of an image, as container runtimes show it. */
-export function componentOf(
+export function sbomComponent(
   artifact: Artifact,
   found: { readonly sha256: string; readonly source?: Origin; readonly digest?: string; readonly path?: string },
 ): SbomComponent {
   const { name, version } = artifact;
   const { digest, ...file } = found;
-  const url = upstreamOf(artifact, found.source);
+  const url = upstreamReference(artifact, found.source);
   const common = { name, version, licence: UPSTREAM_LICENCE, ...file, ...(url === undefined ? {} : { url }) };
   if (artifact.kind === 'binary') return { type: 'application', purl: purl('generic', name, version), ...common };
   const repository = artifact.reference.slice(0, artifact.reference.lastIndexOf(':'));
@@ -46,7 +46,7 @@ export function componentOf(
  * An artifact's origin: a release file, an image, or the Go module that it was built from. Artifacts that came from a
  * bundle or are not cached yet get upstream's URL.
  */
-export function upstreamOf(artifact: Artifact, source?: Origin): string | undefined {
+export function upstreamReference(artifact: Artifact, source?: Origin): string | undefined {
   if (artifact.kind === 'image' && source !== 'pack') return `https://${artifact.reference}`;
   const recipe = artifact.kind === 'binary' ? recipeOfBinary(artifact) : recipesOfImage(artifact).binaries[0];
   const [module] = recipe?.project.modules ?? [];

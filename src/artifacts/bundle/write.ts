@@ -8,10 +8,10 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { sha256File } from '../../core/file.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { fileKey, orDiskFull, relativePath, requireSpace } from '../cache.ts';
+import { fileKey, mapDiskFullError, relativePath, requireSpace } from '../cache.ts';
 import { withProgress } from '../progress.ts';
 import type { CachedArtifact } from '../types.ts';
-import { type BundleFile, SIGNATURE, SUMS } from './format.ts';
+import { type BundleFile, CHECKSUMS_FILE, SIGNATURE } from './format.ts';
 import { signatureOf } from './signature.ts';
 
 export interface WriteOptions {
@@ -28,7 +28,7 @@ export async function writeBundle(
   files: readonly BundleFile[],
   { key, freeBytes }: WriteOptions = {},
 ): Promise<void> {
-  await orDiskFull(dir, () => mkdir(dir, { recursive: true }));
+  await mapDiskFullError(dir, () => mkdir(dir, { recursive: true }));
   await withProgress(ctx, 'bundle', 'pack', { detail: 'checking existing files' }, async (update) => {
     const missing: BundleFile[] = [];
     for (const file of files) {
@@ -38,12 +38,12 @@ export async function writeBundle(
     const total = missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     await requireSpace(dir, total, freeBytes);
     // From here on, the directory is not a valid bundle until the new list is written.
-    for (const name of [SIGNATURE, SUMS]) await rm(join(dir, name), { force: true });
+    for (const name of [SIGNATURE, CHECKSUMS_FILE]) await rm(join(dir, name), { force: true });
     let done = 0;
     for (const file of missing) {
       throwIfAborted(ctx);
       update({ fraction: done / total, detail: file.path });
-      await orDiskFull(join(dir, file.path), () => put(ctx, dir, file));
+      await mapDiskFullError(join(dir, file.path), () => put(ctx, dir, file));
       done += file.sizeBytes;
     }
   });
@@ -53,9 +53,9 @@ export async function writeBundle(
       .sort()
       .join('\n')}\n`,
   );
-  await orDiskFull(dir, async () => {
+  await mapDiskFullError(dir, async () => {
     if (key !== undefined) await writeAtomic(join(dir, SIGNATURE), signatureOf(sums, key), 0o644);
-    await writeAtomic(join(dir, SUMS), sums, 0o644);
+    await writeAtomic(join(dir, CHECKSUMS_FILE), sums, 0o644);
   });
 }
 

@@ -35,7 +35,7 @@ export function aptOptions({ root, archives, status }: AptPaths): readonly strin
 }
 
 /** Returns the options that let apt use only the sources which `write` puts into the directory. */
-export async function withSources(directory: string, write: () => Promise<unknown>): Promise<readonly string[]> {
+export async function withAptSources(directory: string, write: () => Promise<unknown>): Promise<readonly string[]> {
   await rm(directory, { recursive: true, force: true });
   await mkdir(directory, { recursive: true });
   await write();

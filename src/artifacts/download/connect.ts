@@ -13,13 +13,13 @@ import { type HostResolver, hostResolver, ResolverTimeout } from './resolve.ts';
 /** TCP retransmits a lost SYN after 1 s, but by default Node gives up on every address except the last after 250 ms. */
 const DEADLINES_MS = { address: 2_500, connect: 5_000, response: 20_000, idle: 30_000 } as const;
 /** Debian's CA bundle. A TLS-intercepting proxy adds its CA here. */
-const SYSTEM_AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt';
+const SYSTEM_CA_FILES = '/etc/ssl/certs/ca-certificates.crt';
 
-export interface Surroundings {
+export interface HttpEnvironment {
   readonly env: NodeJS.ProcessEnv;
   readonly resolve: HostResolver;
   /** Additional CA certificates as PEM, keyed by the host[:port] whose certificate they sign. */
-  readonly authorities: ReadonlyMap<string, string>;
+  readonly caBundles: ReadonlyMap<string, string>;
 }
 
 /** Resolves when the response headers arrive. Attempt n waits n times as long to connect. Throws RequestError. */
@@ -41,14 +41,14 @@ export class RequestError extends Error {
 }
 
 /** Requests of one run. Each name is resolved once, CAs are read once, and connections are used again. */
-export function getter({
+export function createHttpGetter({
   env = process.env,
   resolve = hostResolver(),
-  authorities = new Map(),
-}: Partial<Surroundings> = {}): Get {
+  caBundles = new Map(),
+}: Partial<HttpEnvironment> = {}): Get {
   const contexts = new Map<string, tls.SecureContext>();
   const secureContext = ({ host }: URL) => {
-    const own = authorities.get(host) ?? '';
+    const own = caBundles.get(host) ?? '';
     const context = contexts.get(own) ?? tls.createSecureContext({ ca: [...trusted(env), own].filter(Boolean) });
     contexts.set(own, context);
     return context;
@@ -156,7 +156,7 @@ export function isTransient(status: number): boolean {
 
 /** The CAs of Node, the system and the user: Node's list alone would reject what curl and go accept. */
 function trusted(env: NodeJS.ProcessEnv): string[] {
-  const files = [env.SSL_CERT_FILE || SYSTEM_AUTHORITIES, env.NODE_EXTRA_CA_CERTS ?? ''].filter((path) => path !== '');
+  const files = [env.SSL_CERT_FILE || SYSTEM_CA_FILES, env.NODE_EXTRA_CA_CERTS ?? ''].filter((path) => path !== '');
   return [
     ...tls.rootCertificates,
     ...files.flatMap((path) => {

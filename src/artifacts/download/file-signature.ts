@@ -5,10 +5,15 @@ import type { Context } from '../../core/context.ts';
 import { messageOf, type QuorateError } from '../../core/errors.ts';
 import type { ReleaseFile } from '../recipes.ts';
 import { verifyOpenPgp } from '../signatures/openpgp.ts';
-import { discarded, missingSignature, skipsSignature, wrongSignature } from '../signatures/policy.ts';
+import {
+  discardedDownloadError,
+  invalidSignatureError,
+  missingSignatureError,
+  skipsSignature,
+} from '../signatures/policy.ts';
 import type { FileSigning } from '../signatures/signers.ts';
 import { isTransient } from './connect.ts';
-import { type ReleaseNetwork, type RequestOptions, readSmall } from './http.ts';
+import { type ReleaseNetwork, type RequestOptions, readSmallResponse } from './http.ts';
 
 interface Download {
   readonly path: string;
@@ -17,7 +22,7 @@ interface Download {
 
 /**
  * Returns who signed the file; undefined if that is not checked. Removes a file whose signature is wrong or missing,
- * and throws the error of `discarded`. Throws ABORTED, or an Error if the server is busy or unreachable.
+ * and throws the error of `discardedDownloadError`. Throws ABORTED, or an Error if the server is busy or unreachable.
  */
 export async function verifyFileSignature(
   ctx: Context,
@@ -29,18 +34,18 @@ export async function verifyFileSignature(
   if (signing === undefined || skipsSignature(ctx, url, signing.signer)) return undefined;
   const discard = async (error: QuorateError): Promise<Error> => {
     await rm(download.path, { force: true });
-    return discarded(ctx, error);
+    return discardedDownloadError(ctx, error);
   };
   const verify = await verifierFor(url, signing, async (address) => {
-    const { status, body } = await readSmall(ctx, network, address, options);
+    const { status, body } = await readSmallResponse(ctx, network, address, options);
     if (status === 200) return body;
     const reason = `${address} returned HTTP ${status}`;
-    throw isTransient(status) ? new Error(reason) : await discard(missingSignature(url, signing.signer, reason));
+    throw isTransient(status) ? new Error(reason) : await discard(missingSignatureError(url, signing.signer, reason));
   });
   try {
     return await verify(download);
   } catch (error) {
-    throw await discard(wrongSignature(url, signing.signer, messageOf(error)));
+    throw await discard(invalidSignatureError(url, signing.signer, messageOf(error)));
   }
 }
 

@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Context } from '../../core/context.ts';
 import { abortError, formatDuration, sleep, throwIfAborted } from '../../core/wait.ts';
-import { getter, isTransient, RequestError, type Surroundings } from './connect.ts';
+import { createHttpGetter, type HttpEnvironment, isTransient, RequestError } from './connect.ts';
 import { InterruptedError } from './interrupted.ts';
 
 const MAX_REDIRECTS = 5;
@@ -25,14 +25,14 @@ export interface ReleaseNetwork {
 }
 
 /** Tests use another environment, other DNS servers and shorter pauses. */
-export interface NetworkOptions extends Partial<Surroundings> {
+export interface NetworkOptions extends Partial<HttpEnvironment> {
   readonly pausesMs?: readonly number[];
 }
 
 type Outcome = IncomingMessage | RequestError;
 
 export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: NetworkOptions = {}): ReleaseNetwork {
-  const get = getter(surroundings);
+  const get = createHttpGetter(surroundings);
   const unreachable = new Map<string, RequestError>();
   /** Hosts that failed after all pauses get one attempt for each further file. */
   const failing = new Set<string>();
@@ -94,7 +94,7 @@ function following(request: Request): ReleaseNetwork['open'] {
       }
       current = next;
     }
-    throw new Error(`${withoutSecrets(url)}: more than ${MAX_REDIRECTS} redirects`);
+    throw new Error(`${redactUrl(url)}: more than ${MAX_REDIRECTS} redirects`);
   };
 }
 
@@ -121,13 +121,13 @@ function redirectTarget(from: URL, { statusCode = 0, headers }: IncomingMessage)
   if (statusCode < 300 || statusCode > 399 || headers.location === undefined) return undefined;
   const target = new URL(headers.location, from);
   if (from.protocol === 'https:' && target.protocol !== 'https:') {
-    throw new Error(`${withoutSecrets(from.href)} redirects to an insecure address`);
+    throw new Error(`${redactUrl(from.href)} redirects to an insecure address`);
   }
   return target;
 }
 
 /** A URL for messages: addresses of mirrors can have credentials. */
-export function withoutSecrets(url: string): string {
+export function redactUrl(url: string): string {
   const shown = new URL(url);
   shown.username = '';
   shown.password = '';
@@ -146,7 +146,7 @@ const MAX_SMALL_BYTES = 4 * 1024 * 1024;
 const MAX_READS = 3;
 
 /** A response of at most 4 MiB, whatever its status. Throws an Error with a short reason, ABORTED. */
-export async function readSmall(
+export async function readSmallResponse(
   ctx: Context,
   network: ReleaseNetwork,
   url: string,
@@ -165,21 +165,21 @@ export async function readSmall(
     } catch (error) {
       throwIfAborted(ctx);
       if (read < MAX_READS) continue;
-      throw new InterruptedError(`${withoutSecrets(url)}: ${(error as Error).message}`);
+      throw new InterruptedError(`${redactUrl(url)}: ${(error as Error).message}`);
     }
-    if (size > MAX_SMALL_BYTES) throw new Error(`${withoutSecrets(url)}: the response is too large`);
+    if (size > MAX_SMALL_BYTES) throw new Error(`${redactUrl(url)}: the response is too large`);
     return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) };
   }
 }
 
-/** Like readSmall, and throws if the status is not 200. */
+/** Like readSmallResponse, and throws if the status is not 200. */
 export async function readText(
   ctx: Context,
   network: ReleaseNetwork,
   url: string,
   options: RequestOptions = {},
 ): Promise<string> {
-  const { status, body } = await readSmall(ctx, network, url, options);
+  const { status, body } = await readSmallResponse(ctx, network, url, options);
   if (status === 200) return body.toString();
-  throw new Error(`${withoutSecrets(url)} returned HTTP ${status}`);
+  throw new Error(`${redactUrl(url)} returned HTTP ${status}`);
 }

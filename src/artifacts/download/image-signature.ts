@@ -3,7 +3,12 @@ import { z } from 'zod';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { discarded, reportUnsignedImage, skipsSignature, wrongSignature } from '../signatures/policy.ts';
+import {
+  discardedDownloadError,
+  invalidSignatureError,
+  reportUnsignedImage,
+  skipsSignature,
+} from '../signatures/policy.ts';
 import { signerOfImage } from '../signatures/signers.ts';
 import type { KeylessSignature } from '../signatures/sigstore.ts';
 import type { ImageArtifact } from '../types.ts';
@@ -26,7 +31,7 @@ const listsSchema = z.object({ layers: entriesSchema, manifests: entriesSchema }
 type Found = { readonly claim: Buffer; readonly signature: KeylessSignature } | { readonly attestation: Buffer };
 
 /**
- * Returns who signed the digest; undefined if the image is used unsigned. Throws the error of `discarded` for an
+ * Returns who signed the digest; undefined if the image is used unsigned. Throws the error of `discardedDownloadError` for an
  * invalid signature, SIGNATURE_MISSING, InterruptedError, ABORTED.
  */
 export async function verifyImageSignature(
@@ -39,7 +44,11 @@ export async function verifyImageSignature(
   const isMirror = !image.reference.startsWith(`${repository.host}/`);
   const subject = isMirror ? `${image.reference} from ${repository.host}` : image.reference;
   if (signer === undefined || skipsSignature(ctx, subject, signer)) return undefined;
-  const { OtherSignerError, verifyAttestation, verifyImageClaim } = await import('../signatures/sigstore.ts');
+  const {
+    UnexpectedSignerError: OtherSignerError,
+    verifyAttestation,
+    verifyImageClaim,
+  } = await import('../signatures/sigstore.ts');
   const wrong = new Set<string>();
   let unread: string | undefined;
   for await (const found of signaturesOf(ctx, repository, digest)) {
@@ -53,7 +62,7 @@ export async function verifyImageSignature(
     }
   }
   const reasons = [...wrong, ...(unread ? [unread] : [])].join('; ');
-  if (wrong.size > 0) throw discarded(ctx, wrongSignature(subject, signer, reasons));
+  if (wrong.size > 0) throw discardedDownloadError(ctx, invalidSignatureError(subject, signer, reasons));
   reportUnsignedImage(ctx, subject, signer, unread ?? 'the registry does not have it');
   return undefined;
 }

@@ -15,7 +15,7 @@ import type { ImageArtifact } from '../types.ts';
 import type { ReleaseNetwork } from './http.ts';
 import { verifyImageSignature } from './image-signature.ts';
 import { downloadEach, InterruptedError, refuseInterrupted } from './interrupted.ts';
-import { type ImagePlace, placesOf } from './places.ts';
+import { type ImageLocation, imageLocations } from './places.ts';
 import { openRepository, type Repository } from './registry.ts';
 import type { RegistryAccess } from './registry-access.ts';
 
@@ -40,7 +40,7 @@ export function registrySource(
     const pull: Pull = { ctx, network, locked: currentLock().images, fetched: new Map() };
     const done: string[] = [];
     const errors = await downloadEach(ctx, images, async (image) => {
-      done.push(...(await pullFromAny(pull, placesOf(image.reference, registries, access), image)));
+      done.push(...(await pullFromAny(pull, imageLocations(image.reference, registries, access), image)));
     });
     // Blobs of the failed images stay, to be resumed.
     for (const path of done) await rm(path, { force: true });
@@ -76,7 +76,7 @@ function lacking(registry: string, failures: ReadonlyMap<ImageArtifact, string>)
 /** Tries the registries in order. Throws an Error with the reason of each failure. */
 async function pullFromAny(
   pull: Pull,
-  places: readonly ImagePlace[],
+  places: readonly ImageLocation[],
   image: ImageArtifact,
 ): Promise<readonly string[]> {
   const errors: unknown[] = [];

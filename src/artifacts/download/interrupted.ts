@@ -3,7 +3,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { sleep } from '../../core/wait.ts';
-import { isSwitchedOn } from '../settings.ts';
+import { isEnvEnabled } from '../settings.ts';
 import { isFatal } from '../source.ts';
 
 /** Concurrent downloads: enough to fill a fast link while one server is slow. */
@@ -51,7 +51,7 @@ interface Named {
  */
 export function refuseInterrupted(errors: Iterable<readonly [Named, unknown]>): void {
   const interrupted = [...errors].filter(([, error]) => error instanceof InterruptedError);
-  if (interrupted.length === 0 || isSwitchedOn('QUORATE_BUILD_IF_INTERRUPTED')) return;
+  if (interrupted.length === 0 || isEnvEnabled('QUORATE_BUILD_IF_INTERRUPTED')) return;
   const lines = interrupted.map(([{ name, version }, error]) => `\n  ${name} ${version}: ${messageOf(error)}`);
   throw new QuorateError('ARTIFACT_UNAVAILABLE', `downloads did not finish:${lines.join('')}`, {
     hint: 'run the same command again to resume them; to build from source instead, set QUORATE_BUILD_IF_INTERRUPTED=1',

@@ -12,12 +12,12 @@ import type { RegistriesSpec } from '../../spec/types.ts';
 
 export interface RegistryAccess {
   /** `user:password` in base64, by registry. Tools other than Docker also key by path: r.example.com/team. */
-  readonly logins: ReadonlyMap<string, string>;
+  readonly credentials: ReadonlyMap<string, string>;
   /** CA certificates as PEM, by registry. */
-  readonly authorities: ReadonlyMap<string, string>;
+  readonly caBundles: ReadonlyMap<string, string>;
 }
 
-export const NO_ACCESS: RegistryAccess = { logins: new Map(), authorities: new Map() };
+export const ANONYMOUS_ACCESS: RegistryAccess = { credentials: new Map(), caBundles: new Map() };
 
 /** See cli/config/configfile in github.com/docker/cli. */
 const dockerConfig = z.object({
@@ -42,23 +42,24 @@ export async function readRegistryAccess(
   ctx?: Pick<Context, 'redactor'>,
 ): Promise<RegistryAccess> {
   const { credentialsFile, caFiles = {} } = registries;
-  const logins = credentialsFile === undefined ? NO_ACCESS.logins : await readLogins(credentialsFile, registries);
-  for (const login of logins.values()) {
-    ctx?.redactor.add(login);
-    ctx?.redactor.add(passwordOf(login));
+  const credentials =
+    credentialsFile === undefined ? ANONYMOUS_ACCESS.credentials : await readAuthFile(credentialsFile, registries);
+  for (const credential of credentials.values()) {
+    ctx?.redactor.add(credential);
+    ctx?.redactor.add(passwordOf(credential));
   }
-  const authorities = new Map<string, string>();
-  for (const [name, path] of Object.entries(caFiles)) authorities.set(name, await readAuthority(path));
-  return { logins, authorities };
+  const caBundles = new Map<string, string>();
+  for (const [name, path] of Object.entries(caFiles)) caBundles.set(name, await readCaFile(path));
+  return { credentials, caBundles };
 }
 
-function passwordOf(login: string): string {
-  return Buffer.from(login, 'base64')
+function passwordOf(credential: string): string {
+  return Buffer.from(credential, 'base64')
     .toString()
     .replace(/^[^:]*:/, '');
 }
 
-async function readLogins(path: string, registries: RegistriesSpec): Promise<ReadonlyMap<string, string>> {
+async function readAuthFile(path: string, registries: RegistriesSpec): Promise<ReadonlyMap<string, string>> {
   const text = await readUserText(expandHome(path)).catch((error: unknown) => {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     const why = isMissing ? 'there is no such file' : messageOf(error);
@@ -67,33 +68,33 @@ async function readLogins(path: string, registries: RegistriesSpec): Promise<Rea
   });
   const found = dockerConfig.safeParse(parseJson(text));
   if (!found.success) throw unreadable(path, `${path} is not a file that docker login writes`, EXAMPLE);
-  const { logins, lacking } = sortLogins(found.data);
+  const { credentials, lacking } = parseAuths(found.data);
   const [first] = lacking.keys();
-  const needed = namedIn(registries).find((name) => lacking.has(name)) ?? (logins.size === 0 ? first : undefined);
+  const needed = namedIn(registries).find((name) => lacking.has(name)) ?? (credentials.size === 0 ? first : undefined);
   if (needed !== undefined) {
     throw unreadable(path, `${path} has no password for ${needed}: ${lacking.get(needed)}`, exampleFor(needed));
   }
-  if (logins.size === 0) throw unreadable(path, `${path} has no credentials`, exampleFor(namedIn(registries)[0]));
-  return logins;
+  if (credentials.size === 0) throw unreadable(path, `${path} has no credentials`, exampleFor(namedIn(registries)[0]));
+  return credentials;
 }
 
 /** `lacking`: why an entry has no password. */
-function sortLogins({ auths, credsStore, credHelpers }: z.infer<typeof dockerConfig>) {
-  const logins = new Map<string, string>();
+function parseAuths({ auths, credsStore, credHelpers }: z.infer<typeof dockerConfig>) {
+  const credentials = new Map<string, string>();
   const lacking = new Map<string, string>();
   for (const [name, entry] of Object.entries({ ...asEntries(credHelpers), ...auths })) {
     const { auth, username = '', password = '', identitytoken } = entry;
-    const login = auth ? Buffer.from(auth, 'base64').toString().replace(/\0+$/, '') : `${username}:${password}`;
+    const credential = auth ? Buffer.from(auth, 'base64').toString().replace(/\0+$/, '') : `${username}:${password}`;
     const helper = credHelpers[name] ?? credsStore;
     if (identitytoken) lacking.set(keyOf(name), 'its credential is an identity token, which kubelets cannot use');
-    else if (/^[^:]+:./s.test(login)) logins.set(keyOf(name), Buffer.from(login).toString('base64'));
+    else if (/^[^:]+:./s.test(credential)) credentials.set(keyOf(name), Buffer.from(credential).toString('base64'));
     else
       lacking.set(
         keyOf(name),
         helper === undefined ? 'its entry is empty' : `docker-credential-${helper} stores the password`,
       );
   }
-  return { logins, lacking };
+  return { credentials, lacking };
 }
 
 /** Registries with their own credential helper need no entry in `auths`. */
@@ -117,7 +118,7 @@ const exampleFor = (registry = 'registry.example.com') =>
   `write a separate file: {"auths": {"${registry}": {"username": "USER", "password": "PASSWORD"}}}`;
 const EXAMPLE = exampleFor();
 
-async function readAuthority(path: string): Promise<string> {
+async function readCaFile(path: string): Promise<string> {
   const bytes = await readFile(expandHome(path)).catch((error: unknown) => {
     const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : messageOf(error);
     const hint = 'create the file and make it readable, or change registries.caFiles';

@@ -2,12 +2,12 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Context } from '../../core/context.ts';
-import { differsFromLock } from '../lock.ts';
+import { lockMismatchError } from '../lock.ts';
 import type { Descriptor } from '../oci.ts';
 import { isTransient } from './connect.ts';
-import { type ReleaseNetwork, readSmall } from './http.ts';
+import { type ReleaseNetwork, readSmallResponse } from './http.ts';
 import { InterruptedError } from './interrupted.ts';
-import type { ImagePlace } from './places.ts';
+import type { ImageLocation } from './places.ts';
 import { ChecksumError, type DownloadOptions, downloadVerified, RefusedError } from './resume.ts';
 
 const OCI = 'application/vnd.oci.image';
@@ -40,7 +40,7 @@ interface RemoteImage {
   readonly blobs: readonly Descriptor[];
 }
 
-/** All methods throw an Error with a short reason, or ABORTED. `image` also throws differsFromLock. */
+/** All methods throw an Error with a short reason, or ABORTED. `image` also throws lockMismatchError. */
 export interface Repository {
   readonly host: string;
   /** A small file below the repository, which the caller verifies. Undefined if the registry does not have it. */
@@ -52,7 +52,7 @@ export interface Repository {
 }
 
 /** Sends no request yet. */
-export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repository {
+export function openRepository(network: ReleaseNetwork, place: ImageLocation): Repository {
   const { url: base, tag } = place;
   const client = clientFor(network, place);
   const { read } = client;
@@ -79,7 +79,7 @@ export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repo
     image: async (ctx, architecture, pinned) => {
       let found = await manifest(ctx, pinned ?? tag).catch((error: unknown) => {
         if (pinned === undefined) throw error;
-        if (error instanceof ChecksumError) throw differsFromLock(`${base}@${pinned}`, error.actual, pinned);
+        if (error instanceof ChecksumError) throw lockMismatchError(`${base}@${pinned}`, error.actual, pinned);
         // Some pull-through caches fetch by tag only.
         if (error instanceof RefusedError && error.status === 404) return manifest(ctx, tag);
         throw error;
@@ -94,7 +94,7 @@ export function openRepository(network: ReleaseNetwork, place: ImagePlace): Repo
         found = await manifest(ctx, fits.digest);
       }
       const { digest } = found.descriptor;
-      if (pinned !== undefined && digest !== pinned) throw differsFromLock(`${base}:${tag}`, digest, pinned);
+      if (pinned !== undefined && digest !== pinned) throw lockMismatchError(`${base}:${tag}`, digest, pinned);
       const { config, layers } = manifestSchema.parse(found.json);
       return { tagDigest, manifest: found.descriptor, body: found.body, blobs: [config, ...layers] };
     },
@@ -128,7 +128,7 @@ async function downloadBlob(
 }
 
 /** Sends requests to one repository, with the authentication that the registry asks for. */
-function clientFor(network: ReleaseNetwork, place: ImagePlace) {
+function clientFor(network: ReleaseNetwork, place: ImageLocation) {
   let challenge: string | undefined;
   let authorization: Record<string, string> = {};
 
@@ -138,14 +138,14 @@ function clientFor(network: ReleaseNetwork, place: ImagePlace) {
 
   const read = async (ctx: Context, url: string) => {
     const ask = () =>
-      readSmall(ctx, network, url, { headers: { accept: MANIFEST_TYPES.join(', '), ...authorization } });
+      readSmallResponse(ctx, network, url, { headers: { accept: MANIFEST_TYPES.join(', '), ...authorization } });
     let answer = await ask();
     if (answer.status === 401) {
       challenge = answer.headers['www-authenticate'];
       await logIn(ctx);
       answer = await ask();
     }
-    if (answer.status === 401 && place.login) throw new Error(`${new URL(url).host} rejected the credentials`);
+    if (answer.status === 401 && place.credential) throw new Error(`${new URL(url).host} rejected the credentials`);
     return answer;
   };
 
@@ -156,10 +156,10 @@ function clientFor(network: ReleaseNetwork, place: ImagePlace) {
 async function answerTo(
   ctx: Context,
   network: ReleaseNetwork,
-  { url: base, login }: ImagePlace,
+  { url: base, credential }: ImageLocation,
   challenge = '',
 ): Promise<string> {
-  if (/^basic /i.test(challenge) && login !== undefined) return `Basic ${login}`;
+  if (/^basic /i.test(challenge) && credential !== undefined) return `Basic ${credential}`;
   const fields = new Map([...challenge.matchAll(/(\w+)="([^"]*)"/g)].map(([, name = '', value = '']) => [name, value]));
   const realm = fields.get('realm') ?? '';
   const isSafe = URL.canParse(realm) && (realm.startsWith('https:') || base.startsWith('http:'));
@@ -170,9 +170,9 @@ async function answerTo(
   const url = new URL(realm);
   url.searchParams.set('service', fields.get('service') ?? '');
   url.searchParams.set('scope', fields.get('scope') ?? `repository:${pathname.replace('/v2/', '')}:pull`);
-  const headers: Record<string, string> = login === undefined ? {} : { authorization: `Basic ${login}` };
-  const { status, body } = await readSmall(ctx, network, url.href, { headers });
-  if (status === 401 && login !== undefined) throw new Error(`${url.host} rejected the credentials for ${host}`);
+  const headers: Record<string, string> = credential === undefined ? {} : { authorization: `Basic ${credential}` };
+  const { status, body } = await readSmallResponse(ctx, network, url.href, { headers });
+  if (status === 401 && credential !== undefined) throw new Error(`${url.host} rejected the credentials for ${host}`);
   if (status !== 200) throw new Error(`${url.host} returned HTTP ${status} for the token request`);
   const { token, access_token } = tokenSchema.parse(JSON.parse(body.toString()));
   return `Bearer ${token ?? access_token ?? ''}`;

@@ -4,8 +4,8 @@ import { rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { binaryKey, makeStaging, partialDir, store } from '../cache.ts';
-import { currentLock, differsFromLock, type Lock } from '../lock.ts';
+import { binaryKey, makeStagingDir, partialDir, storeInCache } from '../cache.ts';
+import { currentLock, type Lock, lockMismatchError } from '../lock.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe, ReleaseFile } from '../recipes.ts';
 import { type BinarySource, failAll, groupBy } from '../source.ts';
@@ -77,7 +77,7 @@ export async function downloadPublished(
 ): Promise<VerifiedFile> {
   const { url, checksumUrl } = release;
   const file = basename(new URL(url).pathname);
-  const sum = sumOf(await readText(ctx, network, checksumUrl, options), file);
+  const sum = findChecksum(await readText(ctx, network, checksumUrl, options), file);
   if (sum === undefined) throw new Error(`${checksumUrl} has no sha256 for ${file}`);
   const path = partialPath(url);
   await downloadVerified(ctx, network, url, sum, path, options);
@@ -94,7 +94,7 @@ async function downloadLocked(
 ): Promise<VerifiedFile> {
   const path = partialPath(url);
   await downloadVerified(ctx, network, url, sha256, path, options).catch((error: unknown) => {
-    throw error instanceof ChecksumError ? differsFromLock(url, error.actual, sha256) : error;
+    throw error instanceof ChecksumError ? lockMismatchError(url, error.actual, sha256) : error;
   });
   return { path, sum: sha256, signedBy };
 }
@@ -110,7 +110,7 @@ async function storeBinaries(
   group: readonly BinaryRecipe[],
   start: number,
 ): Promise<void> {
-  const staging = await makeStaging(`download-${basename(downloaded)}`);
+  const staging = await makeStagingDir(`download-${basename(downloaded)}`);
   try {
     const entries = group.flatMap((recipe) => recipe.release?.entry ?? []);
     if (entries.length > 0) await unpack(ctx, downloaded, staging, entries);
@@ -119,7 +119,7 @@ async function storeBinaries(
       const path = join(staging, entry ?? recipe.name);
       if (entry === undefined) await rename(downloaded, path);
       const sha256 = entry === undefined ? sum : undefined;
-      await store(binaryKey(recipe), path, { source: 'download', tookMs: Date.now() - start, sha256, signedBy });
+      await storeInCache(binaryKey(recipe), path, { source: 'download', tookMs: Date.now() - start, sha256, signedBy });
     }
     await rm(downloaded, { force: true });
   } finally {
@@ -134,7 +134,7 @@ export function parseSums(text: string): ReadonlyMap<string, string> {
 }
 
 /** The sum of one file. Some projects publish a bare hash. */
-export function sumOf(text: string, file: string): string | undefined {
+export function findChecksum(text: string, file: string): string | undefined {
   const trimmed = text.trim();
   if (/^[0-9a-f]{64}$/i.test(trimmed)) return trimmed.toLowerCase();
   return [...parseSums(text)].find(([name]) => basename(name) === file)?.[1];

@@ -10,21 +10,21 @@ import { scaled } from '../../core/time-factor.ts';
 export type HostResolver = (host: string) => Promise<readonly LookupAddress[]>;
 
 /** Where names are looked up; tests use their own. */
-export interface NameSystem {
+export interface DnsConfig {
   /** The text of /etc/hosts. */
   readonly hosts: () => Promise<string>;
   /** Addresses of DNS servers, with a port if it is not 53. */
   readonly servers: readonly string[];
   /** The time before a query is repeated. The second attempt waits twice as long. */
-  readonly patienceMs: number;
+  readonly responseTimeoutMs: number;
   /** The system's resolver, which also knows search domains and other sources. */
   readonly lookup: HostResolver;
 }
 
-const thisHost = (): NameSystem => ({
+const thisHost = (): DnsConfig => ({
   hosts: () => readFile('/etc/hosts', 'utf8').catch(() => ''),
   servers: getServers(),
-  patienceMs: scaled(1_000),
+  responseTimeoutMs: scaled(1_000),
   lookup: (host) => lookup(host, { all: true }),
 });
 
@@ -32,18 +32,18 @@ const thisHost = (): NameSystem => ({
 export class ResolverTimeout extends Error {}
 
 /** A resolver for one run. Caches addresses, and stops sending queries if no DNS server has ever responded. */
-export function hostResolver(names: NameSystem = thisHost()): HostResolver {
+export function hostResolver(names: DnsConfig = thisHost()): HostResolver {
   const known = new Map<string, ReturnType<HostResolver>>();
-  let silence: SilenceError | undefined;
+  let noResponse: NoResponseError | undefined;
   let hasResponded = false;
 
   const resolve: HostResolver = async (host) => {
     const listed = listedAddresses(await names.hosts(), host);
     if (listed.length > 0) return listed;
-    if (silence !== undefined && !hasResponded) throw silence;
+    if (noResponse !== undefined && !hasResponded) throw noResponse;
     const found = await askServers(names, host).catch((error: Error) => error);
-    if (found instanceof SilenceError) {
-      silence = found;
+    if (found instanceof NoResponseError) {
+      noResponse = found;
       throw found;
     }
     hasResponded = true;
@@ -58,7 +58,7 @@ export function hostResolver(names: NameSystem = thisHost()): HostResolver {
       resolve(bare).catch((error: NodeJS.ErrnoException) => {
         const text = `${bare} cannot be resolved (${error.code ?? error.message})`;
         known.delete(bare);
-        const isLost = error instanceof SilenceError ? hasResponded : error.code === 'EAI_AGAIN';
+        const isLost = error instanceof NoResponseError ? hasResponded : error.code === 'EAI_AGAIN';
         throw isLost ? new ResolverTimeout(text) : new Error(text);
       });
     known.set(bare, found);
@@ -66,7 +66,7 @@ export function hostResolver(names: NameSystem = thisHost()): HostResolver {
   };
 }
 
-class SilenceError extends Error {}
+class NoResponseError extends Error {}
 
 /** The addresses of a name in hosts(5). */
 function listedAddresses(hosts: string, host: string): readonly LookupAddress[] {
@@ -76,10 +76,10 @@ function listedAddresses(hosts: string, host: string): readonly LookupAddress[] 
   });
 }
 
-/** The first answer with an address. Throws SilenceError if no server answers. */
-async function askServers({ servers, patienceMs }: NameSystem, host: string): Promise<readonly LookupAddress[]> {
+/** The first answer with an address. Throws NoResponseError if no server answers. */
+async function askServers({ servers, responseTimeoutMs }: DnsConfig, host: string): Promise<readonly LookupAddress[]> {
   const resolvers = servers.map((server) => {
-    const resolver = new Resolver({ timeout: patienceMs, tries: 2 });
+    const resolver = new Resolver({ timeout: responseTimeoutMs, tries: 2 });
     resolver.setServers([server]);
     return resolver;
   });
@@ -87,8 +87,8 @@ async function askServers({ servers, patienceMs }: NameSystem, host: string): Pr
     return await Promise.any(resolvers.map((resolver) => askServer(resolver, host)));
   } catch (error) {
     const reasons = (error as AggregateError).errors as NodeJS.ErrnoException[];
-    const isSilent = reasons.length > 0 && reasons.every(({ code }) => code === 'ETIMEOUT');
-    throw isSilent ? new SilenceError('no answer from a DNS server') : error;
+    const isUnresponsive = reasons.length > 0 && reasons.every(({ code }) => code === 'ETIMEOUT');
+    throw isUnresponsive ? new NoResponseError('no answer from a DNS server') : error;
   } finally {
     for (const resolver of resolvers) resolver.cancel();
   }

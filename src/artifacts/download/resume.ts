@@ -5,9 +5,9 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { sha256File } from '../../core/file.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { orDiskFull } from '../cache.ts';
+import { mapDiskFullError } from '../cache.ts';
 import { RequestError } from './connect.ts';
-import { type ReleaseNetwork, type RequestOptions, withoutSecrets } from './http.ts';
+import { type ReleaseNetwork, type RequestOptions, redactUrl } from './http.ts';
 import { InterruptedError } from './interrupted.ts';
 
 /** Consecutive attempts without a new byte. */
@@ -39,7 +39,7 @@ export async function downloadVerified(
     await rm(path, { force: true });
     // The part from an earlier download may be corrupt, for example after a power cut.
     if (isContinued) continue;
-    const text = `${withoutSecrets(url)} has sha256 ${actual}, but the published checksum is ${sha256}`;
+    const text = `${redactUrl(url)} has sha256 ${actual}, but the published checksum is ${sha256}`;
     ctx.emit('warning', { text: `${text}; the file was discarded` });
     throw new ChecksumError(text, actual);
   }
@@ -69,7 +69,7 @@ export async function downloadResumable(
     const before = await sizeOf(partial);
     try {
       if (await continueDownload(ctx, network, url, partial, options)) return;
-      throw new InterruptedError(`${withoutSecrets(url)}: the connection ended early`);
+      throw new InterruptedError(`${redactUrl(url)}: the connection ended early`);
     } catch (error) {
       throwIfAborted(ctx);
       if (hasCode(error, 'DISK_FULL')) {
@@ -118,7 +118,7 @@ async function continueDownload(
   }
   if (statusCode !== 200 && statusCode !== 206) {
     response.resume();
-    throw new RefusedError(`${withoutSecrets(url)} returned HTTP ${statusCode}`, statusCode);
+    throw new RefusedError(`${redactUrl(url)} returned HTTP ${statusCode}`, statusCode);
   }
   const start = statusCode === 206 ? have : 0;
   const length = Number(headers['content-length'] ?? Number.NaN);
@@ -133,7 +133,7 @@ async function* bodyOf(response: AsyncIterable<Uint8Array>, url: string): AsyncG
   try {
     yield* response;
   } catch (error) {
-    throw new InterruptedError(`${withoutSecrets(url)}: ${messageOf(error)}`);
+    throw new InterruptedError(`${redactUrl(url)}: ${messageOf(error)}`);
   }
 }
 
@@ -143,14 +143,14 @@ async function append(
   start: number,
   onBytes: (bytes: number) => void,
 ): Promise<number> {
-  const file = await orDiskFull(path, async () => {
+  const file = await mapDiskFullError(path, async () => {
     await mkdir(dirname(path), { recursive: true });
     return await open(path, start === 0 ? 'w' : 'a');
   });
   let written = start;
   try {
     for await (const chunk of chunks) {
-      await orDiskFull(path, () => file.writeFile(chunk));
+      await mapDiskFullError(path, () => file.writeFile(chunk));
       written += chunk.length;
       onBytes(written);
     }

@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { projects, sourceCode } from '../build/index.ts';
+import { fetchSourceCode, projects } from '../build/index.ts';
 import { type BundleOpener, bundleSource } from '../bundle/open.ts';
-import { binaryKey, lookUp, withCacheLock } from '../cache.ts';
+import { binaryKey, lookUpCache, withCacheLock } from '../cache.ts';
 import { isKnownRelease, requireSupported } from '../components.ts';
 import { type ReleaseNetwork, releaseNetwork } from '../download/http.ts';
 import { downloadSource } from '../download/releases.ts';
 import { type BinaryRecipe, recipeOfBinary } from '../recipes.ts';
 import { type BinarySource, isFatal } from '../source.ts';
-import { type KubeadmParts, storeParts } from './store.ts';
+import { type KubeadmVersions, storeKubeadmVersions } from './store.ts';
 
-export interface LearnOptions {
+export interface DiscoveryOptions {
   /** Tried before the network. */
   readonly bundle?: BundleOpener;
   /** Asks a machine that runs the release. Returns the output of `kubeadm config images list`, or throws. */
@@ -28,14 +28,14 @@ export interface LearnOptions {
  * Learns the component versions of a release, unless they are already known. Throws SPEC_UNSUPPORTED,
  * ARTIFACT_UNAVAILABLE with the reasons of all sources, ABORTED, DISK_FULL.
  */
-export async function learnRelease(ctx: Context, version: string, options: LearnOptions = {}): Promise<void> {
+export async function discoverRelease(ctx: Context, version: string, options: DiscoveryOptions = {}): Promise<void> {
   requireSupported(version);
   if (isKnownRelease(version)) return;
   const { askMachine, network = releaseNetwork() } = options;
   const kubeadm = recipeOfBinary({ kind: 'binary', name: 'kubeadm', version, installPath: '' });
-  const sources: readonly (readonly [name: string, ask: () => Promise<KubeadmParts>])[] = [
+  const sources: readonly (readonly [name: string, ask: () => Promise<KubeadmVersions>])[] = [
     ['cache', () => askCached(ctx, kubeadm)],
-    ...(askMachine === undefined ? [] : [['machines', async () => partsOfImages(await askMachine())] as const]),
+    ...(askMachine === undefined ? [] : [['machines', async () => parseKubeadmImages(await askMachine())] as const]),
     ['download', () => askObtained(ctx, kubeadm, network, options.bundle)],
     ['build', () => readSource(ctx, version, network)],
   ];
@@ -43,7 +43,7 @@ export async function learnRelease(ctx: Context, version: string, options: Learn
   for (const [name, ask] of sources) {
     try {
       const parts = await ask();
-      await storeParts(version, parts);
+      await storeKubeadmVersions(version, parts);
       const { etcd, coredns, pause } = parts;
       ctx.emit('note', { text: `kubeadm ${version} uses etcd ${etcd}, CoreDNS ${coredns} and pause ${pause}` });
       return;
@@ -58,11 +58,11 @@ export async function learnRelease(ctx: Context, version: string, options: Learn
   });
 }
 
-async function askCached(ctx: Context, kubeadm: BinaryRecipe): Promise<KubeadmParts> {
-  const found = await lookUp(binaryKey(kubeadm));
+async function askCached(ctx: Context, kubeadm: BinaryRecipe): Promise<KubeadmVersions> {
+  const found = await lookUpCache(binaryKey(kubeadm));
   if (found.state !== 'cached') throw new Error(`kubeadm is ${found.state}`);
   const argv = [found.entry.path, 'config', 'images', 'list', '--kubernetes-version', kubeadm.version];
-  return partsOfImages((await runCommand(ctx, argv)).stdout);
+  return parseKubeadmImages((await runCommand(ctx, argv)).stdout);
 }
 
 /** This download is not wasted: every machine needs kubeadm anyway. */
@@ -71,7 +71,7 @@ async function askObtained(
   kubeadm: BinaryRecipe,
   network: ReleaseNetwork,
   opener?: BundleOpener,
-): Promise<KubeadmParts> {
+): Promise<KubeadmVersions> {
   const bundle = opener === undefined ? [] : [bundleSource(await opener(ctx))];
   const reasons: string[] = [];
   const obtain = async (source: BinarySource) => {
@@ -87,28 +87,28 @@ async function askObtained(
   return await askCached(ctx, kubeadm);
 }
 
-async function readSource(ctx: Context, version: string, network: ReleaseNetwork): Promise<KubeadmParts> {
+async function readSource(ctx: Context, version: string, network: ReleaseNetwork): Promise<KubeadmVersions> {
   const text = await withCacheLock(ctx, async () => {
-    const directory = await sourceCode(ctx, projects.kubernetes(version), network);
+    const directory = await fetchSourceCode(ctx, projects.kubernetes(version), network);
     return await readFile(join(directory, 'cmd/kubeadm/app/constants/constants.go'), 'utf8');
   });
-  return partsOfSource(text);
+  return parseKubeadmConstants(text);
 }
 
 /** The tags in the output of `kubeadm config images list`. Throws an Error if one is missing. */
-export function partsOfImages(output: string): KubeadmParts {
+export function parseKubeadmImages(output: string): KubeadmVersions {
   return partsFrom((name) => new RegExp(`/${name}:(\\S+)$`, 'm').exec(output)?.[1]);
 }
 
 const CONSTANTS = { etcd: 'DefaultEtcdVersion', coredns: 'CoreDNSVersion', pause: 'PauseVersion' } as const;
 
 /** The tags in kubeadm's constants.go. Throws an Error if one is missing. */
-export function partsOfSource(text: string): KubeadmParts {
+export function parseKubeadmConstants(text: string): KubeadmVersions {
   return partsFrom((name) => new RegExp(`^\\s*${CONSTANTS[name]} = "([^"]+)"$`, 'm').exec(text)?.[1]);
 }
 
-function partsFrom(tagOf: (name: keyof KubeadmParts) => string | undefined): KubeadmParts {
-  const required = (name: keyof KubeadmParts): string => {
+function partsFrom(tagOf: (name: keyof KubeadmVersions) => string | undefined): KubeadmVersions {
+  const required = (name: keyof KubeadmVersions): string => {
     const tag = tagOf(name);
     if (tag === undefined) throw new Error(`kubeadm does not name ${name}`);
     return tag;

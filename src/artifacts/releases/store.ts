@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { writeAtomic } from '../../core/atomic-file.ts';
 import { cacheDir } from '../../core/paths.ts';
-import { orDiskFull } from '../cache.ts';
+import { mapDiskFullError } from '../cache.ts';
 
 const schema = z.object({
   etcd: z.string().regex(/^v\d+\.\d+\.\d+$/),
@@ -14,9 +14,9 @@ const schema = z.object({
   pause: z.string().regex(/^\d+\.\d+(?:\.\d+)?$/),
 });
 /** The components that kubeadm names. */
-export type KubeadmParts = Readonly<z.infer<typeof schema>>;
+export type KubeadmVersions = Readonly<z.infer<typeof schema>>;
 
-const read = new Map<string, KubeadmParts>();
+const read = new Map<string, KubeadmVersions>();
 
 function directory(): string {
   return join(cacheDir(), 'releases');
@@ -25,7 +25,7 @@ function directory(): string {
 const pathOf = (version: string) => join(directory(), `${version}.json`);
 
 /** Synchronous, because the render functions need it. Undefined for a release that this host has not stored. */
-export function learnedParts(version: string): KubeadmParts | undefined {
+export function cachedKubeadmVersions(version: string): KubeadmVersions | undefined {
   const path = pathOf(version);
   const known = read.get(path);
   if (known !== undefined) return known;
@@ -39,16 +39,16 @@ export function learnedParts(version: string): KubeadmParts | undefined {
 }
 
 /** Throws DISK_FULL. */
-export async function storeParts(version: string, parts: KubeadmParts): Promise<void> {
+export async function storeKubeadmVersions(version: string, parts: KubeadmVersions): Promise<void> {
   const path = pathOf(version);
-  await orDiskFull(path, async () => {
+  await mapDiskFullError(path, async () => {
     await mkdir(directory(), { recursive: true });
     await writeAtomic(path, `${JSON.stringify(schema.parse(parts))}\n`, 0o644);
   });
 }
 
 /** Releases whose component versions are stored. */
-export function learnedReleases(): readonly string[] {
+export function discoveredReleases(): readonly string[] {
   try {
     return readdirSync(directory()).flatMap((name) => /^(v\d+\.\d+\.\d+)\.json$/.exec(name)?.[1] ?? []);
   } catch {

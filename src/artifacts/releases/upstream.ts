@@ -13,7 +13,7 @@ import { KUBERNETES_VERSIONS, MINOR_RELEASES, whyUnsupported } from '../../spec/
 import { newestFirst } from '../../spec/versions.ts';
 import { moduleProxies } from '../build/index.ts';
 import { type ReleaseNetwork, readText, releaseNetwork } from '../download/http.ts';
-import { learnedReleases } from './store.ts';
+import { discoveredReleases } from './store.ts';
 
 const schema = z.object({
   /** 2026-12-20T19:30:00Z */
@@ -78,6 +78,6 @@ export async function lookUpReleases(
 }
 
 function merged(found: readonly string[]): readonly string[] {
-  const all = [...found, ...KUBERNETES_VERSIONS, ...learnedReleases()];
+  const all = [...found, ...KUBERNETES_VERSIONS, ...discoveredReleases()];
   return newestFirst([...new Set(all)].filter((version) => whyUnsupported(version) === undefined));
 }

@@ -1,7 +1,7 @@
 // What happens when a signature is wrong or missing, and how users change that.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { isSwitchedOn } from '../settings.ts';
+import { isEnvEnabled } from '../settings.ts';
 
 interface Named {
   readonly name: string;
@@ -22,14 +22,14 @@ function howToSkip({ name }: Named): string {
   return `set QUORATE_SKIP_SIGNATURES=${[...skipped(), name].join(',')}`;
 }
 
-export function wrongSignature(subject: string, signer: Named, reason: string): QuorateError {
+export function invalidSignatureError(subject: string, signer: Named, reason: string): QuorateError {
   return new QuorateError('SIGNATURE_INVALID', `the signature of ${subject} is invalid: ${reason}`, {
     hint: `if upstream has announced a new signer, update quorate or ${howToSkip(signer)}; otherwise check your proxy or mirror`,
     data: { subject, signer: signer.name },
   });
 }
 
-export function missingSignature(subject: string, signer: Named, reason: string): QuorateError {
+export function missingSignatureError(subject: string, signer: Named, reason: string): QuorateError {
   return new QuorateError('SIGNATURE_MISSING', `${subject} lacks upstream's signature: ${reason}`, {
     hint: `upstream has published none, or a proxy or mirror withholds it; to rely on the checksum, ${howToSkip(signer)}`,
     data: { subject, signer: signer.name },
@@ -47,15 +47,15 @@ export class DiscardedError extends Error {
 }
 
 /** The error to throw for a download that is not used. It ends the pull only if the user requires signatures. */
-export function discarded(ctx: Context, error: QuorateError): Error {
-  if (isSwitchedOn('QUORATE_REQUIRE_SIGNATURES')) return error;
+export function discardedDownloadError(ctx: Context, error: QuorateError): Error {
+  if (isEnvEnabled('QUORATE_REQUIRE_SIGNATURES')) return error;
   ctx.emit('warning', { text: `${error.message}; the download is not used` });
   return new DiscardedError(error);
 }
 
 /** Only a warning by default: mirrors seldom copy signatures, and Kubernetes has released images without them. */
 export function reportUnsignedImage(ctx: Context, subject: string, signer: Named, reason: string): void {
-  const error = missingSignature(subject, signer, reason);
-  if (isSwitchedOn('QUORATE_REQUIRE_SIGNATURES')) throw error;
+  const error = missingSignatureError(subject, signer, reason);
+  if (isEnvEnabled('QUORATE_REQUIRE_SIGNATURES')) throw error;
   ctx.emit('warning', { text: `${error.message}; only its digests are verified` });
 }

@@ -10,7 +10,7 @@ import type { KeylessSigner } from './signers.ts';
 import { trustedRoot } from './trusted-root.ts';
 
 /** The signature does not claim to be by the expected signer. */
-export class OtherSignerError extends Error {}
+export class UnexpectedSignerError extends Error {}
 
 export interface KeylessSignature {
   /** In base64. */
@@ -19,7 +19,7 @@ export interface KeylessSignature {
   readonly certificate?: string;
 }
 
-/** Returns the identity that signed the content. Throws OtherSignerError, or an Error with a short reason. */
+/** Returns the identity that signed the content. Throws UnexpectedSignerError, or an Error with a short reason. */
 export async function verifyContent(
   content: () => Iterable<Buffer> | AsyncIterable<Buffer>,
   { signature, certificate }: KeylessSignature,
@@ -28,7 +28,7 @@ export async function verifyContent(
   const leaf = certificate ? parseCertificate(certificate) : undefined;
   const identity = leaf?.subjectAltName ?? 'an unknown key';
   if (leaf === undefined || !identities.includes(identity)) {
-    throw new OtherSignerError(`it was signed by ${identity}, expected ${identities.join(' or ')}`);
+    throw new UnexpectedSignerError(`it was signed by ${identity}, expected ${identities.join(' or ')}`);
   }
   const holder = holderOf(leaf);
   const actual = holder.identity?.extensions?.issuer;

@@ -1,8 +1,8 @@
 // The second part of a restore: gives every etcd member the same snapshot, starts only the members, and compares their
 // data with the backup before anything can write to it.
 
-import { contentDifferences, readContent } from '../../backup-archive/content.ts';
-import { type GroupInput, groupInput } from '../../change/files/node-groups.ts';
+import { keyspaceDifferences, readKeyspaceSummary } from '../../backup-archive/content.ts';
+import { type FileGroupInput, fileGroupInput } from '../../change/files/node-groups.ts';
 import { startMemberAlone } from '../../change/machine/start-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
@@ -13,7 +13,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import { initialCluster, peerURL } from '../../node/etcd.ts';
-import { UNPROVED_MARK } from '../../node/paths.ts';
+import { UNVERIFIED_RESTORE_MARK } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import restoreMember from '../../node/scripts/restore-member.sh';
 import { etcdMachines } from '../../spec/types.ts';
@@ -26,7 +26,7 @@ export function restoreMembers(source: RestoreSource): Phase {
     title: 'Restore the etcd members',
     plan: (spec, observed, results = []) =>
       etcdMachines(spec).flatMap((machine): Step[] => {
-        const input = groupInput(spec, observed, machine);
+        const input = fileGroupInput(spec, observed, machine);
         if (input === undefined) return [];
         const about = { lane: machine.name, machine: machine.name };
         return [
@@ -56,7 +56,7 @@ const RESTORE_SCRIPT = renderScript(restoreMember, { SNAPSHOT_PATH });
 async function restoreData(
   ctx: Context,
   { fleet }: Toolbox,
-  { spec, machine }: GroupInput,
+  { spec, machine }: FileGroupInput,
   { meta, snapshotPath, etcdToken }: RestoreSource,
   revision: number,
 ): Promise<void> {
@@ -95,19 +95,19 @@ export function compareData({ meta }: RestoreSource): Phase {
           await waitFor(ctx, { condition, deadlineMs, intervalMs: 300 }, async () => {
             const { members } = clusterView(fleet.spec, { etcd: await readEtcd(ctx, machines) });
             if (members.length < machines.length) return `${members.length} of ${machines.length} are members`;
-            const silent = members.filter(({ follows }) => follows === undefined).map(({ name }) => name);
-            return silent.length === 0 ? true : `${silent.join(', ')}: no answer yet`;
+            const unreachable = members.filter(({ follows }) => follows === undefined).map(({ name }) => name);
+            return unreachable.length === 0 ? true : `${unreachable.join(', ')}: no answer yet`;
           });
           const [first] = machines;
           if (first === undefined) return;
-          const found = await readContent(ctx, first);
-          const differences = contentDifferences(meta, found);
+          const found = await readKeyspaceSummary(ctx, first);
+          const differences = keyspaceDifferences(meta, found);
           if (differences.length > 0) {
             const text = `the restored data differs from the backup: ${differences.join('; ')}`;
             throw new QuorateError('RESTORE_UNPROVED', text, { data: { differences } });
           }
           // From now on API servers write to this data, so a later restore must keep a copy of it.
-          for (const machine of machines) await machine.exec(ctx, ['rm', '-f', UNPROVED_MARK]);
+          for (const machine of machines) await machine.exec(ctx, ['rm', '-f', UNVERIFIED_RESTORE_MARK]);
           const hash = `${found.contentHash.slice(0, 12)}…`;
           ctx.emit('note', { text: `${found.keys} keys with content hash ${hash}, as in the backup` });
         },

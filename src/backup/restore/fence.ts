@@ -4,14 +4,14 @@
 import type { ArchiveMeta } from '../../backup-archive/format.ts';
 import type { Phase, Step } from '../../change/step.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { carriesEtcd } from '../../cluster/view.ts';
+import { runsEtcd } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { RESTORED_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import fenceControlPlane from '../../node/scripts/fence-control-plane.sh';
 import { BOOTSTRAP_KUBELET_CONF_PATH, certificatePath, KUBELET_CONF_PATH, KUBERNETES_DIR } from '../../pki/names.ts';
 import { ROTATION_DIR } from '../../pki/rotation.ts';
-import { type SharedMaterial, sharedFiles, sharedPathsOf, sharingMachines } from '../../pki/shared.ts';
+import { machinesWithSharedPki, type SharedMaterial, sharedFiles, sharedPathsOf } from '../../pki/shared.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
 
 /** What is restored. */
@@ -38,11 +38,11 @@ interface Seen {
 /** Where the restored cluster continues: above every revision that clients may have seen. */
 export function newRevision({ meta }: Pick<RestoreSource, 'meta'>, results: readonly unknown[]): number {
   const seen = results.flatMap((result) => (result as Partial<Seen> | undefined)?.seenRevision ?? []);
-  return meta.revision + bumpFor(meta.revision, Math.max(0, ...seen));
+  return meta.revision + revisionBump(meta.revision, Math.max(0, ...seen));
 }
 
 /** The smallest multiple of a billion that is enough. A second restore of the same backup needs two billion. */
-export function bumpFor(revision: number, seen: number): number {
+export function revisionBump(revision: number, seen: number): number {
   const missing = Math.max(1, seen - revision + 1);
   return Math.ceil(missing / REVISION_BUMP) * REVISION_BUMP;
 }
@@ -64,9 +64,9 @@ export function fenceControlPlanes(source: RestoreSource): Phase {
     id: 'fence-control-planes',
     title: 'Stop the old control plane',
     plan: (spec, observed) => {
-      refuseSilent(spec, observed);
+      refuseUnreachable(spec, observed);
       return [
-        ...sharingMachines(spec).flatMap((machine) => fenceSteps(spec, observed, machine, source)),
+        ...machinesWithSharedPki(spec).flatMap((machine) => fenceSteps(spec, observed, machine, source)),
         ...machinesOf(spec, 'worker').flatMap((machine) => workerSteps(observed, machine, source)),
       ];
     },
@@ -74,12 +74,12 @@ export function fenceControlPlanes(source: RestoreSource): Phase {
 }
 
 /** An unreachable machine may still serve, or return later with the old data. Throws MACHINE_UNREACHABLE. */
-function refuseSilent(spec: ClusterSpec, observed: Observed): void {
-  const silent = sharingMachines(spec)
+function refuseUnreachable(spec: ClusterSpec, observed: Observed): void {
+  const unreachable = machinesWithSharedPki(spec)
     .map(({ name }) => name)
     .filter((name) => observed.machines[name]?.state === 'unreachable');
-  if (silent.length === 0) return;
-  const text = `${silent.join(', ')}: no answer, so the old control plane cannot be stopped there`;
+  if (unreachable.length === 0) return;
+  const text = `${unreachable.join(', ')}: no answer, so the old control plane cannot be stopped there`;
   throw new QuorateError('MACHINE_UNREACHABLE', text, {
     hint: 'bring the machine back; if it is permanently lost, replace it in cluster.yaml with another machine',
   });
@@ -98,7 +98,7 @@ function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec,
       title: `stop its control plane${hasData ? ', and move its data aside' : ''}`,
       why: 'nothing may serve or vote with the old data',
       run: async (ctx, { fleet }): Promise<Seen> => {
-        const argv = ['sh', '-c', FENCE_SCRIPT, 'fence', carriesEtcd(spec, machine) ? 'yes' : 'no'];
+        const argv = ['sh', '-c', FENCE_SCRIPT, 'fence', runsEtcd(spec, machine) ? 'yes' : 'no'];
         const { stdout } = await fleet.machine(name).exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS });
         return { seenRevision: highestRevision(stdout, source.meta.revision) };
       },
@@ -127,8 +127,8 @@ function workerSteps(observed: Observed, { name }: MachineSpec, { material }: Re
   const facts = observed.machines[name]?.facts;
   if (facts === undefined) return [];
   const about = { lane: name, machine: name };
-  const authority = facts.certificates[certificatePath('ca')];
-  const isForeign = authority !== undefined && authority.trim() !== material.authorities.ca.certificate.trim();
+  const ca = facts.certificates[certificatePath('ca')];
+  const isForeign = ca !== undefined && ca.trim() !== material.cas.ca.certificate.trim();
   const revision: Step = {
     ...about,
     id: `${name}/revision`,

@@ -1,7 +1,7 @@
 // The last part of a restore: starts the API servers, restarts everything on nodes that has seen the old state, and
 // checks that none of the old state is left.
 import { managedFilesStep } from '../../change/files/managed-files.ts';
-import { groupInput, startGroup } from '../../change/files/node-groups.ts';
+import { fileGroupInput, startupFileGroup } from '../../change/files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { balancerSteps } from '../../change/steps/load-balancers.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
@@ -12,7 +12,7 @@ import { deleteNode } from '../../cluster/kube/cordon.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import { readKube } from '../../cluster/kube/read.ts';
 import {
-  forgetPodsOf,
+  forceDeletePodsOn,
   type PodIdentity,
   readApiEndpoints,
   readPodIdentities,
@@ -21,7 +21,7 @@ import {
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
-import { finishedRecord, recordObject } from '../../node/cluster-record.ts';
+import { recordAfterChange, recordObject } from '../../node/cluster-record.ts';
 import { renderScript } from '../../node/script.ts';
 import forgetRevisions from '../../node/scripts/forget-revisions.sh';
 import podSandboxes from '../../node/scripts/pod-sandboxes.sh';
@@ -37,7 +37,7 @@ interface Ready {
   readonly apiReadyAtMs: number;
 }
 
-export function whenApiWasReady(results: readonly unknown[]): number {
+export function apiReadyTime(results: readonly unknown[]): number {
   const times = results.flatMap((result) => (result as Partial<Ready> | undefined)?.apiReadyAtMs ?? []);
   return times[0] ?? Date.now();
 }
@@ -51,9 +51,9 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
         .filter(({ role }) => role !== 'control-plane')
         .flatMap((machine) => balancerSteps(spec, observed, machine)),
       ...controlPlanes(spec).flatMap((machine) => {
-        const input = groupInput(spec, observed, machine);
+        const input = fileGroupInput(spec, observed, machine);
         if (input === undefined) return [];
-        const start = managedFilesStep(machine, input.facts, startGroup(input));
+        const start = managedFilesStep(machine, input.facts, startupFileGroup(input));
         return [...balancerSteps(spec, observed, machine), ...start];
       }),
       {
@@ -66,7 +66,7 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
           // API servers read all objects into their caches first.
           const deadlineMs = API_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
           await waitFor(ctx, { condition: `${url} answers`, deadlineMs, intervalMs: 200 }, async () => {
-            const probe = await probeApiServer(ctx, fleet, spec.endpoint, material.authorities.ca.certificate);
+            const probe = await probeApiServer(ctx, fleet, spec.endpoint, material.cas.ca.certificate);
             return probe.ready ? true : (probe.detail ?? 'no answer');
           });
           return { apiReadyAtMs: Date.now() };
@@ -127,12 +127,12 @@ async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promi
   const retired = (record?.machines ?? []).filter(({ name }) => !named.has(name));
   for (const { name } of retired) {
     if (!nodes.some((node) => node.name === name)) continue;
-    await forgetPodsOf(kube, name);
+    await forceDeletePodsOn(kube, name);
     await deleteNode(kube, name);
     ctx.emit('note', { text: `removed the node ${name}, which is in the backup and not in cluster.yaml` });
   }
   // Update the record: the restored record would make quorate refuse changed addresses and roles.
-  await applyObject(kube, recordObject(finishedRecord(fleet.spec, record, retired)));
+  await applyObject(kube, recordObject(recordAfterChange(fleet.spec, record, retired)));
 }
 
 /** Kubelets look for orphaned pods every two seconds, and give each its grace period (30 s by default). */
@@ -142,7 +142,7 @@ const PODS_DEADLINE_MS = 240_000;
  */
 const ENDPOINTS_DEADLINE_MS = 90_000;
 
-export function proveRestore(source: RestoreSource): Phase {
+export function verifyRestore(source: RestoreSource): Phase {
   const step = (id: string, title: string, run: Step['run']): Step => ({
     id,
     lane: SERIAL_LANE,
@@ -209,7 +209,7 @@ async function checkPods(ctx: Context, tools: Toolbox, nodes: readonly string[])
       nodes.map(async (node) => {
         const argv = ['sh', '-c', SANDBOXES_SCRIPT];
         const { stdout } = await tools.fleet.machine(node).exec(ctx, argv, { timeoutMs: 30_000 });
-        return phantoms(node, pods, stdout.split('\n').filter(Boolean));
+        return podMismatches(node, pods, stdout.split('\n').filter(Boolean));
       }),
     );
     return problems.flat().length === 0 ? true : problems.flat().slice(0, 5).join('; ');
@@ -217,7 +217,11 @@ async function checkPods(ctx: Context, tools: Toolbox, nodes: readonly string[])
 }
 
 /** The differences between the pods of a node in the API and the sandboxes (uids) that run there. */
-export function phantoms(node: string, pods: readonly PodIdentity[], sandboxes: readonly string[]): readonly string[] {
+export function podMismatches(
+  node: string,
+  pods: readonly PodIdentity[],
+  sandboxes: readonly string[],
+): readonly string[] {
   const own = pods.filter((pod) => pod.node === node);
   const known = new Set(own.map(({ uid }) => uid));
   const running = new Set(sandboxes);

@@ -6,12 +6,12 @@ import { filesOf } from '../../node/component.ts';
 import { KUBELET_DEFAULTS_PATH } from '../../node/components/kubelet.ts';
 import { isNode } from '../../spec/types.ts';
 import { textOf } from '../files/changed-lines.ts';
-import { isDifferent } from '../files/managed-files.ts';
-import { groupInput } from '../files/node-groups.ts';
-import { copyPath, isChangedByHand } from '../files/written.ts';
+import { isFileOutdated } from '../files/managed-files.ts';
+import { fileGroupInput } from '../files/node-groups.ts';
+import { isChangedByHand, writtenCopyPath } from '../files/written.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 
-export interface HandChange {
+export interface ManualChange {
   readonly machine: string;
   readonly path: string;
   /** The content that quorate wrote. */
@@ -23,25 +23,25 @@ export interface HandChange {
 const ASKED_AT_ONCE = 16;
 
 /** If an older quorate kept no copy of a file, the file is compared with its desired content. */
-export async function findHandChanges(
+export async function findManualChanges(
   ctx: Context,
   { fleet, observed }: OpenCluster,
   names: readonly string[],
-): Promise<readonly HandChange[]> {
+): Promise<readonly ManualChange[]> {
   const changes = await mapLimit(names, ASKED_AT_ONCE, async (machine) => {
     const spec = fleet.spec.machines.find(({ name }) => name === machine);
-    const input = spec && groupInput(fleet.spec, observed, spec);
+    const input = spec && fileGroupInput(fleet.spec, observed, spec);
     if (input === undefined) return [];
     const { facts } = input;
     const remote = fleet.machine(machine);
-    const found: HandChange[] = [];
+    const found: ManualChange[] = [];
     for (const file of CATALOGUE.flatMap((component) => filesOf(component, input))) {
       const { path } = file;
-      const hasCopy = facts.files[copyPath(path)] !== undefined;
-      if (facts.files[path] === undefined || !(hasCopy ? isChangedByHand(facts, path) : isDifferent(facts, file)))
+      const hasCopy = facts.files[writtenCopyPath(path)] !== undefined;
+      if (facts.files[path] === undefined || !(hasCopy ? isChangedByHand(facts, path) : isFileOutdated(facts, file)))
         continue;
       const current = textOf(await remote.readFile(ctx, path));
-      const written = textOf(hasCopy ? await remote.readFile(ctx, copyPath(path)) : file.content);
+      const written = textOf(hasCopy ? await remote.readFile(ctx, writtenCopyPath(path)) : file.content);
       if (current === undefined || written === undefined || current === written) continue;
       found.push({ machine, path, written, current });
     }

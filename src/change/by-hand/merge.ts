@@ -8,9 +8,9 @@ import { parseSpec } from '../../spec/load.ts';
 import { formatPath, type Problem, type SpecPath } from '../../spec/problem.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { minorOf } from '../../spec/upstream/table.ts';
-import { valueIn } from '../../spec/values.ts';
-import type { HandChange } from './find.ts';
-import { type Rest, type Setting, translate } from './translate.ts';
+import { ownValue } from '../../spec/values.ts';
+import type { ManualChange } from './find.ts';
+import { type Setting, translateToSettings, type UntranslatedChange } from './translate.ts';
 
 export interface ImportedSetting extends Edit {
   /** The machines on which the setting was changed. */
@@ -18,14 +18,14 @@ export interface ImportedSetting extends Edit {
 }
 
 /** A change that cluster.yaml cannot keep. */
-export interface LeftChange extends Rest {
+export interface UnimportedChange extends UntranslatedChange {
   readonly machine: string;
   readonly file: string;
 }
 
 export interface SettingsImport {
   readonly settings: readonly ImportedSetting[];
-  readonly left: readonly LeftChange[];
+  readonly left: readonly UnimportedChange[];
   /** What `quorate validate` says about the new settings. */
   readonly warnings: readonly Problem[];
   /** cluster.yaml with the settings. */
@@ -41,16 +41,16 @@ interface Found extends Setting {
 export function mergeChanges(
   spec: ClusterSpec,
   names: readonly string[],
-  changes: readonly HandChange[],
+  changes: readonly ManualChange[],
   text: string,
 ): SettingsImport {
   const minor = minorOf(spec.kubernetesVersion);
-  const translated = changes.map((change) => ({ change, ...translate(change, minor) }));
+  const translated = changes.map((change) => ({ change, ...translateToSettings(change, minor) }));
   const found = translated.flatMap(({ change: { machine, path: file }, settings }) =>
     settings.map((setting): Found => ({ ...setting, machine, file })),
   );
   const left = translated.flatMap(({ change: { machine, path: file }, rest }) =>
-    rest.map((part): LeftChange => ({ ...part, machine, file })),
+    rest.map((part): UnimportedChange => ({ ...part, machine, file })),
   );
   const inForce = [...groupBy(found, ({ machine, path }) => `${machine} ${formatPath(path)}`).values()].map(winnerOf);
   const winners = inForce.flatMap(({ winner }) => winner);
@@ -83,7 +83,7 @@ function leftOut(
   { machine, file, path, value }: Found,
   reason: string,
   place: SpecPath = ['spec', ...path],
-): LeftChange {
+): UnimportedChange {
   return { machine, file, lines: [`+ ${formatPath(place)}: ${assignment([], value)}`], reason };
 }
 
@@ -123,7 +123,7 @@ function mergeGroup(spec: ClusterSpec, names: readonly string[], group: readonly
   return { settings: [], left: group.map((one) => leftOut(one, reason)) };
 }
 
-const hasField = (machine: MachineSpec, path: SpecPath) => valueIn(machine, path) !== undefined;
+const hasField = (machine: MachineSpec, path: SpecPath) => ownValue(machine, path) !== undefined;
 
 interface Named {
   readonly name: string;
@@ -149,7 +149,7 @@ const isError = ({ kind }: Problem) => kind !== 'warning';
 
 interface Checked {
   readonly settings: readonly Placed[];
-  readonly left: readonly LeftChange[];
+  readonly left: readonly UnimportedChange[];
   readonly text: string;
 }
 

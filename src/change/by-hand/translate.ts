@@ -14,10 +14,10 @@ import {
 import { commentsOf } from '../../spec/edit.ts';
 import type { SpecPath } from '../../spec/problem.ts';
 import { flagAsField, readFlagValue } from '../../spec/upstream/kubelet-flags.ts';
-import { find, NEWEST_MINOR, UPSTREAM } from '../../spec/upstream/table.ts';
+import { findEntry, NEWEST_MINOR, UPSTREAM } from '../../spec/upstream/table.ts';
 import { type Fields, isMap } from '../../spec/values.ts';
 import { changedLines } from '../files/changed-lines.ts';
-import type { HandChange } from './find.ts';
+import type { ManualChange } from './find.ts';
 
 /** A setting that a person has made on one machine. */
 export interface Setting {
@@ -33,10 +33,10 @@ export interface Setting {
 export interface Translation {
   readonly settings: readonly Setting[];
   /** Changes that no field can express. */
-  readonly rest: readonly Rest[];
+  readonly rest: readonly UntranslatedChange[];
 }
 
-export interface Rest {
+export interface UntranslatedChange {
   /** Diff lines, in the format of a plan. */
   readonly lines: readonly string[];
   readonly reason: string;
@@ -68,7 +68,10 @@ const TRANSLATORS: Readonly<Record<string, Translator>> = {
 };
 
 /** `minor`: the cluster's Kubernetes minor version. */
-export function translate({ path, written, current }: HandChange, minor: number = NEWEST_MINOR): Translation {
+export function translateToSettings(
+  { path, written, current }: ManualChange,
+  minor: number = NEWEST_MINOR,
+): Translation {
   const translator = TRANSLATORS[path];
   if (translator === undefined) return { settings: [], rest: restOf(written, current, NO_FIELD) };
   try {
@@ -83,14 +86,14 @@ export function translate({ path, written, current }: HandChange, minor: number 
   }
 }
 
-function addedComments(written: string, current: string): readonly Rest[] {
+function addedComments(written: string, current: string): readonly UntranslatedChange[] {
   const known = commentsOf(written);
   const lines = commentsOf(current).flatMap((comment) => (known.includes(comment) ? [] : [`+ ${comment}`]));
   return lines.length === 0 ? [] : [{ lines, reason: 'comments are not imported' }];
 }
 
 /** The manual changes as diff lines. A plan shows the same lines with opposite signs. */
-function restOf(written: string, current: string, reason: string): readonly Rest[] {
+function restOf(written: string, current: string, reason: string): readonly UntranslatedChange[] {
   const lines = changedLines(written, current);
   return lines.length === 0 ? [] : [{ lines, reason }];
 }
@@ -116,7 +119,7 @@ interface Mount {
 function manifest(field: string, component: string): Translator {
   return (written, current) => {
     const [before, after] = [parse(written) as Pod, parse(current) as Pod];
-    const flags = flagChanges(flagsOf(commandOf(before), component), flagsOf(commandOf(after), component), [
+    const flags = flagChanges(parseFlags(commandOf(before), component), parseFlags(commandOf(after), component), [
       field,
       'extraArgs',
     ]);
@@ -169,7 +172,7 @@ function addedVolumes(before: Pod, after: Pod) {
 const changedFlags = (before: ParsedFlags, after: ParsedFlags) =>
   [...after].filter(([name, values]) => !isDeepStrictEqual(before.get(name), values));
 
-function removedFlags(before: ParsedFlags, after: ParsedFlags): readonly Rest[] {
+function removedFlags(before: ParsedFlags, after: ParsedFlags): readonly UntranslatedChange[] {
   const lines = [...before].flatMap(([name, values]) => (after.has(name) ? [] : flagLines('-', name, values)));
   return lines.length === 0 ? [] : [{ lines, reason: NOT_REMOVED }];
 }
@@ -193,7 +196,7 @@ function plain(text = ''): unknown {
 const ETCD_COMMAND = /^(ExecStart=\S+)((?:.*\\\r?\n)*.*)/m;
 
 function etcdUnit(written: string, current: string): Translation {
-  const flagsIn = (text: string) => flagsOf(wordsOf(ETCD_COMMAND.exec(text)?.[2] ?? ''), 'etcd');
+  const flagsIn = (text: string) => parseFlags(splitCommandLine(ETCD_COMMAND.exec(text)?.[2] ?? ''), 'etcd');
   const { settings, rest } = flagChanges(flagsIn(written), flagsIn(current), ['etcd', 'extraArgs']);
   const others = (text: string) => text.replace(ETCD_COMMAND, '$1');
   return { settings, rest: [...rest, ...restOf(others(written), others(current), NO_FIELD)] };
@@ -207,7 +210,7 @@ const KUBELET_VARIABLE =
 function kubeletFlags(written: string, current: string, minor: number): Translation {
   const flagsIn = (text: string) => {
     const lines = [...text.matchAll(KUBELET_VARIABLE)].map(([, ...forms]) => forms.join('').replaceAll('\\"', '"'));
-    return flagsOf(lines.flatMap(wordsOf), 'kubelet');
+    return parseFlags(lines.flatMap(splitCommandLine), 'kubelet');
   };
   const [before, after] = [flagsIn(written), flagsIn(current)];
   const parts = changedFlags(before, after).map(([name, values]): Translation => {
@@ -280,7 +283,7 @@ function whole(current: string, path: SpecPath): Translation {
 export type ParsedFlags = ReadonlyMap<string, readonly string[]>;
 
 /** Parses `--a=b`, `--a b`, and `--a` for true. If a single-value flag is repeated, the last value wins. */
-export function flagsOf(words: readonly unknown[], component: string): ParsedFlags {
+export function parseFlags(words: readonly unknown[], component: string): ParsedFlags {
   const flags = new Map<string, readonly string[]>();
   const texts = words.map(String);
   for (let index = 0; index < texts.length; index++) {
@@ -289,14 +292,14 @@ export function flagsOf(words: readonly unknown[], component: string): ParsedFla
     const takesNext = own === undefined && word.startsWith('-') && next !== undefined && !/^--?[a-z]/.test(next);
     if (takesNext) index += 1;
     const [name, value] = [written.replaceAll('_', '-'), own ?? (takesNext ? next : 'true')];
-    const { kind = 'any' } = find(UPSTREAM.flags[component], name, NEWEST_MINOR);
+    const { kind = 'any' } = findEntry(UPSTREAM.flags[component], name, NEWEST_MINOR);
     flags.set(name, kind === 'list' || kind === 'any' ? [...(flags.get(name) ?? []), value] : [value]);
   }
   return flags;
 }
 
 /** As systemd splits a command line: quotes keep spaces, and a backslash continues the line. */
-export function wordsOf(line: string): readonly string[] {
+export function splitCommandLine(line: string): readonly string[] {
   const words = line.replace(/\\\r?\n/g, ' ').match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
   return words.map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2'));
 }

@@ -1,6 +1,6 @@
 // Runs phase after phase. Each is planned again from fresh observations just before it runs.
 import { refuseSplit } from '../../cluster/etcd/split.ts';
-import { withFormerNetwork } from '../../cluster/observe/former-network.ts';
+import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import { type ObservedPart, observe } from '../../cluster/observe/observe.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -47,7 +47,7 @@ export async function applyPhases(
   let parts: readonly ObservedPart[] | undefined = ['etcd', 'kube'];
   const isNew = clusterView(fleet.spec, initial).life === 'new';
   for (const phase of phases) {
-    if (phase.isForLiving && isNew) continue;
+    if (phase.needsRunningCluster && isNew) continue;
     throwIfAborted(ctx);
     const needed = phase.needs ?? [];
     // Observe missing parts first: an unobserved part would look as if it were down.
@@ -58,7 +58,7 @@ export async function applyPhases(
       // The API may have been down when the plan was made.
       if (observed.kube !== undefined) refuseImpossibleChanges(fleet.spec, observed, phases);
     }
-    const steps = phase.plan(withFormerNetwork(fleet.spec, observed), observed, results);
+    const steps = phase.plan(withPreviousNetwork(fleet.spec, observed), observed, results);
     if (steps.length === 0) continue;
     const start = Date.now();
     results.push(...(await runPhase(ctx, tools, phase, steps)));

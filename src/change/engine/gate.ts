@@ -1,6 +1,6 @@
 // The quorum gate: every step that takes a control plane down for a moment has to pass it, one at a time.
 import { refuseSplit } from '../../cluster/etcd/split.ts';
-import { podRefusal, wayPast } from '../../cluster/kube/admission.ts';
+import { admissionWorkaround, podRefusal } from '../../cluster/kube/admission.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -34,7 +34,7 @@ export async function checkQuorumGate(
   refuseSplit(observed);
   const { leader, votes } = clusterView(spec, observed);
   if (leader === undefined) {
-    throw new QuorateError('ETCD_UNAVAILABLE', `${what} on ${disruption.machine}: ${silence(observed)}`, {
+    throw new QuorateError('ETCD_UNAVAILABLE', `${what} on ${disruption.machine}: ${unreachableReason(observed)}`, {
       hint: 'start the etcd members (quorate status lists them), then run the same command again',
     });
   }
@@ -54,7 +54,7 @@ async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'obser
   }
 }
 
-function silence({ etcd }: Observed): string {
+function unreachableReason({ etcd }: Observed): string {
   return etcd === undefined ? 'etcd does not answer' : 'etcd has no leader';
 }
 
@@ -73,7 +73,7 @@ function refuseLastApiServer(spec: ClusterSpec, observed: Observed, title: strin
 }
 
 /** Throws ETCD_QUORUM_AT_RISK for what the gate would refuse later. `steps`: those that run first. */
-export function refuseRisky(spec: ClusterSpec, observed: Observed, steps: readonly Step[]): void {
+export function refuseQuorumRisk(spec: ClusterSpec, observed: Observed, steps: readonly Step[]): void {
   let { votes } = clusterView(spec, observed);
   for (const { title, disruption } of steps) {
     if (disruption === undefined) continue;
@@ -112,7 +112,7 @@ export function refuseCordoned(spec: ClusterSpec, observed: Observed, steps: rea
  * Throws PODS_REFUSED if the API would not admit the pods that steps delete. Otherwise a machine would be rolled back
  * after minutes, because its pods do not come back.
  */
-export async function refuseWithoutPods(
+export async function requirePodAdmission(
   ctx: Context,
   fleet: Fleet,
   { kube }: Observed,
@@ -121,7 +121,7 @@ export async function refuseWithoutPods(
   if (kube === undefined || !steps.some(({ replacesPods }) => replacesPods)) return;
   const refused = await podRefusal(await connectKube(ctx, fleet));
   if (refused === undefined) return;
-  const { command, does } = wayPast(refused);
+  const { command, does } = admissionWorkaround(refused);
   throw new QuorateError(
     'PODS_REFUSED',
     `${refused.reason}\nno machine was changed: evicted pods could not be recreated`,
@@ -133,11 +133,15 @@ export async function refuseWithoutPods(
 }
 
 /** Why etcd could lose its quorum if these machines go down one after the other; undefined when it keeps it. */
-export function riskOfStopping(spec: ClusterSpec, observed: Observed, machines: readonly string[]): string | undefined {
+export function quorumRiskOfStopping(
+  spec: ClusterSpec,
+  observed: Observed,
+  machines: readonly string[],
+): string | undefined {
   const voters = etcdMachines(spec).filter(({ name }) => machines.includes(name));
   if (voters.length === 0) return undefined;
   const { leader, votes } = clusterView(spec, observed);
-  if (leader === undefined) return `${silence(observed)}, so quorum may be lost`;
+  if (leader === undefined) return `${unreachableReason(observed)}, so quorum may be lost`;
   const down: string[] = [...votes.plannedDown];
   for (const { name } of voters) {
     const decision = mayDisrupt({ ...votes, plannedDown: down }, { kind: 'restart', machine: name });

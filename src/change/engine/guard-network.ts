@@ -1,6 +1,6 @@
 // Which pod network changes a running cluster cannot make, and why.
 import { lacksNetwork } from '../../cluster/kube/without-network.ts';
-import { joinedByHand } from '../../cluster/observe/joined-by-hand.ts';
+import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { ClusterRecord } from '../../node/cluster-record.ts';
 import type { ClusterSpec, Networking } from '../../spec/types.ts';
@@ -23,7 +23,7 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChan
         : 'every pod has an address and routes of the old network; build a new cluster, and move the workloads';
     return [{ field: `${FIELD}.cni`, was, is, why }];
   }
-  const guests = joinedByHand(spec, observed).map(({ name }) => name);
+  const guests = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
   return [
     ...(guests.length === 0
       ? []

@@ -2,9 +2,9 @@
 import { parse } from 'yaml';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
-import { rejoin } from '../../cluster/health/address.ts';
+import { rejoinCommand } from '../../cluster/health/address.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { clusterView, standInHolder } from '../../cluster/view.ts';
+import { clusterView, standInHost } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
@@ -44,10 +44,10 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, p
     const [moved] = changes.flatMap(({ field }) => spec.machines.filter(({ name }) => field === `address of ${name}`));
     throw new QuorateError('IMMUTABLE_CHANGE', `these fields cannot change in a running cluster\n${texts.join('\n')}`, {
       data: { changes },
-      hint: moved && `undo the edit; or join it at the new address: ${rejoin(spec, moved).command}`,
+      hint: moved && `undo the edit; or join it at the new address: ${rejoinCommand(spec, moved).command}`,
     });
   }
-  refuseForeign(spec, observed);
+  refuseForeignMachines(spec, observed);
   refuseSkew(spec, observed);
 }
 
@@ -55,7 +55,7 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, p
  * Throws FOREIGN_MACHINE if a machine is part of another cluster, with or without quorate's mark. `command`: the one
  * that takes --wipe-foreign.
  */
-export function refuseForeign(spec: ClusterSpec, observed: Observed, command = 'up'): void {
+export function refuseForeignMachines(spec: ClusterSpec, observed: Observed, command = 'up'): void {
   const foreign = Object.values(observed.machines).flatMap(({ name, facts }) => {
     if (facts?.cluster !== undefined && facts.cluster !== spec.name)
       return [{ name, what: `${name} is part of ${facts.cluster}` }];
@@ -72,7 +72,7 @@ export function refuseForeign(spec: ClusterSpec, observed: Observed, command = '
 
 /** A plan must not mistake stand-ins for the lost members (ADR 0013). Throws QUORUM_RECOVERY_UNFINISHED. */
 export function refuseUnfinishedRecovery(observed: Observed): void {
-  const holder = standInHolder(observed);
+  const holder = standInHost(observed);
   if (holder === undefined) return;
   throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins for lost etcd members`);
 }

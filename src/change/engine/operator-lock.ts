@@ -62,9 +62,9 @@ export async function withOperatorLock<T>(
 
 /** Only warns: a cluster that is down must stay repairable, even without a lock on most control planes. */
 function warnOfFew(ctx: Context, fleet: Fleet, observed: Observed, names: readonly string[]): void {
-  const silent = fleet.controlPlanes.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
-  if (silent.length === 0 || names.length > fleet.controlPlanes.length / 2) return;
-  const text = `${silent.map(({ name }) => name).join(', ')} unreachable and not locked: another operator could still change the cluster`;
+  const unreachable = fleet.controlPlanes.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
+  if (unreachable.length === 0 || names.length > fleet.controlPlanes.length / 2) return;
+  const text = `${unreachable.map(({ name }) => name).join(', ')} unreachable and not locked: another operator could still change the cluster`;
   ctx.emit('warning', { text });
 }
 

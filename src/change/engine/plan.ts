@@ -1,7 +1,7 @@
 // The plan as data: what `quorate plan` prints are the steps that `quorate up` runs.
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import { withFormerNetwork } from '../../cluster/observe/former-network.ts';
+import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { afterAction, describeQuorum, mayDisrupt } from '../../cluster/quorum.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -30,10 +30,10 @@ export function makePlan(
   earlier: readonly Phase[] = [],
 ): PlannedPhase[] {
   refuseImpossibleChanges(wanted, observed, [...earlier, ...phases]);
-  const spec = withFormerNetwork(wanted, observed);
+  const spec = withPreviousNetwork(wanted, observed);
   const isNew = clusterView(spec, observed).life === 'new';
   return phases
-    .filter(({ isForLiving }) => !isNew || !isForLiving)
+    .filter(({ needsRunningCluster }) => !isNew || !needsRunningCluster)
     .map((phase) => ({ phase, steps: phase.plan(spec, observed) }))
     .filter(({ steps }) => steps.length > 0);
 }

@@ -56,14 +56,14 @@ export interface RunJournal {
 
 type Of<C extends QuorateEvent['code']> = Extract<QuorateEvent, { code: C }>;
 
-export function startOf({ events }: RunJournal): Of<'run.started'> | undefined {
+export function findRunStart({ events }: RunJournal): Of<'run.started'> | undefined {
   return eventsOf(events, 'run.started')[0];
 }
 
 /** `isRunning`: the run's process is alive. Returns undefined for a journal without a run. */
 export function runReport(journal: RunJournal, isRunning: boolean): RunReport | undefined {
   const { id, path, events, damagedLines } = journal;
-  const start = startOf(journal);
+  const start = findRunStart(journal);
   if (start === undefined) return undefined;
   const end = eventsOf(events, 'run.finished')[0];
   const open: RunOutcome = isRunning && end === undefined ? 'running' : 'interrupted';

@@ -5,9 +5,9 @@ import { QuorateError } from '../../core/errors.ts';
 import type { QuorateEvent } from '../../core/events.ts';
 import { isStillRunning } from '../../core/process.ts';
 import { JOURNAL_SUFFIX, runsDir } from './journal.ts';
-import { type RunJournal, type RunReport, type RunSummary, runReport, runSummary, startOf } from './run-report.ts';
+import { findRunStart, type RunJournal, type RunReport, type RunSummary, runReport, runSummary } from './run-report.ts';
 
-export interface RunChoice {
+export interface RunFilter {
   /** Only runs of this cluster. */
   readonly cluster?: string;
   /** Where the journals are; default: runsDir(). */
@@ -15,7 +15,7 @@ export interface RunChoice {
 }
 
 /** The ids of all runs, newest first. */
-export async function runIds({ cluster, dir = runsDir() }: RunChoice = {}): Promise<string[]> {
+export async function runIds({ cluster, dir = runsDir() }: RunFilter = {}): Promise<string[]> {
   // Only a prefilter: `a-demo` also ends in `demo`, so the journal's first event decides.
   const ending = `${cluster === undefined ? '' : `-${cluster}`}${JOURNAL_SUFFIX}`;
   const names = (await namesIn(dir)).filter((name) => name.endsWith(ending));
@@ -32,7 +32,7 @@ async function namesIn(dir: string): Promise<string[]> {
 }
 
 /** The newest runs. */
-export async function listRuns(choice: RunChoice & { readonly limit: number }): Promise<readonly RunSummary[]> {
+export async function listRuns(choice: RunFilter & { readonly limit: number }): Promise<readonly RunSummary[]> {
   const runs: RunSummary[] = [];
   for (const id of await runIds(choice)) {
     if (runs.length >= choice.limit) break;
@@ -43,7 +43,7 @@ export async function listRuns(choice: RunChoice & { readonly limit: number }): 
 }
 
 /** The run with this id or id prefix; without one, the newest run. Throws RUN_NOT_FOUND. */
-export async function showRun(wanted: string | undefined, choice: RunChoice = {}): Promise<RunReport> {
+export async function showRun(wanted: string | undefined, choice: RunFilter = {}): Promise<RunReport> {
   const { cluster, dir = runsDir() } = choice;
   const ids = (await runIds(choice)).filter((id) => wanted === undefined || id.startsWith(wanted));
   const exact = ids.filter((id) => id === wanted);
@@ -60,14 +60,14 @@ export async function showRun(wanted: string | undefined, choice: RunChoice = {}
 }
 
 /** undefined for a file without a run, of another cluster, or pruned in the meantime. */
-async function readRun(id: string, { cluster, dir = runsDir() }: RunChoice): Promise<RunReport | undefined> {
+async function readRun(id: string, { cluster, dir = runsDir() }: RunFilter): Promise<RunReport | undefined> {
   const path = join(dir, `${id}${JOURNAL_SUFFIX}`);
   const text = await readFile(path, 'utf8').catch(() => '');
   const lines = text.split('\n').filter((line) => line !== '');
   // A process that was killed may leave half a line.
   const events = lines.flatMap((line) => parseEvent(line) ?? []);
   const journal: RunJournal = { id, path, events, damagedLines: lines.length - events.length };
-  const start = startOf(journal);
+  const start = findRunStart(journal);
   if (start === undefined || (cluster !== undefined && start.data.cluster !== cluster)) return undefined;
   const { pid } = start.data;
   return runReport(journal, pid !== undefined && (await isStillRunning(pid, start.t)));

@@ -8,14 +8,14 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { FORMED_PATH } from '../../node/paths.ts';
+import { BOOTSTRAPPED_MARKER_PATH } from '../../node/paths.ts';
 import { KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import {
   generateSharedMaterial,
+  machinesWithSharedPki,
   parseSharedMaterial,
   type SharedMaterial,
   sharedPathsOf,
-  sharingMachines,
 } from '../../pki/shared.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -31,7 +31,7 @@ export interface ToolboxOptions {
 
 export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolbox {
   const shared = once((ctx: Context) => loadShared(ctx, fleet));
-  const look: Toolbox['observe'] = (ctx, parts) => observe(ctx, fleet, parts === undefined ? {} : { parts });
+  const observeFleet: Toolbox['observe'] = (ctx, parts) => observe(ctx, fleet, parts === undefined ? {} : { parts });
   return {
     fleet,
     artifacts: (ctx, wanted) => pullArtifacts(ctx, wanted, { ...options, registries: fleet.spec.registries }),
@@ -39,10 +39,11 @@ export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolb
     shared,
     kube: sharedClient((ctx) => awaitKube(ctx, fleet, API_DEADLINE_MS)),
     startingKube: sharedClient((ctx) => awaitKube(ctx, fleet, API_DEADLINE_MS, 'starting')),
-    observe: look,
-    checkQuorumGate: (ctx, what, disruption) => checkQuorumGate(ctx, { fleet, observe: look }, what, disruption),
+    observe: observeFleet,
+    checkQuorumGate: (ctx, what, disruption) =>
+      checkQuorumGate(ctx, { fleet, observe: observeFleet }, what, disruption),
     probe: async (ctx, host) => {
-      const { ca } = (await shared(ctx)).authorities;
+      const { ca } = (await shared(ctx)).cas;
       return probeApiServer(ctx, fleet, { host, port: API_SERVER_PORT }, ca.certificate);
     },
   };
@@ -70,7 +71,7 @@ function sharedClient(connect: Toolbox['kube']): Toolbox['kube'] {
 async function loadShared(ctx: Context, fleet: Fleet): Promise<SharedMaterial> {
   // Machines may have been started since the run began.
   const observed = await observe(ctx, fleet, { parts: [] });
-  const machines = sharingMachines(fleet.spec).flatMap((machine) => {
+  const machines = machinesWithSharedPki(fleet.spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     const isComplete = facts && sharedPathsOf(fleet.spec, machine).every((path) => facts.files[path] !== undefined);
     return isComplete ? [{ name: machine.name, paths: sharedPathsOf(fleet.spec, machine) }] : [];
@@ -93,9 +94,11 @@ async function loadShared(ctx: Context, fleet: Fleet): Promise<SharedMaterial> {
 
 /** Throws MACHINE_UNREACHABLE if a machine may have the keys, and PKI_LOST if there has been a cluster. */
 function refuseNewKeys(fleet: Fleet, observed: Observed): void {
-  const silent = sharingMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts === undefined);
-  if (silent.length > 0) {
-    const names = silent.map(({ name }) => name).join(', ');
+  const unreachable = machinesWithSharedPki(fleet.spec).filter(
+    ({ name }) => observed.machines[name]?.facts === undefined,
+  );
+  if (unreachable.length > 0) {
+    const names = unreachable.map(({ name }) => name).join(', ');
     throw new QuorateError(
       'MACHINE_UNREACHABLE',
       `${names}: no answer, so cannot check whether the cluster already has keys`,
@@ -107,7 +110,7 @@ function refuseNewKeys(fleet: Fleet, observed: Observed): void {
   const former = fleet.machines.filter(({ name, role }) => {
     const facts = observed.machines[name]?.facts;
     const hasJoined = role === 'worker' && facts?.files[KUBELET_CONF_PATH] !== undefined;
-    return facts?.hasEtcdData || facts?.files[FORMED_PATH] !== undefined || hasJoined;
+    return facts?.hasEtcdData || facts?.files[BOOTSTRAPPED_MARKER_PATH] !== undefined || hasJoined;
   });
   if (former.length === 0) return;
   const names = former.map(({ name }) => name).join(', ');

@@ -22,7 +22,7 @@ export function reachedVersion(observed: Observed): string | undefined {
 }
 
 /** The target of `upgrade --rollback`. */
-export function previousOf(record: ClusterRecord | undefined): string | undefined {
+export function rollbackVersion(record: ClusterRecord | undefined): string | undefined {
   if (record?.rollingBackTo !== undefined) return record.rollingBackTo;
   return record?.upgradingTo === undefined ? record?.previousVersion : record.kubernetesVersion;
 }

@@ -15,7 +15,11 @@ const MAX_LINES = 12;
 const CHECK_SCRIPT = renderScript(checkCandidate);
 
 /** Writes only candidates. Throws CONFIG_REJECTED with the program's own message. */
-export async function rejectBroken(ctx: Context, machine: Machine, files: readonly RenderedFile[]): Promise<void> {
+export async function validateCandidates(
+  ctx: Context,
+  machine: Machine,
+  files: readonly RenderedFile[],
+): Promise<void> {
   const tested = files.filter(({ check }) => check !== undefined);
   if (tested.length === 0) return;
   await machine.writeFiles(

@@ -5,8 +5,8 @@ import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { POD_DIGEST_ANNOTATION } from '../../node/static-pod.ts';
-import type { Detail } from '../step.ts';
-import { copyPath, isChangedByHand } from './written.ts';
+import type { StepDetail } from '../step.ts';
+import { isChangedByHand, writtenCopyPath } from './written.ts';
 
 const SHOWN = 12;
 /** Comparing longer files line by line would take too long. */
@@ -18,14 +18,14 @@ export async function explainFiles(
   machine: Machine,
   facts: MachineFacts,
   files: readonly RenderedFile[],
-): Promise<readonly Detail[]> {
-  const details: Detail[] = [];
+): Promise<readonly StepDetail[]> {
+  const details: StepDetail[] = [];
   for (const { path, content } of files) {
     const current = facts.files[path] && textOf(await machine.readFile(ctx, path));
     if (current === undefined) continue;
     const wanted = textOf(content);
     const written = isChangedByHand(facts, path)
-      ? textOf(await machine.readFile(ctx, copyPath(path)))
+      ? textOf(await machine.readFile(ctx, writtenCopyPath(path)))
       : writtenWith(current, wanted);
     const { lost, changed } = sortLines(changedLines(current, wanted), changedLines(current, written));
     const block = (lines: readonly string[]) => [path, ...lines].join('\n  ');

@@ -2,7 +2,7 @@
 // earlier run was killed before it could.
 import { createHash } from 'node:crypto';
 import type { Context } from '../../core/context.ts';
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { WatchedFile } from '../../node/component.ts';
 import type { MachineFacts } from '../../node/facts.ts';
@@ -12,9 +12,9 @@ import changeUnits from '../../node/scripts/change-units.sh';
 import retireUnits from '../../node/scripts/retire-units.sh';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
-import { rejectBroken } from './candidates.ts';
+import { validateCandidates } from './candidates.ts';
 import { explainFiles } from './changed-lines.ts';
-import { copyPath, writeManaged } from './written.ts';
+import { writeManagedFiles, writtenCopyPath } from './written.ts';
 
 /** Files of one machine, and the units that must run with them. */
 export interface ManagedFiles {
@@ -28,7 +28,7 @@ export interface ManagedFiles {
   readonly watches?: readonly WatchedFile[];
   readonly drift?: readonly Drift[];
   /** Obsolete files and units to remove from the machine. */
-  readonly retired?: Retired;
+  readonly retired?: ObsoleteFiles;
 }
 
 /** A setting that is not in effect, and the units whose restart applies it. */
@@ -37,7 +37,7 @@ interface Drift {
   readonly units: readonly string[];
 }
 
-export interface Retired {
+export interface ObsoleteFiles {
   readonly units: readonly string[];
   /** Files and directories. */
   readonly paths: readonly string[];
@@ -50,7 +50,7 @@ export function managedFilesStep(
   group: ManagedFiles,
   lane: string = machine.name,
 ): readonly Step[] {
-  const work = groupWork(facts, group);
+  const work = diffFileGroup(facts, group);
   if (work === undefined) return [];
   return [
     {
@@ -62,18 +62,18 @@ export function managedFilesStep(
       ...(work.changed.some(({ path }) => facts.files[path] !== undefined)
         ? { explain: (ctx, { fleet }) => explainFiles(ctx, fleet.machine(machine.name), facts, work.changed) }
         : {}),
-      run: (ctx, { fleet }) => carryOutWork(ctx, fleet.machine(machine.name), work),
+      run: (ctx, { fleet }) => applyFileGroupDiff(ctx, fleet.machine(machine.name), work),
     },
   ];
 }
 
 /** Merges groups, so that systemd reloads only once. If only one group has work, it keeps its name. */
-export function asOneGroup(
+export function mergeFileGroups(
   facts: MachineFacts,
   groups: readonly ManagedFiles[],
   about: Pick<ManagedFiles, 'id' | 'what'>,
 ): ManagedFiles {
-  const needed = groups.filter((group) => groupWork(facts, group) !== undefined);
+  const needed = groups.filter((group) => diffFileGroup(facts, group) !== undefined);
   const [only] = needed;
   if (only !== undefined && needed.length === 1) return only;
   return {
@@ -85,14 +85,14 @@ export function asOneGroup(
   };
 }
 
-export interface GroupWork extends Changes {
+export interface FileGroupDiff extends Changes {
   /** For the plan: `write kubelet configuration (1 file), restart kubelet`. */
   readonly title: string;
   readonly why: string;
 }
 
 /** Undefined when nothing differs. Pure. */
-export function groupWork(facts: MachineFacts, group: ManagedFiles): GroupWork | undefined {
+export function diffFileGroup(facts: MachineFacts, group: ManagedFiles): FileGroupDiff | undefined {
   const work = findWork(facts, group);
   const count = work.changed.length + work.idle.length + work.restarts.length + work.reloads.length;
   if (count === 0 && work.retired === undefined) return undefined;
@@ -104,11 +104,11 @@ interface Changes {
   readonly idle: readonly string[];
   readonly restarts: readonly string[];
   readonly reloads: readonly string[];
-  readonly retired?: Retired;
+  readonly retired?: ObsoleteFiles;
 }
 
 function findWork(facts: MachineFacts, group: ManagedFiles): Changes {
-  const changed = group.files.filter((file) => isDifferent(facts, file));
+  const changed = group.files.filter((file) => isFileOutdated(facts, file));
   const idle = group.units.filter((unit) => !(facts.units[unit]?.active && facts.units[unit]?.enabled));
   const concerned = (effect: 'restarts' | 'reloads') => {
     const stale = group.files.filter((file) => changed.includes(file) || isNewerThan(facts, file, file[effect]));
@@ -129,20 +129,20 @@ function isNewerThan(facts: MachineFacts, file: WatchedFile, unit: string | unde
   return state?.active === true && (facts.files[file.path]?.mtimeMs ?? 0) > state.activeSinceMs;
 }
 
-export function isDifferent(facts: MachineFacts, file: RenderedFile): boolean {
+export function isFileOutdated(facts: MachineFacts, file: RenderedFile): boolean {
   const seen = facts.files[file.path];
   return seen === undefined || seen.sha256 !== sha256Of(file) || seen.mode !== file.mode;
 }
 
 /** True if the file is up to date but quorate's copy of it is not. */
-export function lacksCopy(facts: MachineFacts, file: RenderedFile): boolean {
-  return !isDifferent(facts, file) && facts.files[copyPath(file.path)]?.sha256 !== sha256Of(file);
+export function lacksWrittenCopy(facts: MachineFacts, file: RenderedFile): boolean {
+  return !isFileOutdated(facts, file) && facts.files[writtenCopyPath(file.path)]?.sha256 !== sha256Of(file);
 }
 
-export async function carryOutWork(ctx: Context, machine: Machine, work: Changes): Promise<void> {
+export async function applyFileGroupDiff(ctx: Context, machine: Machine, work: Changes): Promise<void> {
   const { changed, idle, restarts, reloads } = work;
-  await rejectBroken(ctx, machine, changed);
-  if (changed.length > 0) await writeManaged(ctx, machine, changed);
+  await validateCandidates(ctx, machine, changed);
+  if (changed.length > 0) await writeManagedFiles(ctx, machine, changed);
   const hasUnits = changed.some(({ path }) => path.startsWith('/etc/systemd/system/'));
   const lists = [restarts, reloads, idle].map((units) => units.join(' '));
   if (hasUnits || lists.some((list) => list !== '')) {
@@ -150,11 +150,15 @@ export async function carryOutWork(ctx: Context, machine: Machine, work: Changes
     await machine.exec(ctx, argv, { timeoutMs: 180_000 });
   }
   // Last, because the units above may have used the retired files until now.
-  if (work.retired) await retire(ctx, machine, work.retired);
+  if (work.retired) await removeObsoleteFiles(ctx, machine, work.retired);
 }
 
-export async function retire(ctx: Context, machine: Machine, { units, paths }: Retired): Promise<void> {
-  const argv = ['sh', '-c', RETIRE_SCRIPT, 'retire', units.join(' '), ...paths, ...paths.map(copyPath)];
+export async function removeObsoleteFiles(
+  ctx: Context,
+  machine: Machine,
+  { units, paths }: ObsoleteFiles,
+): Promise<void> {
+  const argv = ['sh', '-c', RETIRE_SCRIPT, 'retire', units.join(' '), ...paths, ...paths.map(writtenCopyPath)];
   await machine.exec(ctx, argv, { timeoutMs: 60_000 });
 }
 
@@ -196,4 +200,4 @@ function shortUnits(units: readonly string[]): string {
   return [...names, ...(timers.length > 1 ? [`${timers.length} timers`] : [])].join(', ');
 }
 
-const sha256Of = perObject(({ content }: RenderedFile) => createHash('sha256').update(content).digest('hex'));
+const sha256Of = memoizeByObject(({ content }: RenderedFile) => createHash('sha256').update(content).digest('hex'));

@@ -1,9 +1,9 @@
 // The catalogue's components as groups of files on one machine: what phases compare, write and roll out.
-import { joinedByHand } from '../../cluster/observe/joined-by-hand.ts';
+import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
-import { withLeaving } from '../../machines/fleet.ts';
-import { pathsOf, ROLLED } from '../../node/catalogue.ts';
+import { withLeavingMachines } from '../../machines/fleet.ts';
+import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { type Component, driftOf, filesOf, type NodeInput } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import type { MachineFacts } from '../../node/facts.ts';
@@ -11,21 +11,25 @@ import type { RenderedFile } from '../../node/file.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
-import { asOneGroup, type ManagedFiles, managedFilesStep, type Retired } from './managed-files.ts';
-import { writtenPath } from './written.ts';
+import { type ManagedFiles, managedFilesStep, mergeFileGroups, type ObsoleteFiles } from './managed-files.ts';
+import { originalPath } from './written.ts';
 
 /** What the groups of a machine are rendered from. */
-export interface GroupInput extends NodeInput {
+export interface FileGroupInput extends NodeInput {
   readonly observed: Observed;
 }
 
 /** Undefined for a machine that is stopped or does not answer. */
-export function groupInput(spec: ClusterSpec, observed: Observed, machine: MachineSpec): GroupInput | undefined {
+export function fileGroupInput(
+  spec: ClusterSpec,
+  observed: Observed,
+  machine: MachineSpec,
+): FileGroupInput | undefined {
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;
   if (facts === undefined) return undefined;
   const { registryAccess } = observed;
-  const guests = joinedByHand(spec, observed);
-  const whole = withLeaving(spec, [...observed.leaving, ...guests]);
+  const guests = manuallyJoinedNodes(spec, observed);
+  const whole = withLeavingMachines(spec, [...observed.leaving, ...guests]);
   return {
     spec,
     whole,
@@ -37,7 +41,7 @@ export function groupInput(spec: ClusterSpec, observed: Observed, machine: Machi
   };
 }
 
-export function groupOf(component: Component, input: GroupInput): ManagedFiles {
+export function fileGroupOf(component: Component, input: FileGroupInput): ManagedFiles {
   const { id, what, runsOn, units = [], watches = [] } = component;
   const isWanted = runsOn.has(input.whole, input.machine);
   const files = filesOf(component, input);
@@ -61,7 +65,7 @@ function leftovers(
   component: Component,
   { files }: MachineFacts,
   wanted: readonly RenderedFile[],
-): Retired | undefined {
+): ObsoleteFiles | undefined {
   const present = pathsOf(component).filter((path) => files[path] !== undefined);
   const left = present.filter((path) => !wanted.some((file) => file.path === path));
   const isUnit = (path: string) => path.startsWith(`${UNITS_DIR}/`);
@@ -73,9 +77,9 @@ function leftovers(
 }
 
 /** Files that cluster.yaml no longer asks for. A file without a quorate copy belongs to the machine's owner. */
-function unchosen({ chosen }: Component, { spec, facts }: GroupInput): Retired | undefined {
+function unchosen({ chosen }: Component, { spec, facts }: FileGroupInput): ObsoleteFiles | undefined {
   const wanted = chosen?.files(spec).map(({ path }) => path) ?? [];
-  const written = Object.keys(facts.files).flatMap((path) => writtenPath(path) ?? []);
+  const written = Object.keys(facts.files).flatMap((path) => originalPath(path) ?? []);
   const left = written.filter(
     (path) => chosen?.places.some((place) => path.startsWith(place)) && !wanted.includes(path),
   );
@@ -86,21 +90,21 @@ const NOTHING = { id: '', what: '' };
 
 /** At most one step for all these components, so that systemd reads its units only once. */
 export function componentSteps(
-  input: GroupInput,
+  input: FileGroupInput,
   components: readonly Component[],
   about: Pick<ManagedFiles, 'id' | 'what'> = components[0] ?? NOTHING,
   lane: string = input.machine.name,
 ): readonly Step[] {
-  const groups = components.map((component) => groupOf(component, input));
-  return managedFilesStep(input.machine, input.facts, asOneGroup(input.facts, groups, about), lane);
+  const groups = components.map((component) => fileGroupOf(component, input));
+  return managedFilesStep(input.machine, input.facts, mergeFileGroups(input.facts, groups, about), lane);
 }
 
 /** What a control plane or a machine of role etcd starts, once it has containerd and certificates. */
-export function startGroup(input: GroupInput, started: readonly Component[] = []): ManagedFiles {
-  const groups = ROLLED.filter((component) => component !== containerd && !started.includes(component)).map(
-    (component) => groupOf(component, input),
-  );
+export function startupFileGroup(input: FileGroupInput, started: readonly Component[] = []): ManagedFiles {
+  const groups = ROLLING_UPDATE_COMPONENTS.filter(
+    (component) => component !== containerd && !started.includes(component),
+  ).map((component) => fileGroupOf(component, input));
   const [id, what] =
     input.machine.role === 'etcd' ? ['etcd', 'etcd configuration'] : ['control-plane', 'control plane configuration'];
-  return asOneGroup(input.facts, groups, { id, what });
+  return mergeFileGroups(input.facts, groups, { id, what });
 }

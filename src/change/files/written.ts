@@ -3,18 +3,18 @@ import type { Context } from '../../core/context.ts';
 import type { FileContent } from '../../core/file.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { WRITTEN_DIR } from '../../node/paths.ts';
+import { WRITTEN_COPIES_DIR } from '../../node/paths.ts';
 
-export const copyPath = (path: string): string => `${WRITTEN_DIR}${path}`;
+export const writtenCopyPath = (path: string): string => `${WRITTEN_COPIES_DIR}${path}`;
 
 /** Maps the path of a copy to the path of the original file. */
-export const writtenPath = (path: string): string | undefined =>
-  path.startsWith(`${WRITTEN_DIR}/`) ? path.slice(WRITTEN_DIR.length) : undefined;
+export const originalPath = (path: string): string | undefined =>
+  path.startsWith(`${WRITTEN_COPIES_DIR}/`) ? path.slice(WRITTEN_COPIES_DIR.length) : undefined;
 
-const copyOf = ({ path, content }: FileContent): FileContent => ({ path: copyPath(path), content, mode: 0o600 });
+const copyOf = ({ path, content }: FileContent): FileContent => ({ path: writtenCopyPath(path), content, mode: 0o600 });
 
 /** Writes files and their copies. Use it for every file of the catalogue. */
-export function writeManaged(ctx: Context, machine: Machine, files: readonly FileContent[]): Promise<void> {
+export function writeManagedFiles(ctx: Context, machine: Machine, files: readonly FileContent[]): Promise<void> {
   return machine.writeFiles(ctx, [...files, ...files.map(copyOf)]);
 }
 
@@ -25,6 +25,6 @@ export function writeCopies(ctx: Context, machine: Machine, files: readonly File
 
 /** False without a copy: older versions of quorate kept none. */
 export function isChangedByHand({ files }: MachineFacts, path: string): boolean {
-  const [seen, written] = [files[path], files[copyPath(path)]];
+  const [seen, written] = [files[path], files[writtenCopyPath(path)]];
   return seen !== undefined && written !== undefined && seen.sha256 !== written.sha256;
 }

@@ -13,14 +13,14 @@ import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
-import { carryOutWork, type GroupWork } from '../files/managed-files.ts';
-import type { GroupInput } from '../files/node-groups.ts';
-import { writeManaged } from '../files/written.ts';
+import { applyFileGroupDiff, type FileGroupDiff } from '../files/managed-files.ts';
+import type { FileGroupInput } from '../files/node-groups.ts';
+import { writeManagedFiles } from '../files/written.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { isRunning, processesOf } from './processes.ts';
+import { findPids, isRunning } from './processes.ts';
 
 /** An API server that stops serves for 5 s more, and gives open requests up to 60 s. */
 const STOP_DEADLINE_MS = 90_000;
@@ -29,7 +29,7 @@ const STOP_DEADLINE_MS = 90_000;
 export async function applyChange(
   ctx: Context,
   tools: Toolbox,
-  input: GroupInput,
+  input: FileGroupInput,
   { binaries, parts }: MachineChange,
   staleState: readonly string[] = [],
 ): Promise<void> {
@@ -40,8 +40,8 @@ export async function applyChange(
     if (component === staticPods) await changeStaticPods(ctx, remote, input, work);
     else if (component === kubelet && staleState.length > 0) {
       await removeKubeletState(ctx, remote, staleState);
-      await carryOutWork(ctx, remote, withRestart(work, kubelet.units ?? []));
-    } else await carryOutWork(ctx, remote, work);
+      await applyFileGroupDiff(ctx, remote, withRestart(work, kubelet.units ?? []));
+    } else await applyFileGroupDiff(ctx, remote, work);
   }
 }
 
@@ -49,9 +49,14 @@ export async function applyChange(
  * Restarting etcd breaks the local API server, so the API server stops first and starts once the member serves. The
  * kubelet replaces other pods by itself.
  */
-async function changeStaticPods(ctx: Context, remote: Machine, input: GroupInput, work: GroupWork): Promise<void> {
+async function changeStaticPods(
+  ctx: Context,
+  remote: Machine,
+  input: FileGroupInput,
+  work: FileGroupDiff,
+): Promise<void> {
   const etcd = work.changed.find(({ path }) => path === ETCD_MANIFEST);
-  if (etcd === undefined || (await isSamePod(ctx, remote, etcd))) return carryOutWork(ctx, remote, work);
+  if (etcd === undefined || (await isSamePod(ctx, remote, etcd))) return applyFileGroupDiff(ctx, remote, work);
   const changed = new Set(work.changed.map(({ path }) => path));
   const rest = filesOf(staticPods, input).filter(
     ({ path }) => path === API_SERVER_MANIFEST || (path !== ETCD_MANIFEST && changed.has(path)),
@@ -59,11 +64,11 @@ async function changeStaticPods(ctx: Context, remote: Machine, input: GroupInput
   await handOverLeadership(ctx, remote);
   // After a reboot without an API server, the kubelet deletes no pods (k8s.io/kubernetes pkg/kubelet/kubelet.go,
   // deletePod). An earlier run may have left the machine in this state.
-  if (!(await isRunning(ctx, remote, 'kube-apiserver'))) return writeManaged(ctx, remote, [etcd, ...rest]);
+  if (!(await isRunning(ctx, remote, 'kube-apiserver'))) return writeManagedFiles(ctx, remote, [etcd, ...rest]);
   await remote.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);
   await awaitStopped(ctx, remote, 'kube-apiserver');
   await replaceMember(ctx, remote, etcd);
-  await writeManaged(ctx, remote, rest);
+  await writeManagedFiles(ctx, remote, rest);
 }
 
 /** True when only mode or formatting differ. The kubelet then replaces nothing. */
@@ -78,13 +83,13 @@ async function isSamePod(ctx: Context, remote: Machine, { path, content }: Rende
 }
 
 async function replaceMember(ctx: Context, remote: Machine, manifest: RenderedFile): Promise<void> {
-  const before = await processesOf(ctx, remote, 'etcd');
+  const before = await findPids(ctx, remote, 'etcd');
   // etcd reads its whole database at startup.
   const deadlineMs = await memberDeadlineMs(ctx, remote);
-  await writeManaged(ctx, remote, [manifest]);
+  await writeManagedFiles(ctx, remote, [manifest]);
   const condition = `the etcd member of ${remote.name} has been replaced and answers`;
   await waitFor(ctx, { condition, deadlineMs, intervalMs: 500 }, async () => {
-    const now = await processesOf(ctx, remote, 'etcd');
+    const now = await findPids(ctx, remote, 'etcd');
     if (now === '') return 'etcd is not running';
     if (now === before) return 'the old etcd process is still running';
     const { knowsLeader } = await readMemberStatus(ctx, remote);
@@ -95,16 +100,16 @@ async function replaceMember(ctx: Context, remote: Machine, manifest: RenderedFi
 export async function awaitStopped(ctx: Context, remote: Machine, program: string): Promise<void> {
   const condition = `${program} on ${remote.name} has stopped`;
   await waitFor(ctx, { condition, deadlineMs: STOP_DEADLINE_MS, intervalMs: 500 }, async () =>
-    (await processesOf(ctx, remote, program)) === '' ? true : 'still finishing its requests',
+    (await findPids(ctx, remote, program)) === '' ? true : 'still finishing its requests',
   );
 }
 
 /** Kills a component that has no clients. The kubelet may restart it once before noticing that the manifest is gone. */
-export async function endNow(ctx: Context, remote: Machine, program: string): Promise<void> {
+export async function killProgram(ctx: Context, remote: Machine, program: string): Promise<void> {
   const condition = `${program} on ${remote.name} is gone`;
   await waitFor(ctx, { condition, deadlineMs: STOP_DEADLINE_MS, intervalMs: 200 }, async () => {
     await remote.exec(ctx, ['pkill', '-KILL', '-x', program.slice(0, 15)], { allowFailure: true });
-    return (await processesOf(ctx, remote, program)) === '' ? true : 'the process is still running';
+    return (await findPids(ctx, remote, program)) === '' ? true : 'the process is still running';
   });
 }
 

@@ -16,7 +16,7 @@ import type { Toolbox } from '../toolbox.ts';
 import { isRunning } from './processes.ts';
 
 /** A full start takes half a minute on two cores. */
-const GOOD_DEADLINE_MS = 180_000;
+const HEALTHY_DEADLINE_MS = 180_000;
 /** A component that crashes is up for moments in between. */
 const SUCCESSES = 3;
 /** Restarts after which a component counts as crash-looping. The kubelet restarts it after 10, 20 and 40 s. */
@@ -43,7 +43,7 @@ export interface HealthyState {
 export async function waitUntilHealthy(ctx: Context, tools: Toolbox, wanted: HealthyState): Promise<void> {
   const condition = `${wanted.machine} is healthy again`;
   const isFinal = (error: unknown) => hasCode(error, 'NODE_NOT_GOOD');
-  const options = { condition, deadlineMs: GOOD_DEADLINE_MS, intervalMs: 1_000, successes: SUCCESSES, isFinal };
+  const options = { condition, deadlineMs: HEALTHY_DEADLINE_MS, intervalMs: 1_000, successes: SUCCESSES, isFinal };
   let lastSeenMs = Date.now();
   const remote = tools.fleet.machine(wanted.machine);
   const refuseCrashes = watchForCrashes(wanted);

@@ -13,7 +13,7 @@ import type { Toolbox } from '../toolbox.ts';
 const OUT = ['set server % state drain', 'disable health %'];
 const IN = ['enable health %', 'set server % state ready'];
 
-export async function outOfRotation<T>(
+export async function withoutBalancerTraffic<T>(
   ctx: Context,
   tools: Toolbox,
   machine: string,
@@ -23,11 +23,11 @@ export async function outOfRotation<T>(
   try {
     return await work();
   } finally {
-    if (!ctx.signal.aborted) await returnToRotation(ctx, tools, machine);
+    if (!ctx.signal.aborted) await returnToBalancers(ctx, tools, machine);
   }
 }
 
-export async function returnToRotation(ctx: Context, tools: Toolbox, machine: string): Promise<void> {
+export async function returnToBalancers(ctx: Context, tools: Toolbox, machine: string): Promise<void> {
   await tellBalancers(ctx, tools, machine, IN);
 }
 

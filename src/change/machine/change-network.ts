@@ -2,7 +2,14 @@
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { uncordonNode } from '../../cluster/kube/cordon.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
-import { deletePod, hasAddress, isReady, MIRROR_ANNOTATION, podName, podsOnNode } from '../../cluster/kube/pods.ts';
+import {
+  deletePod,
+  hasPodNetworkIp,
+  isReady,
+  MIRROR_ANNOTATION,
+  podName,
+  podsOnNode,
+} from '../../cluster/kube/pods.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -13,16 +20,16 @@ import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
-import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH } from '../../node/paths.ts';
+import { CILIUM_CONFLIST_PATH, PLACEHOLDER_CONFLIST_PATH, PLACEHOLDER_PLUGIN_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import holdNewPods from '../../node/scripts/hold-new-pods.sh';
 import holdPods from '../../node/scripts/hold-pods.sh';
 import keepFlannelAddress from '../../node/scripts/keep-flannel-address.sh';
 import removeCilium from '../../node/scripts/remove-cilium.sh';
 import { CILIUM_HEALTH_PORT } from '../../spec/ports.ts';
-import { isNode, type MachineSpec, type OwnNetwork } from '../../spec/types.ts';
+import { isNode, type MachineSpec, type ManagedPodNetwork } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { outOfRotation } from './balancer-rotation.ts';
+import { withoutBalancerTraffic } from './balancer-rotation.ts';
 import { cordonAndDrain, cordonOf } from './drain-node.ts';
 
 /** Pods of DaemonSets get their own grace period. */
@@ -35,7 +42,7 @@ export async function changeNetwork(
   ctx: Context,
   tools: Toolbox,
   machine: MachineSpec,
-  change: { readonly from: OwnNetwork; readonly to: OwnNetwork },
+  change: { readonly from: ManagedPodNetwork; readonly to: ManagedPodNetwork },
 ): Promise<void> {
   const { name } = machine;
   const cordon = cordonOf(await readNodes(await tools.kube(ctx)), machine);
@@ -51,14 +58,14 @@ export async function changeNetwork(
     }
   };
   // Until its agent is ready, its API server may not reach webhooks on other nodes.
-  await (machine.role === 'control-plane' ? outOfRotation(ctx, tools, name, work) : work());
+  await (machine.role === 'control-plane' ? withoutBalancerTraffic(ctx, tools, name, work) : work());
   if (cordon !== 'owner') await uncordonNode(await tools.kube(ctx), name);
 }
 
 /** Idempotent: safe to rerun after an interruption, in either direction. */
-async function moveTo(ctx: Context, tools: Toolbox, name: string, network: OwnNetwork): Promise<void> {
+async function moveTo(ctx: Context, tools: Toolbox, name: string, network: ManagedPodNetwork): Promise<void> {
   const remote = tools.fleet.machine(name);
-  await remote.writeFiles(ctx, [{ path: HOLD_PLUGIN_PATH, content: renderScript(holdPods), mode: 0o755 }]);
+  await remote.writeFiles(ctx, [{ path: PLACEHOLDER_PLUGIN_PATH, content: renderScript(holdPods), mode: 0o755 }]);
   await runScript(ctx, remote, holdNewPods);
   // Both networks give out the same addresses, so none may be in use.
   await endPods(ctx, tools, name);
@@ -73,14 +80,14 @@ async function moveTo(ctx: Context, tools: Toolbox, name: string, network: OwnNe
     await awaitNoAgent(ctx, tools, name);
     await runScript(ctx, remote, removeCilium);
   }
-  await remote.exec(ctx, ['rm', '-f', HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH]);
+  await remote.exec(ctx, ['rm', '-f', PLACEHOLDER_CONFLIST_PATH, PLACEHOLDER_PLUGIN_PATH]);
 }
 
 async function moveBack(
   ctx: Context,
   tools: Toolbox,
   name: string,
-  network: OwnNetwork,
+  network: ManagedPodNetwork,
   cause: unknown,
 ): Promise<void> {
   // The next run continues, or rolls back if cluster.yaml says so.
@@ -106,7 +113,7 @@ async function endPods(ctx: Context, tools: Toolbox, node: string): Promise<void
   await waitFor(ctx, { condition, deadlineMs: PODS_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const kube = await tools.kube(ctx);
     const pods = (await podsOnNode(kube, node)).filter(
-      (pod) => hasAddress(pod) && pod.metadata?.annotations?.[MIRROR_ANNOTATION] === undefined,
+      (pod) => hasPodNetworkIp(pod) && pod.metadata?.annotations?.[MIRROR_ANNOTATION] === undefined,
     );
     for (const pod of pods) if (pod.metadata?.deletionTimestamp === undefined) await deletePod(kube, pod);
     return pods.length === 0 ? true : `still running: ${pods.map(podName).join(', ')}`;
@@ -139,11 +146,11 @@ async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promi
     const url = `http://${address}:${CILIUM_HEALTH_PORT}/hello`;
     const timeouts = ['--connect-timeout', String(scaled(3)), '--max-time', String(scaled(5))];
     const argv = ['curl', '-s', '-o', '/dev/null', '--noproxy', '*', ...timeouts, url];
-    const silent = await mapLimit(witnesses, WITNESSES, async (witness) => {
+    const unreachable = await mapLimit(witnesses, WITNESSES, async (witness) => {
       const { exitCode } = await tools.fleet.machine(witness.name).exec(ctx, argv, { allowFailure: true });
       return exitCode === 0 ? [] : [witness.name];
     });
-    return silent.flat().length === 0 ? true : `unreachable from ${silent.flat().join(', ')}`;
+    return unreachable.flat().length === 0 ? true : `unreachable from ${unreachable.flat().join(', ')}`;
   });
 }
 

@@ -13,11 +13,11 @@ import type { Machine } from '../../machines/machine.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { handOverLeadership } from './apply-change.ts';
-import { outOfRotation } from './balancer-rotation.ts';
+import { withoutBalancerTraffic } from './balancer-rotation.ts';
 
 const SPARE_DEADLINE_MS = 60_000;
 
-export interface Defragmented {
+export interface DefragResult {
   readonly name: string;
   readonly id: string;
   readonly beforeBytes: number;
@@ -26,7 +26,7 @@ export interface Defragmented {
 }
 
 /** Returns when the member has caught up. Call it after the quorum gate. Throws COMMAND_FAILED, WAIT_TIMED_OUT. */
-export async function defragMember(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<Defragmented> {
+export async function defragMember(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<DefragResult> {
   const remote = tools.fleet.machine(machine.name);
   // The gate allows restarting an unreachable member, but defragmenting needs a member that responds.
   await awaitSpare(ctx, tools.fleet.spec, remote);
@@ -41,7 +41,7 @@ export async function defragMember(ctx: Context, tools: Toolbox, machine: Machin
   };
   // With a single control plane, clients have nowhere else to go.
   const isBalanced = machine.role === 'control-plane' && controlPlanes(tools.fleet.spec).length > 1;
-  const { durationMs, after } = await (isBalanced ? outOfRotation(ctx, tools, machine.name, work) : work());
+  const { durationMs, after } = await (isBalanced ? withoutBalancerTraffic(ctx, tools, machine.name, work) : work());
   return { name: machine.name, id: before.id, beforeBytes: before.sizeBytes, afterBytes: after.sizeBytes, durationMs };
 }
 
@@ -51,7 +51,7 @@ async function awaitSpare(ctx: Context, spec: ClusterSpec, remote: Machine): Pro
   let reason = 'no member answers';
   try {
     await waitFor(ctx, { condition, deadlineMs: SPARE_DEADLINE_MS, intervalMs: 1_000 }, async () => {
-      const decision = spareDecision(spec, await readEtcd(ctx, [remote]), remote.name);
+      const decision = quorumWithoutMember(spec, await readEtcd(ctx, [remote]), remote.name);
       reason = decision.reason;
       return decision.allowed ? true : reason;
     });
@@ -64,7 +64,7 @@ async function awaitSpare(ctx: Context, spec: ClusterSpec, remote: Machine): Pro
 }
 
 /** Whether the other members are a quorum without this one. Pure. */
-export function spareDecision(
+export function quorumWithoutMember(
   spec: ClusterSpec,
   etcd: ObservedEtcd,
   machine: string,

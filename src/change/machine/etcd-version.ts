@@ -2,11 +2,11 @@
 // version. So the cluster is downgraded before an older member starts (etcd.io/docs/v3.7/downgrades).
 import {
   type EndpointStatus,
+  endpointStatusArgv,
   etcdctl,
-  fromFirstMember,
   parseJson,
+  queryAnyMember,
   readEtcd,
-  statusOf,
 } from '../../cluster/etcd/etcdctl.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -22,7 +22,7 @@ const TIMEOUT = { timeoutMs: 20_000 };
 type Status = EndpointStatus['Status'];
 
 /** True if an etcd member runs a different minor version than the given version. */
-export function isOtherEtcd({ etcd }: Observed, version: string): boolean {
+export function hasEtcdVersionSkew({ etcd }: Observed, version: string): boolean {
   return (etcd?.members ?? []).some(
     ({ status }) => status !== undefined && minorOf(status.version) !== minorOf(version),
   );
@@ -32,12 +32,12 @@ export function isOtherEtcd({ etcd }: Observed, version: string): boolean {
  * Prepares etcd for a member of this version (3.6.16). `machines` run the members; if none responds, it does nothing.
  * Throws WAIT_TIMED_OUT when an unreachable member blocks the downgrade.
  */
-export async function admitEtcdVersion(ctx: Context, machines: readonly Machine[], version: string): Promise<void> {
+export async function prepareEtcdVersion(ctx: Context, machines: readonly Machine[], version: string): Promise<void> {
   const wanted = minorOf(version);
   const attempt = { ...TIMEOUT, allowFailure: true };
   const condition = `etcd accepts a member of version ${version}`;
   await waitFor(ctx, { condition, deadlineMs: DEADLINE_MS, intervalMs: 1_000 }, async () => {
-    const answer = fromFirstMember(ctx, machines, async (machine): Promise<ProbeResult> => {
+    const answer = queryAnyMember(ctx, machines, async (machine): Promise<ProbeResult> => {
       const { statuses, isComplete } = await readVersions(ctx, machine);
       const isGoingBack = statuses.some(({ downgradeInfo }) => downgradeInfo?.enabled === true);
       if (statuses.every((status) => minorOf(status.version) <= wanted)) {
@@ -68,7 +68,7 @@ async function readVersions(
 ): Promise<{ readonly statuses: readonly Status[]; readonly isComplete: boolean }> {
   const { members } = await readEtcd(ctx, [machine]);
   const urls = members.flatMap(({ clientURLs }) => clientURLs);
-  const { stdout } = await machine.exec(ctx, statusOf(urls), { ...TIMEOUT, allowFailure: true });
+  const { stdout } = await machine.exec(ctx, endpointStatusArgv(urls), { ...TIMEOUT, allowFailure: true });
   const statuses = parseJson<readonly EndpointStatus[]>(stdout || '[]').map(({ Status }) => Status);
   return { statuses, isComplete: statuses.length >= members.length };
 }

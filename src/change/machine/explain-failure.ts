@@ -1,12 +1,12 @@
 // Explains why a machine is unhealthy after a change: its components' fatal log lines, and the changed settings.
 import type { Context } from '../../core/context.ts';
-import { COMPONENTS, type LogComponent, logArguments, withoutPrefix } from '../../machines/log.ts';
+import { COMPONENTS, type LogComponent, logArguments, stripCriPrefix } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { LAST_GOOD_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { changedLines, hideSecrets } from '../files/changed-lines.ts';
 import type { MachineChange } from './machine-change.ts';
-import { reasonIn } from './try-api-server.ts';
+import { parseFailureReason } from './try-api-server.ts';
 
 const READ = 200;
 const SHOWN = 8;
@@ -53,7 +53,7 @@ async function lastWords(
 ): Promise<string | undefined> {
   const argv = logArguments(machine, { component, lines: READ, follow: false });
   const { stdout } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: 60_000 });
-  const log = stdout.split('\n').map(withoutPrefix);
+  const log = stdout.split('\n').map(stripCriPrefix);
   const last = log.findLastIndex((line) => FATAL.test(line));
-  return last < 0 ? undefined : reasonIn(log.slice(last, last + SHOWN).join('\n')).slice(0, 1_000);
+  return last < 0 ? undefined : parseFailureReason(log.slice(last, last + SHOWN).join('\n')).slice(0, 1_000);
 }

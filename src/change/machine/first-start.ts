@@ -13,7 +13,7 @@ import { flagArguments } from '../../node/static-pod.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { etcdClusterToken } from '../../pki/shared.ts';
 import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import type { GroupInput } from '../files/node-groups.ts';
+import type { FileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 
 const ALLOW_SCRIPT = renderScript(allowScript);
@@ -22,7 +22,7 @@ const ALLOW_SCRIPT = renderScript(allowScript);
 export async function allowFirstStart(
   ctx: Context,
   fleet: Fleet,
-  input: GroupInput,
+  input: FileGroupInput,
   how: Omit<EtcdBootstrap, 'etcdToken'>,
 ): Promise<void> {
   const { spec, machine } = input;
@@ -31,7 +31,7 @@ export async function allowFirstStart(
 }
 
 /** For a member that is about to start and has never had data. */
-export function firstStartStep(input: GroupInput): Step {
+export function firstStartStep(input: FileGroupInput): Step {
   const { spec, observed, machine } = input;
   const members = observed.etcd?.members;
   return {
@@ -44,14 +44,14 @@ export function firstStartStep(input: GroupInput): Step {
       const how =
         members === undefined
           ? ({ initialClusterState: 'new', initialCluster: await founders(ctx, fleet, input) } as const)
-          : ({ initialClusterState: 'existing', initialCluster: listOf(members, spec.machines) } as const);
+          : ({ initialClusterState: 'existing', initialCluster: initialClusterValue(members, spec.machines) } as const);
       await allowFirstStart(ctx, fleet, input, how);
     },
   };
 }
 
 /** The --initial-cluster value for a member that was already added. A member that never started has no name. */
-export function listOf(members: readonly ObservedMember[], machines: readonly MachineSpec[]): string {
+export function initialClusterValue(members: readonly ObservedMember[], machines: readonly MachineSpec[]): string {
   const nameOf = (member: ObservedMember) => machines.find(({ address }) => isMemberAt(member, address))?.name;
   return members
     .flatMap((member) => member.peerURLs.map((url) => `${member.name || (nameOf(member) ?? member.id)}=${url}`))
@@ -59,7 +59,7 @@ export function listOf(members: readonly ObservedMember[], machines: readonly Ma
 }
 
 /** All initial members need the same list. After an interrupted run, reuse the list of a member that started. */
-async function founders(ctx: Context, fleet: Fleet, { spec, observed, machine }: GroupInput): Promise<string> {
+async function founders(ctx: Context, fleet: Fleet, { spec, observed, machine }: FileGroupInput): Promise<string> {
   const view = clusterView(spec, observed);
   for (const { name } of etcdMachines(spec).filter(({ name }) => view.machine(name).facts?.hasEtcdData)) {
     const flags = Buffer.from((await fleet.machine(name).readFile(ctx, FIRST_START_DONE_PATH)) ?? '').toString();
@@ -70,7 +70,7 @@ async function founders(ctx: Context, fleet: Fleet, { spec, observed, machine }:
 }
 
 /** Derived from etcd's CA, which the machines have before any member starts. */
-function tokenOf({ spec, observed }: GroupInput): string {
+function tokenOf({ spec, observed }: FileGroupInput): string {
   const path = certificatePath('etcd/ca');
   const pems = etcdMachines(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[path]);
   const pem = pems.find((candidate) => candidate !== undefined);

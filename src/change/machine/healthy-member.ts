@@ -14,14 +14,14 @@ import type { Toolbox } from '../toolbox.ts';
 /** An election takes seconds, on a busy host half a minute. */
 const ANSWER_DEADLINE_MS = 60_000;
 
-interface LivingEtcd {
+interface RunningEtcd {
   readonly members: ObservedEtcd['members'];
   readonly own?: ObservedMember;
   readonly via: Machine;
 }
 
 /** Waits until etcd answers. Throws WAIT_TIMED_OUT, ETCD_UNAVAILABLE. */
-export async function healthyEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<LivingEtcd> {
+export async function awaitHealthyEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<RunningEtcd> {
   const { members } = await awaitEtcd(ctx, tools);
   const own = memberOf(members, machine);
   const via = voterAmong(tools, members, own?.id, machine.name);
@@ -33,7 +33,7 @@ export async function healthyEtcd(ctx: Context, tools: Toolbox, machine: Machine
 /**
  * A machine whose member answers and votes, other than the member `except`. Throws WAIT_TIMED_OUT, ETCD_UNAVAILABLE.
  */
-export async function voterMachine(
+export async function findHealthyVoter(
   ctx: Context,
   tools: Toolbox,
   except?: string,
@@ -64,9 +64,9 @@ async function cutStreams(
   ctx: Context,
   { fleet }: Toolbox,
   members: ObservedEtcd['members'],
-  silent: ObservedMember,
+  unreachable: ObservedMember,
 ): Promise<void> {
-  const addresses = silent.peerURLs.map((url) => new URL(url).hostname);
+  const addresses = unreachable.peerURLs.map((url) => new URL(url).hostname);
   const others = fleet.machines.filter(({ address }) =>
     members.some((member) => member.status !== undefined && isMemberAt(member, address)),
   );

@@ -5,9 +5,9 @@ import { parseDocument } from 'yaml';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { KUBELET_CONFIG_PATH, kubelet, kubeletConfiguration } from '../../node/components/kubelet.ts';
-import { valueIn } from '../../spec/values.ts';
+import { ownValue } from '../../spec/values.ts';
 import { textOf } from '../files/changed-lines.ts';
-import type { GroupInput } from '../files/node-groups.ts';
+import type { FileGroupInput } from '../files/node-groups.ts';
 import type { MachineChange } from './machine-change.ts';
 
 interface Manager {
@@ -65,7 +65,7 @@ interface KubeletOnMachine {
 export async function findKubeletReset(
   ctx: Context,
   remote: Machine,
-  { spec, machine, facts }: GroupInput,
+  { spec, machine, facts }: FileGroupInput,
   { parts, isResumed }: MachineChange,
 ): Promise<KubeletReset> {
   if (!parts.some(({ component }) => component === kubelet)) return { fields: [], files: [] };
@@ -85,7 +85,7 @@ export async function findKubeletReset(
 /** `isResumed`: a killed run may have written the configuration already. */
 export function kubeletReset({ config, states }: KubeletOnMachine, wanted: object, isResumed: boolean): KubeletReset {
   const at = (fields: unknown, name: string, unset?: unknown) => {
-    const value = valueIn(fields, name.split('.'));
+    const value = ownValue(fields, name.split('.'));
     return value === undefined || value === '' ? unset : value;
   };
   const differs = (name: string, unset?: unknown) =>

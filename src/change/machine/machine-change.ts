@@ -1,7 +1,7 @@
 // What differs on a running machine, as one change. The components change together: a kubelet of one version is not
 // tested with the configuration of another. Pure.
 import type { BinaryArtifact } from '../../artifacts/types.ts';
-import { ROLLED } from '../../node/catalogue.ts';
+import { ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import type { Component } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import { etcdService } from '../../node/components/etcd-service.ts';
@@ -9,8 +9,8 @@ import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { LAST_GOOD_MARK, MANIFESTS_DIR } from '../../node/paths.ts';
-import { type GroupWork, groupWork } from '../files/managed-files.ts';
-import { type GroupInput, groupOf } from '../files/node-groups.ts';
+import { diffFileGroup, type FileGroupDiff } from '../files/managed-files.ts';
+import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
 import { missingBinaries } from '../steps/software.ts';
 
 export interface MachineChange {
@@ -28,21 +28,23 @@ export interface MachineChange {
 interface ChangedPart {
   readonly component: Component;
   /** An empty title means that the files are up to date and only the units restart. */
-  readonly work: GroupWork;
+  readonly work: FileGroupDiff;
 }
 
 /** Everything that differs; undefined when nothing does. */
-export function machineChange(input: GroupInput): MachineChange | undefined {
+export function machineChange(input: FileGroupInput): MachineChange | undefined {
   const { spec, machine, facts } = input;
   const isResumed = facts.files[LAST_GOOD_MARK] !== undefined;
   const binaries = missingBinaries(spec, machine, facts);
-  const parts = ROLLED.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap((component): ChangedPart[] => {
-    const work = groupWork(facts, groupOf(component, input));
-    const { programs, units = [] } = component;
-    const isRestarted = isResumed ? programs !== undefined : binaries.some(({ name }) => programs?.includes(name));
-    if (isRestarted) return [{ component, work: withRestart(work, units) }];
-    return work === undefined ? [] : [{ component, work }];
-  });
+  const parts = ROLLING_UPDATE_COMPONENTS.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(
+    (component): ChangedPart[] => {
+      const work = diffFileGroup(facts, fileGroupOf(component, input));
+      const { programs, units = [] } = component;
+      const isRestarted = isResumed ? programs !== undefined : binaries.some(({ name }) => programs?.includes(name));
+      if (isRestarted) return [{ component, work: withRestart(work, units) }];
+      return work === undefined ? [] : [{ component, work }];
+    },
+  );
   const planned = parts.map(({ work }) => work).filter(({ title }) => title !== '');
   if (binaries.length + planned.length === 0) return isResumed ? { ...ONLY_RESUMED, parts } : undefined;
   const [only, ...others] = planned;
@@ -62,9 +64,9 @@ const ONLY_RESUMED = {
   details: ['the last run was interrupted before the health check'],
 } as const;
 
-const NO_WORK: GroupWork = { changed: [], idle: [], restarts: [], reloads: [], title: '', why: '' };
+const NO_WORK: FileGroupDiff = { changed: [], idle: [], restarts: [], reloads: [], title: '', why: '' };
 
-export function withRestart(work: GroupWork = NO_WORK, units: readonly string[]): GroupWork {
+export function withRestart(work: FileGroupDiff = NO_WORK, units: readonly string[]): FileGroupDiff {
   const others = work.restarts.filter((unit) => !units.includes(unit));
   return { ...work, restarts: [...others, ...units.filter((unit) => !work.idle.includes(unit))] };
 }
@@ -80,7 +82,7 @@ function binaryLines(facts: MachineFacts, binaries: readonly BinaryArtifact[]): 
 }
 
 /** True if the node must be drained: containerd restarts, or the kubelet version changes. */
-export function changesNode({ parts, binaries, isResumed }: MachineChange): boolean {
+export function requiresDrain({ parts, binaries, isResumed }: MachineChange): boolean {
   const changesKubelet = binaries.some(({ name }) => kubelet.programs?.includes(name));
   return isResumed || changesKubelet || parts.some(({ component }) => component === containerd);
 }

@@ -1,5 +1,5 @@
 import type { V1Pod } from '@kubernetes/client-node';
-import { fateOf, isOfDaemonSet, podName, podsOnNode } from '../../cluster/kube/pods.ts';
+import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -16,7 +16,8 @@ export async function explainDrain(
 
 /** The plan's lines for the pods that a drain evicts, and the pods that would block the drain. */
 function movingLines(pods: readonly V1Pod[]): readonly string[] {
-  const named = (fate: ReturnType<typeof fateOf>) => pods.filter((pod) => fateOf(pod) === fate).map(podName);
+  const named = (fate: ReturnType<typeof drainActionFor>) =>
+    pods.filter((pod) => drainActionFor(pod) === fate).map(podName);
   const [moving, unmanaged] = [named('evict'), named('unmanaged')];
   return [
     ...(moving.length === 0
@@ -29,8 +30,8 @@ function movingLines(pods: readonly V1Pod[]): readonly string[] {
 }
 
 /** Like movingLines, for pods that a taint evicts, including DaemonSet pods. */
-export function endingLines(pods: readonly V1Pod[]): readonly string[] {
-  const bound = pods.filter(isOfDaemonSet).map(podName);
+export function taintEvictionLines(pods: readonly V1Pod[]): readonly string[] {
+  const bound = pods.filter(isDaemonSetPod).map(podName);
   return [
     ...movingLines(pods),
     ...(bound.length === 0

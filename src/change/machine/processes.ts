@@ -3,7 +3,7 @@ import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 
 /** Process ids separated by spaces, or an empty string. Names are cut at 15 characters (proc(5), comm). */
-export async function processesOf(ctx: Context, host: Machine, program: string): Promise<string> {
+export async function findPids(ctx: Context, host: Machine, program: string): Promise<string> {
   const { stdout, stderr, exitCode } = await host.exec(ctx, ['pgrep', '-x', program.slice(0, 15)], {
     allowFailure: true,
   });
@@ -14,5 +14,5 @@ export async function processesOf(ctx: Context, host: Machine, program: string):
 }
 
 export async function isRunning(ctx: Context, host: Machine, program: string): Promise<boolean> {
-  return (await processesOf(ctx, host, program)) !== '';
+  return (await findPids(ctx, host, program)) !== '';
 }

@@ -2,23 +2,23 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { enforcedLevel, refusedPods } from '../../cluster/policies/pod-security.ts';
 import type { Context } from '../../core/context.ts';
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Detail } from '../step.ts';
+import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { warnOf } from './warn-of.ts';
+import { planWarning } from './warn-of.ts';
 
 /** Cached, because the result is the same for every control plane. */
-const asked = perObject((kube: KubeClient) => perObject((spec: ClusterSpec) => refusedPods(kube, spec)));
+const asked = memoizeByObject((kube: KubeClient) => memoizeByObject((spec: ClusterSpec) => refusedPods(kube, spec)));
 
 export async function explainRefusals(
   ctx: Context,
   tools: Pick<Toolbox, 'kube'>,
   spec: ClusterSpec,
-): Promise<readonly Detail[]> {
+): Promise<readonly StepDetail[]> {
   const { level } = enforcedLevel(spec);
   if (level === 'privileged') return [];
-  return await warnOf(
+  return await planWarning(
     `the pods that Pod Security level ${level} would refuse`,
     async () => asked(await tools.kube(ctx))(spec),
     (refused) => warningOf(level, refused),

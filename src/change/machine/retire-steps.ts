@@ -3,7 +3,7 @@
 import { CORDON_MARK, cordonNode, deleteNode } from '../../cluster/kube/cordon.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { carriesEtcd, clusterView } from '../../cluster/view.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { sleep } from '../../core/wait.ts';
@@ -12,16 +12,16 @@ import { sharedPathsOf } from '../../pki/shared.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { awaitStopped, endNow, handOverLeadership } from './apply-change.ts';
-import { outOfRotation } from './balancer-rotation.ts';
-import { healthyEtcd, removeEtcdMember } from './healthy-member.ts';
+import { awaitStopped, handOverLeadership, killProgram } from './apply-change.ts';
+import { withoutBalancerTraffic } from './balancer-rotation.ts';
+import { awaitHealthyEtcd, removeEtcdMember } from './healthy-member.ts';
 import { explainDrain } from './moving-pods.ts';
 import { wipeMachine } from './wipe-machine.ts';
 
 /** Controllers notice a removed node within a second or two. */
 const CLOSING_MS = 1_000;
 /** Load balancers drop an API server that fails this many checks, a second apart. */
-const SERVING_LOOKS = 4;
+const SERVING_CHECKS = 4;
 
 /**
  * Drains the node, removes its etcd member through the gate, deletes the node and wipes the machine. For an unreachable
@@ -50,7 +50,7 @@ export function retireSteps(spec: ClusterSpec, observed: Observed, machine: Mach
     },
   );
   // If etcd is unreachable, the quorum gate refuses the removal, so no other step may run before it.
-  const isBlind = carriesEtcd(spec, machine) && observed.etcd === undefined && view.life !== 'new';
+  const isBlind = runsEtcd(spec, machine) && observed.etcd === undefined && view.life !== 'new';
   if (isBlind) return [leave];
   return [
     ...(node && isNode(machine) && !isDead(spec, observed, machine)
@@ -77,12 +77,12 @@ function isDead(spec: ClusterSpec, observed: Observed, machine: MachineSpec): bo
   const { state, node, facts, member } = clusterView(spec, observed).machine(machine.name);
   if (state === 'absent' || state === 'stopped') return true;
   if (node?.ready) return false;
-  return facts === undefined || (carriesEtcd(spec, machine) && member?.status === undefined);
+  return facts === undefined || (runsEtcd(spec, machine) && member?.status === undefined);
 }
 
 /** Throws PKI_LAST_COPY. */
 async function wipe(ctx: Context, tools: Toolbox, spec: ClusterSpec, machine: MachineSpec): Promise<void> {
-  refuseLastCopy(spec, await tools.observe(ctx, []), machine);
+  refuseLosingLastCaCopy(spec, await tools.observe(ctx, []), machine);
   await wipeMachine(ctx, tools.fleet, machine);
 }
 
@@ -90,7 +90,7 @@ async function wipe(ctx: Context, tools: Toolbox, spec: ClusterSpec, machine: Ma
  * Throws PKI_LAST_COPY when no other machine that answers holds the cluster's keys. Without them, encrypted Secrets
  * are lost.
  */
-export function refuseLastCopy(spec: ClusterSpec, observed: Observed, machine: MachineSpec): void {
+export function refuseLosingLastCaCopy(spec: ClusterSpec, observed: Observed, machine: MachineSpec): void {
   const exists = observed.machines[machine.name]?.state !== 'absent';
   if (!exists || clusterView(spec, observed).life === 'new') return;
   const others = spec.machines.filter(({ name }) => name !== machine.name);
@@ -115,18 +115,18 @@ export async function stopApi(ctx: Context, tools: Toolbox, name: string): Promi
   const remote = tools.fleet.machine(name);
   // An API server without etcd would take two minutes to stop (measured).
   const serves = await isServing(ctx, tools, remote.address);
-  await outOfRotation(ctx, tools, name, async () => {
+  await withoutBalancerTraffic(ctx, tools, name, async () => {
     const manifests = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
     await remote.exec(ctx, ['rm', '-f', ...manifests.map((pod) => `${MANIFESTS_DIR}/${pod}.yaml`)]);
-    await (serves ? awaitStopped(ctx, remote, 'kube-apiserver') : endNow(ctx, remote, 'kube-apiserver'));
+    await (serves ? awaitStopped(ctx, remote, 'kube-apiserver') : killProgram(ctx, remote, 'kube-apiserver'));
   });
   await sleep(CLOSING_MS, ctx);
 }
 
 /** One successful probe is enough: a busy API server may miss a probe. */
 async function isServing(ctx: Context, tools: Toolbox, address: string): Promise<boolean> {
-  for (let look = 1; look <= SERVING_LOOKS; look++) {
-    if (look > 1) await sleep(CLOSING_MS, ctx);
+  for (let attempt = 1; attempt <= SERVING_CHECKS; attempt++) {
+    if (attempt > 1) await sleep(CLOSING_MS, ctx);
     if ((await tools.probe(ctx, address)).ready) return true;
   }
   return false;
@@ -135,6 +135,6 @@ async function isServing(ctx: Context, tools: Toolbox, address: string): Promise
 /** Call it after the quorum gate. Throws ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK. */
 export async function leaveEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
   await handOverLeadership(ctx, tools.fleet.machine(machine.name));
-  const { members, own, via } = await healthyEtcd(ctx, tools, machine);
+  const { members, own, via } = await awaitHealthyEtcd(ctx, tools, machine);
   if (own !== undefined) await removeEtcdMember(ctx, tools, members, { member: own, via });
 }

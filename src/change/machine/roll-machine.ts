@@ -2,7 +2,7 @@
 import { componentVersions } from '../../artifacts/catalog.ts';
 import { uncordonNode } from '../../cluster/kube/cordon.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
-import { carriesEtcd, clusterView } from '../../cluster/view.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -11,23 +11,23 @@ import { ADMISSION_CONFIG_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, parseVersion } from '../../spec/versions.ts';
 import { explainFiles } from '../files/changed-lines.ts';
-import type { GroupInput } from '../files/node-groups.ts';
-import type { Detail, Disruption, Step } from '../step.ts';
+import type { FileGroupInput } from '../files/node-groups.ts';
+import type { Disruption, Step, StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { applyChange } from './apply-change.ts';
 import { type HealthyState, waitUntilHealthy } from './await-node.ts';
-import { outOfRotation } from './balancer-rotation.ts';
+import { withoutBalancerTraffic } from './balancer-rotation.ts';
 import { cordonAndDrain, cordonOf } from './drain-node.ts';
-import { admitEtcdVersion, isOtherEtcd } from './etcd-version.ts';
+import { hasEtcdVersionSkew, prepareEtcdVersion } from './etcd-version.ts';
 import { explainFailure } from './explain-failure.ts';
 import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from './kubelet-state.ts';
-import { changesNode, type MachineChange, stopsControlPlane } from './machine-change.ts';
+import { type MachineChange, requiresDrain, stopsControlPlane } from './machine-change.ts';
 import { explainDrain } from './moving-pods.ts';
 import { explainRefusals } from './refused-pods.ts';
 import { discardRollbackState, restoreRollbackState, saveRollbackState } from './rollback-state.ts';
-import { tryApiServer } from './try-api-server.ts';
+import { validateApiServerConfig } from './try-api-server.ts';
 
-export function rollStep(input: GroupInput, change: MachineChange, lane: string): Step {
+export function rollStep(input: FileGroupInput, change: MachineChange, lane: string): Step {
   const { spec, machine } = input;
   const disruption = disruptionOf(spec, machine, change);
   const files = change.parts.flatMap(({ work }) => work.changed);
@@ -50,19 +50,19 @@ export function rollStep(input: GroupInput, change: MachineChange, lane: string)
 }
 
 /** A single node is not drained: its pods have nowhere to go, and survive a kubelet or containerd restart. */
-function movesPods({ spec, observed, machine }: GroupInput, change: MachineChange, reset: KubeletReset): boolean {
+function movesPods({ spec, observed, machine }: FileGroupInput, change: MachineChange, reset: KubeletReset): boolean {
   // A kubelet that is down cannot terminate pods, and this change may repair it.
   const isReady = observed.kube?.nodes.some(({ name, ready }) => name === machine.name && ready) === true;
-  const needsDrain = changesNode(change) || (reset.fields.length > 0 && isReady);
+  const needsDrain = requiresDrain(change) || (reset.fields.length > 0 && isReady);
   return isNode(machine) && needsDrain && spec.machines.filter(isNode).length > 1;
 }
 
 async function explainPods(
   ctx: Context,
   tools: Pick<Toolbox, 'fleet' | 'kube'>,
-  input: GroupInput,
+  input: FileGroupInput,
   change: MachineChange,
-): Promise<readonly Detail[]> {
+): Promise<readonly StepDetail[]> {
   const { name } = input.machine;
   const reset = await findKubeletReset(ctx, tools.fleet.machine(name), input, change);
   const isDrained = movesPods(input, change, reset);
@@ -77,11 +77,11 @@ async function explainPods(
 
 /** What stops during the change: an etcd member, an API server, or both. */
 function disruptionOf(spec: ClusterSpec, machine: MachineSpec, change: MachineChange): Disruption | undefined {
-  const serves = carriesEtcd(spec, machine) || machine.role === 'control-plane';
+  const serves = runsEtcd(spec, machine) || machine.role === 'control-plane';
   return serves && stopsControlPlane(change) ? { machine: machine.name, kind: 'restart' } : undefined;
 }
 
-function titleOf({ spec, observed, machine }: GroupInput, change: MachineChange): string {
+function titleOf({ spec, observed, machine }: FileGroupInput, change: MachineChange): string {
   const from = observed.kube?.nodes.find(({ name }) => name === machine.name)?.version;
   const isUpgrade = change.binaries.some(({ name }) => name === 'kubelet') && from !== undefined;
   if (isUpgrade && from !== spec.kubernetesVersion)
@@ -94,11 +94,11 @@ function whyOf({ binaries, isResumed }: MachineChange): string {
   return binaries.length > 0 ? 'missing or wrong version' : 'differs from cluster.yaml';
 }
 
-async function rollMachine(ctx: Context, tools: Toolbox, input: GroupInput, change: MachineChange): Promise<void> {
+async function rollMachine(ctx: Context, tools: Toolbox, input: FileGroupInput, change: MachineChange): Promise<void> {
   const { spec, machine } = input;
   const remote = tools.fleet.machine(machine.name);
   if (machine.role === 'worker') await requireUpgradedControlPlanes(ctx, tools, spec);
-  if (machine.role === 'control-plane') await tryApiServer(ctx, remote, input, change);
+  if (machine.role === 'control-plane') await validateApiServerConfig(ctx, remote, input, change);
   const reset = await findKubeletReset(ctx, remote, input, change);
   const mustUncordon = await drainIfNeeded(ctx, tools, input, change, reset);
   // Only after the drain: until then nothing has changed, so there is nothing to resume.
@@ -110,7 +110,7 @@ async function rollMachine(ctx: Context, tools: Toolbox, input: GroupInput, chan
   );
   const apply = () => applyOrRollBack(ctx, tools, input, change, { reset, former, mustUncordon });
   const isBalanced = machine.role === 'control-plane' && stopsControlPlane(change);
-  await (isBalanced ? outOfRotation(ctx, tools, machine.name, apply) : apply());
+  await (isBalanced ? withoutBalancerTraffic(ctx, tools, machine.name, apply) : apply());
   if (mustUncordon) await uncordonNode(await tools.kube(ctx), machine.name);
 }
 
@@ -118,7 +118,7 @@ async function rollMachine(ctx: Context, tools: Toolbox, input: GroupInput, chan
 async function drainIfNeeded(
   ctx: Context,
   tools: Toolbox,
-  input: GroupInput,
+  input: FileGroupInput,
   change: MachineChange,
   reset: KubeletReset,
 ): Promise<boolean> {
@@ -143,7 +143,7 @@ interface PreparedMachine {
 async function applyOrRollBack(
   ctx: Context,
   tools: Toolbox,
-  input: GroupInput,
+  input: FileGroupInput,
   change: MachineChange,
   { reset, former, mustUncordon }: PreparedMachine,
 ): Promise<void> {
@@ -187,18 +187,18 @@ async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox, spec: 
   });
 }
 
-function wantedState(spec: ClusterSpec, machine: MachineSpec, input: GroupInput): HealthyState {
+function wantedState(spec: ClusterSpec, machine: MachineSpec, input: FileGroupInput): HealthyState {
   const isPlane = machine.role === 'control-plane';
   const pods = isPlane ? staticPodDigests(input) : undefined;
   return {
     machine: machine.name,
-    ...(carriesEtcd(spec, machine) ? { etcd: componentVersions(spec.kubernetesVersion).etcd.slice(1) } : {}),
+    ...(runsEtcd(spec, machine) ? { etcd: componentVersions(spec.kubernetesVersion).etcd.slice(1) } : {}),
     ...(pods ? { pods } : {}),
     ...(isNode(machine) ? { kubelet: spec.kubernetesVersion } : {}),
   };
 }
 
-function formerState({ spec, observed, machine }: GroupInput): HealthyState {
+function formerState({ spec, observed, machine }: FileGroupInput): HealthyState {
   const pods = Object.entries(observed.kube?.staticPods ?? {}).flatMap(([name, { digest }]): [string, string][] =>
     name.endsWith(`-${machine.name}`) ? [[name.slice(0, -machine.name.length - 1), digest]] : [],
   );
@@ -216,20 +216,20 @@ function formerState({ spec, observed, machine }: GroupInput): HealthyState {
 async function allowEtcdVersion(
   ctx: Context,
   { fleet }: Toolbox,
-  { spec, observed }: GroupInput,
+  { spec, observed }: FileGroupInput,
   { etcd }: HealthyState,
 ): Promise<void> {
   const target = componentVersions(spec.kubernetesVersion).etcd;
-  if (etcd === undefined || !(isOtherEtcd(observed, etcd) || isOtherEtcd(observed, target))) return;
+  if (etcd === undefined || !(hasEtcdVersionSkew(observed, etcd) || hasEtcdVersionSkew(observed, target))) return;
   const members = etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
-  await admitEtcdVersion(ctx, members, etcd);
+  await prepareEtcdVersion(ctx, members, etcd);
 }
 
 /** Throws NODE_NOT_GOOD if the rollback fails. Rethrows causes that must not be rolled back. */
 async function rollBack(
   ctx: Context,
   tools: Toolbox,
-  input: GroupInput,
+  input: FileGroupInput,
   { former, stale }: { readonly former: HealthyState; readonly stale: readonly string[] },
   cause: unknown,
 ): Promise<void> {

@@ -1,22 +1,24 @@
 // Saves a machine's previous state on the machine until the change proves healthy, so a later run can roll back.
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { pathsOf, ROLLED } from '../../node/catalogue.ts';
+import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { deleteCommand } from '../../node/delete.ts';
 import { BINARIES_STAMP } from '../../node/facts.ts';
 import { LAST_GOOD_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import keep from '../../node/scripts/keep-last-good.sh';
 import restore from '../../node/scripts/restore-last-good.sh';
-import { copyPath } from '../files/written.ts';
+import { writtenCopyPath } from '../files/written.ts';
 import type { HealthyState } from './await-node.ts';
 
-const WRITTEN = ROLLED.flatMap(pathsOf);
+const WRITTEN = ROLLING_UPDATE_COMPONENTS.flatMap(pathsOf);
 const KEEP_SCRIPT = renderScript(keep, {
   // Every file that a change of a running machine may write, relative to its root.
-  KEPT_PATHS: [...WRITTEN, ...WRITTEN.map(copyPath), BINARIES_STAMP].map((path) => path.slice(1)).join(' '),
+  KEPT_PATHS: [...WRITTEN, ...WRITTEN.map(writtenCopyPath), BINARIES_STAMP].map((path) => path.slice(1)).join(' '),
 });
-const RESTORE_SCRIPT = renderScript(restore, { ROLLED_UNITS: ROLLED.flatMap(({ units = [] }) => units).join(' ') });
+const RESTORE_SCRIPT = renderScript(restore, {
+  ROLLED_UNITS: ROLLING_UPDATE_COMPONENTS.flatMap(({ units = [] }) => units).join(' '),
+});
 
 /** Saves the current state, unless an earlier run did, and returns the saved state. `binaries`: paths to replace. */
 export async function saveRollbackState(

@@ -5,17 +5,21 @@ import { etcdService } from '../../node/components/etcd-service.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
-import { carryOutWork, groupWork } from '../files/managed-files.ts';
-import { type GroupInput, groupOf } from '../files/node-groups.ts';
-import { writeManaged } from '../files/written.ts';
+import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
+import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
+import { writeManagedFiles } from '../files/written.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 /** Returns once the member has been started, not when it serves. */
-export async function startMemberAlone(ctx: Context, tools: Pick<Toolbox, 'fleet'>, input: GroupInput): Promise<void> {
+export async function startMemberAlone(
+  ctx: Context,
+  tools: Pick<Toolbox, 'fleet'>,
+  input: FileGroupInput,
+): Promise<void> {
   const remote = tools.fleet.machine(input.machine.name);
   if (input.machine.role === 'etcd') {
-    const work = groupWork(input.facts, groupOf(etcdService, input));
-    if (work) await carryOutWork(ctx, remote, { ...work, idle: [], restarts: [] });
+    const work = diffFileGroup(input.facts, fileGroupOf(etcdService, input));
+    if (work) await applyFileGroupDiff(ctx, remote, { ...work, idle: [], restarts: [] });
     // Without --no-block, systemd would wait for the member to join. The caller waits instead.
     await remote.exec(ctx, [
       'sh',
@@ -24,11 +28,11 @@ export async function startMemberAlone(ctx: Context, tools: Pick<Toolbox, 'fleet
     ]);
     return;
   }
-  await writeManaged(
+  await writeManagedFiles(
     ctx,
     remote,
     filesOf(staticPods, input).filter(({ path }) => path === ETCD_MANIFEST),
   );
-  const work = groupWork(input.facts, groupOf(kubelet, input));
-  if (work) await carryOutWork(ctx, remote, work);
+  const work = diffFileGroup(input.facts, fileGroupOf(kubelet, input));
+  if (work) await applyFileGroupDiff(ctx, remote, work);
 }

@@ -10,7 +10,7 @@ import { awaitStopped } from './apply-change.ts';
 const STOP_MEMBER_SCRIPT = 'systemctl disable --now etcd 2>/dev/null; rm -f "$@"; pkill -x etcd; true';
 
 /** Idempotent. */
-export async function endMember(ctx: Context, host: Machine, data: 'set-aside' | 'rm'): Promise<void> {
+export async function stopEtcdMember(ctx: Context, host: Machine, data: 'set-aside' | 'rm'): Promise<void> {
   await host.exec(ctx, ['sh', '-c', STOP_MEMBER_SCRIPT, 'end-member', FIRST_START_PATH, ETCD_MANIFEST]);
   await awaitStopped(ctx, host, 'etcd');
   const keep = ['sh', '-c', setAside, 'end-member', ETCD_DATA_DIR];

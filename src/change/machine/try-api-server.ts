@@ -8,7 +8,7 @@ import { staticPods } from '../../node/components/static-pods.ts';
 import { API_SERVER_MANIFEST, APISERVER_CONFIG_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import script from '../../node/scripts/try-api-server.sh';
-import type { GroupInput } from '../files/node-groups.ts';
+import type { FileGroupInput } from '../files/node-groups.ts';
 import type { MachineChange } from './machine-change.ts';
 
 const TRIAL_DIR = '/run/quorate/trial';
@@ -33,10 +33,10 @@ interface Manifest {
 }
 
 /** Throws CONFIG_REJECTED with kube-apiserver's message. Skipped unless cluster.yaml customizes the API server. */
-export async function tryApiServer(
+export async function validateApiServerConfig(
   ctx: Context,
   remote: Machine,
-  input: GroupInput,
+  input: FileGroupInput,
   { parts }: MachineChange,
 ): Promise<void> {
   const { apiServer, featureGates, kubernetesVersion } = input.spec;
@@ -54,7 +54,7 @@ export async function tryApiServer(
   const argv = ['sh', '-c', SCRIPT, 'try', kubernetesVersion, TRIAL_DIR, ...flags];
   const { stdout } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: 60_000 });
   if (stdout.trim() === '' || stdout.includes(NO_ETCD)) return;
-  const message = `kube-apiserver rejects the new settings, so ${remote.name} was not changed:\n${reasonIn(stdout)}`;
+  const message = `kube-apiserver rejects the new settings, so ${remote.name} was not changed:\n${parseFailureReason(stdout)}`;
   throw new QuorateError('CONFIG_REJECTED', message, { data: { machine: remote.name } });
 }
 
@@ -81,7 +81,7 @@ function trialFlags({ spec }: Manifest, tried: ReadonlySet<string>): readonly st
 }
 
 /** Extracts the reason from `"command failed" err="--event-ttl must …"`, or from a multi-line `err=<`. */
-export function reasonIn(log: string): string {
+export function parseFailureReason(log: string): string {
   const text = log.replace(/^.*?"(?:command failed|Failed to start ContainerManager)" err=/s, '').trim();
   if (text.startsWith('<')) {
     return text

@@ -4,9 +4,9 @@ import { commandError } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { allUnitsOf, CATALOGUE, pathsOf, placesOf } from '../../node/catalogue.ts';
+import { allUnitsOf, CATALOGUE, extraPathsOf, pathsOf } from '../../node/catalogue.ts';
 import { containerd } from '../../node/components/containerd.ts';
-import { KNOWN_ENTRIES } from '../../node/known-entries.ts';
+import { KNOWN_DIRECTORY_ENTRIES } from '../../node/known-entries.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import wipe from '../../node/scripts/wipe-machine.sh';
@@ -22,7 +22,15 @@ const UNSAFE = 47;
  * The operator's own directories in /var/lib/quorate (core/paths.ts), kept because quorate may run on a cluster
  * machine.
  */
-export const OPERATORS_OWN = ['keys', 'clusters', 'images', 'runs', 'work', 'host-sysctls', 'host-sysctls.json'];
+export const OPERATOR_STATE_ENTRIES = [
+  'keys',
+  'clusters',
+  'images',
+  'runs',
+  'work',
+  'host-sysctls',
+  'host-sysctls.json',
+];
 
 /** The files that mark a machine as part of a cluster are in this directory, and are deleted last. */
 const MARKS = `${dirname(CLUSTER_PATH)}/`;
@@ -35,14 +43,14 @@ const WIPE_SCRIPT = renderScript(wipe, {
     .flatMap(allUnitsOf)
     .join(' '),
   COMPONENT_PATHS: CATALOGUE.map((component) =>
-    [...pathsOf(component), ...placesOf(component)].filter((path) => !`${path}/`.startsWith(MARKS)).join(' '),
+    [...pathsOf(component), ...extraPathsOf(component)].filter((path) => !`${path}/`.startsWith(MARKS)).join(' '),
   ).join('\n'),
   DATA_PATHS: [...new Set(CATALOGUE.flatMap(({ data = [] }) => data))].join(' '),
-  KNOWN_ENTRIES: Object.entries(KNOWN_ENTRIES)
+  KNOWN_ENTRIES: Object.entries(KNOWN_DIRECTORY_ENTRIES)
     .map((words) => words.join(' '))
     .join('\n'),
   // The default backup directory is kept even if cluster.yaml now names another one.
-  KEPT_STATE: [...OPERATORS_OWN, 'backups'].join(' '),
+  KEPT_STATE: [...OPERATOR_STATE_ENTRIES, 'backups'].join(' '),
 });
 
 /**

@@ -1,4 +1,4 @@
-import { announcedRecord } from '../../node/cluster-record.ts';
+import { recordBeforeChange } from '../../node/cluster-record.ts';
 import type { Phase } from '../step.ts';
 import { isSameRecord, recordStep } from '../steps/record.ts';
 
@@ -6,12 +6,12 @@ import { isSameRecord, recordStep } from '../steps/record.ts';
 export const announceChange: Phase = {
   id: 'announce-change',
   title: 'Record the planned change',
-  isForLiving: true,
+  needsRunningCluster: true,
   needs: ['kube'],
   plan: (spec, observed) => {
     const before = observed.kube?.record;
     if (before === undefined) return [];
-    const wanted = announcedRecord(spec, before, observed.leaving, observed.takenAtMs);
+    const wanted = recordBeforeChange(spec, before, observed.leaving, observed.takenAtMs);
     return isSameRecord(wanted, before) ? [] : [recordStep(wanted, 'machines or versions will change')];
   },
 };

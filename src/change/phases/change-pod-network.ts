@@ -1,8 +1,8 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
-import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH } from '../../node/paths.ts';
-import { controlPlanes, type MachineSpec, machinesOf, type OwnNetwork } from '../../spec/types.ts';
+import { CILIUM_CONFLIST_PATH, PLACEHOLDER_CONFLIST_PATH } from '../../node/paths.ts';
+import { controlPlanes, type MachineSpec, type ManagedPodNetwork, machinesOf } from '../../spec/types.ts';
 import { changeNetwork } from '../machine/change-network.ts';
 import { explainDrain } from '../machine/moving-pods.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
@@ -16,7 +16,7 @@ export const changePodNetwork: Phase = {
   id: 'change-pod-network',
   title: 'Change the pod network, one node at a time',
   needs: ['kube'],
-  isForLiving: true,
+  needsRunningCluster: true,
   plan: (spec, observed) => {
     const { cni, former } = spec.networking;
     if (cni === 'none') return [];
@@ -32,7 +32,7 @@ export const changePodNetwork: Phase = {
 function changeSteps(
   observed: Observed,
   machine: MachineSpec,
-  change: { readonly from: OwnNetwork; readonly to: OwnNetwork },
+  change: { readonly from: ManagedPodNetwork; readonly to: ManagedPodNetwork },
 ): Step[] {
   const { name } = machine;
   if (observed.machines[name]?.facts === undefined || hasNetwork(observed, name, change.to)) return [];
@@ -51,12 +51,12 @@ function changeSteps(
 }
 
 /** False for a node that an interrupted run left half migrated. */
-function hasNetwork({ machines, kube }: Observed, name: string, network: OwnNetwork): boolean {
+function hasNetwork({ machines, kube }: Observed, name: string, network: ManagedPodNetwork): boolean {
   const files = machines[name]?.facts?.files ?? {};
   const labels = findByName(kube?.nodes, name)?.labels ?? {};
   const marks = [
     files[CILIUM_CONFLIST_PATH] !== undefined,
     ...Object.entries(CILIUM_NODE_LABEL).map(([key, value]) => labels[key] === value),
   ];
-  return files[HOLD_CONFLIST_PATH] === undefined && marks.every((mark) => mark === (network === 'cilium'));
+  return files[PLACEHOLDER_CONFLIST_PATH] === undefined && marks.every((mark) => mark === (network === 'cilium'));
 }

@@ -1,10 +1,10 @@
-import { type OpenPods, readOpenPods } from '../../cluster/policies/open-pods.ts';
+import { readUnisolatedPods, type UnisolatedPods } from '../../cluster/policies/open-pods.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import { deniesByDefault } from '../../node/addons/cilium/default-deny.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { warnOf } from '../machine/warn-of.ts';
-import type { Detail, Phase } from '../step.ts';
+import { planWarning } from '../machine/warn-of.ts';
+import type { Phase, StepDetail } from '../step.ts';
 import { policySteps } from '../steps/cluster-objects.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -22,11 +22,15 @@ export const denyByDefault: Phase = {
   },
 };
 
-function explain(ctx: Context, tools: Pick<Toolbox, 'kube'>, spec: ClusterSpec): Promise<readonly Detail[]> {
-  return warnOf('the pods without a network policy', async () => readOpenPods(await tools.kube(ctx), spec), warningOf);
+function explain(ctx: Context, tools: Pick<Toolbox, 'kube'>, spec: ClusterSpec): Promise<readonly StepDetail[]> {
+  return planWarning(
+    'the pods without a network policy',
+    async () => readUnisolatedPods(await tools.kube(ctx), spec),
+    warningOf,
+  );
 }
 
-function warningOf(open: readonly OpenPods[]): string {
+function warningOf(open: readonly UnisolatedPods[]): string {
   return [
     'no network policy selects these pods, so they lose all connections except DNS:',
     ...open.map(({ namespace, side, names: [first, ...others] }) => {

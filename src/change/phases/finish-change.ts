@@ -1,14 +1,14 @@
 import { patchNode } from '../../cluster/kube/nodes.ts';
-import { retiring } from '../../cluster/observe/leaving.ts';
+import { removableMachines } from '../../cluster/observe/leaving.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import { count } from '../../core/terminal/format.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
 import { filesOf } from '../../node/component.ts';
-import { isSameTaint, nodeLabels, nodeTaints, unwantedMarks } from '../../node/node-labels.ts';
+import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/node-labels.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
-import { lacksCopy } from '../files/managed-files.ts';
-import { groupInput } from '../files/node-groups.ts';
+import { lacksWrittenCopy } from '../files/managed-files.ts';
+import { fileGroupInput } from '../files/node-groups.ts';
 import { writeCopies } from '../files/written.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { retireObjectSteps } from '../steps/cluster-objects.ts';
@@ -22,7 +22,7 @@ import { networkSteps } from '../steps/software.ts';
 export const finishChange: Phase = {
   id: 'finish-change',
   title: 'Finish the change',
-  isForLiving: true,
+  needsRunningCluster: true,
   needs: ['kube'],
   plan: (spec, observed) => {
     const before = observed.kube?.record;
@@ -43,9 +43,9 @@ export const finishChange: Phase = {
 
 /** Removes the machines that have left from firewalls and load balancers. */
 function closeSteps(spec: ClusterSpec, seen: Observed, machine: MachineSpec): Step[] {
-  const gone = retiring(seen);
+  const gone = removableMachines(seen);
   const observed = { ...seen, leaving: seen.leaving.filter((other) => !gone.includes(other)) };
-  const input = gone.length === 0 ? undefined : groupInput(spec, observed, machine);
+  const input = gone.length === 0 ? undefined : fileGroupInput(spec, observed, machine);
   if (input === undefined || seen.machines[machine.name]?.facts === undefined) return [];
   return [...networkSteps(input), ...balancerSteps(spec, observed, machine, SERIAL_LANE)];
 }
@@ -54,10 +54,10 @@ function closeSteps(spec: ClusterSpec, seen: Observed, machine: MachineSpec): St
  * Updates the copies of managed files: older quorate versions kept none, and a killed run may have left stale copies.
  */
 function copySteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined || observed.machines[machine.name]?.facts === undefined) return [];
   const files = CATALOGUE.flatMap((component) => filesOf(component, input)).filter((file) =>
-    lacksCopy(input.facts, file),
+    lacksWrittenCopy(input.facts, file),
   );
   if (files.length === 0) return [];
   return [
@@ -78,7 +78,7 @@ function unmarkSteps(observed: Observed, machine: MachineSpec): Step[] {
   const node = findByName(observed.kube?.nodes, machine.name);
   if (old === undefined || node === undefined) return [];
   // The form-cluster phase has already removed these marks.
-  const gone = unwantedMarks(machine);
+  const gone = unwantedLabelsAndTaints(machine);
   const [keptLabels, keptTaints] = [
     [...Object.keys(nodeLabels(machine)), ...gone.labels],
     [...nodeTaints(machine), ...gone.taints],

@@ -1,10 +1,10 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { textFile } from '../../node/file.ts';
-import { FORMED_PATH } from '../../node/paths.ts';
+import { BOOTSTRAPPED_MARKER_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
-import { groupInput } from '../files/node-groups.ts';
+import { fileGroupInput } from '../files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { backupKeySteps } from '../steps/backup-key.ts';
 import { credentialSteps } from '../steps/bucket-credentials.ts';
@@ -13,9 +13,9 @@ import { exporterSteps } from '../steps/exporter.ts';
 import { joinSteps } from '../steps/join-worker.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
 import { recordSteps } from '../steps/record.ts';
-import { servingSteps } from '../steps/serving-certificates.ts';
-import { settleSteps } from '../steps/settle-node.ts';
-import { isRolled } from './roll-control-planes.ts';
+import { servingCertificateSteps } from '../steps/serving-certificates.ts';
+import { labelAndTaintSteps } from '../steps/settle-node.ts';
+import { needsRollingUpdate } from './roll-control-planes.ts';
 
 /** Applies the objects of the cluster while workers join and nodes get their labels, each in its own lane. */
 export const formCluster: Phase = {
@@ -28,15 +28,15 @@ export const formCluster: Phase = {
       ...objects.first,
       ...spec.machines
         .filter(isNode)
-        .flatMap((machine) => [...joinSteps(spec, observed, machine), ...settleSteps(observed, machine)]),
-      ...servingSteps(spec, observed),
+        .flatMap((machine) => [...joinSteps(spec, observed, machine), ...labelAndTaintSteps(observed, machine)]),
+      ...servingCertificateSteps(spec, observed),
       ...objects.afterCertificates,
       ...(lacksRecord(spec, observed) ? recordSteps(spec, observed, undefined) : []),
       ...etcdMachines(spec).flatMap((machine) => formedSteps(spec, observed, machine)),
       ...spec.machines.flatMap((machine) => {
-        const input = groupInput(spec, observed, machine);
+        const input = fileGroupInput(spec, observed, machine);
         if (input === undefined) return [];
-        return [...exporterSteps(input), ...(isRolled(input) ? [] : metricsSocketSteps(input))];
+        return [...exporterSteps(input), ...(needsRollingUpdate(input) ? [] : metricsSocketSteps(input))];
       }),
       ...backupKeySteps(spec, observed),
       ...credentialSteps(spec, observed),
@@ -59,7 +59,7 @@ function formedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
   return managedFilesStep(machine, facts, {
     id: 'formed',
     what: 'the marker that the cluster has formed',
-    files: [textFile(FORMED_PATH, 'Written by quorate once the cluster was whole.\n')],
+    files: [textFile(BOOTSTRAPPED_MARKER_PATH, 'Written by quorate once the cluster was whole.\n')],
     units: [],
   }).map((step) => ({ ...step, lane: SERIAL_LANE }));
 }

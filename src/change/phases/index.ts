@@ -35,4 +35,4 @@ export const PHASES: readonly Phase[] = [
 ];
 
 /** What `quorate up` does. */
-export const UP = { phases: [wipeForeign], expected: withoutForeign, rest: PHASES } as const;
+export const UP_PHASES = { phases: [wipeForeign], expected: withoutForeign, rest: PHASES } as const;

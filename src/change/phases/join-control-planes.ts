@@ -11,13 +11,13 @@ import { kubelet } from '../../node/components/kubelet.ts';
 import { peerURL } from '../../node/etcd.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { carryOutWork, groupWork } from '../files/managed-files.ts';
-import { type GroupInput, groupInput, startGroup } from '../files/node-groups.ts';
+import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
+import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { waitUntilHealthy } from '../machine/await-node.ts';
-import { allowFirstStart, listOf } from '../machine/first-start.ts';
-import { healthyEtcd } from '../machine/healthy-member.ts';
+import { allowFirstStart, initialClusterValue } from '../machine/first-start.ts';
+import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
 import { startMemberAlone } from '../machine/start-member.ts';
-import { endMember } from '../machine/stop-member.ts';
+import { stopEtcdMember } from '../machine/stop-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -29,7 +29,7 @@ export const joinControlPlanes: Phase = {
   id: 'join-control-planes',
   title: 'Add members to etcd',
   needs: ['etcd', 'kube'],
-  isForLiving: true,
+  needsRunningCluster: true,
   plan: (spec, observed) => {
     const view = clusterView(spec, observed);
     const members = etcdMachines(spec).filter(({ name }) => view.machine(name).stage === 'join');
@@ -42,7 +42,7 @@ export const joinControlPlanes: Phase = {
 };
 
 function memberSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
   const { member } = clusterView(spec, observed).machine(machine.name);
   const why = member === undefined ? 'not an etcd member yet' : 'still an etcd learner';
@@ -60,7 +60,7 @@ function memberSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
 }
 
 function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
   return [
     {
@@ -74,9 +74,9 @@ function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
   ];
 }
 
-async function join(ctx: Context, tools: Toolbox, input: GroupInput): Promise<void> {
+async function join(ctx: Context, tools: Toolbox, input: FileGroupInput): Promise<void> {
   const { machine } = input;
-  const via = (await healthyEtcd(ctx, tools, machine)).via;
+  const via = (await awaitHealthyEtcd(ctx, tools, machine)).via;
   const initialCluster = await admit(ctx, tools, via, input);
   if (initialCluster !== undefined)
     await allowFirstStart(ctx, tools.fleet, input, { initialClusterState: 'existing', initialCluster });
@@ -98,15 +98,16 @@ async function join(ctx: Context, tools: Toolbox, input: GroupInput): Promise<vo
  * Adds the machine as a learner, unless an interrupted run did. A learner that lost its data is removed first. Returns
  * the --initial-cluster value, or undefined if the member already has data.
  */
-async function admit(ctx: Context, tools: Toolbox, via: Machine, input: GroupInput): Promise<string | undefined> {
+async function admit(ctx: Context, tools: Toolbox, via: Machine, input: FileGroupInput): Promise<string | undefined> {
   const { spec, machine, facts } = input;
   const { members } = await readEtcd(ctx, [via]);
   const known = members.find((member) => isMemberAt(member, machine.address));
   const hasLostData = known?.isLearner === true && known.clientURLs.length > 0 && !facts.hasEtcdData;
-  if (known !== undefined && !hasLostData) return facts.hasEtcdData ? undefined : listOf(members, spec.machines);
+  if (known !== undefined && !hasLostData)
+    return facts.hasEtcdData ? undefined : initialClusterValue(members, spec.machines);
   if (known !== undefined) await removeMember(ctx, via, known.id);
   // etcd does not start with a removed member's data, and would trust incomplete data.
-  await endMember(ctx, tools.fleet.machine(machine.name), 'set-aside');
+  await stopEtcdMember(ctx, tools.fleet.machine(machine.name), 'set-aside');
   return addLearner(ctx, via, machine.name, peerURL(machine));
 }
 
@@ -126,14 +127,14 @@ async function catchUp(ctx: Context, via: Machine, machine: MachineSpec): Promis
 }
 
 /** Removes a learner that failed, with its data, so that the next attempt starts from nothing. Best effort. */
-async function dismiss(ctx: Context, tools: Toolbox, via: Machine, { machine }: GroupInput): Promise<void> {
+async function dismiss(ctx: Context, tools: Toolbox, via: Machine, { machine }: FileGroupInput): Promise<void> {
   try {
     const { members } = await readEtcd(ctx, [via]);
     const member = members.find((candidate) => isMemberAt(candidate, machine.address));
     // The learner was promoted after all, and counts toward quorum.
     if (member !== undefined && !member.isLearner) return;
     if (member !== undefined) await removeMember(ctx, via, member.id);
-    await endMember(ctx, tools.fleet.machine(machine.name), 'rm');
+    await stopEtcdMember(ctx, tools.fleet.machine(machine.name), 'rm');
   } catch (error) {
     ctx.emit('warning', {
       text: `${machine.name} failed to join and could not be removed from etcd: ${messageOf(error)}`,
@@ -141,14 +142,14 @@ async function dismiss(ctx: Context, tools: Toolbox, via: Machine, { machine }: 
   }
 }
 
-async function startPlane(ctx: Context, tools: Toolbox, input: GroupInput): Promise<void> {
+async function startPlane(ctx: Context, tools: Toolbox, input: FileGroupInput): Promise<void> {
   const { machine } = input;
   const host = tools.fleet.machine(machine.name);
   // The machine's etcd member already runs, with the manifest that it joined with.
-  const group = startGroup(input, [kubelet]);
+  const group = startupFileGroup(input, [kubelet]);
   const files = group.files.filter(({ path }) => path !== ETCD_MANIFEST);
-  const work = groupWork(input.facts, { ...group, files });
-  if (work !== undefined) await carryOutWork(ctx, host, work);
+  const work = diffFileGroup(input.facts, { ...group, files });
+  if (work !== undefined) await applyFileGroupDiff(ctx, host, work);
   const condition = `the API server of ${machine.name} is ready`;
   await waitFor(ctx, { condition, deadlineMs: START_DEADLINE_MS, intervalMs: 500 }, async () => {
     const probe = await tools.probe(ctx, machine.address);

@@ -4,7 +4,7 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
-import { voterMachine } from '../machine/healthy-member.ts';
+import { findHealthyVoter } from '../machine/healthy-member.ts';
 import { type Phase, SERIAL_LANE } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -29,7 +29,7 @@ export function moveLeaderTo(id: string, why: string): Phase {
 
 async function handOver(ctx: Context, tools: Toolbox, id: string): Promise<void> {
   const { fleet } = tools;
-  const { etcd, via } = await voterMachine(ctx, tools);
+  const { etcd, via } = await findHealthyVoter(ctx, tools);
   const { leader } = clusterView(fleet.spec, { etcd });
   if (leader?.id === id) return;
   if (leader?.machine === undefined) {

@@ -1,5 +1,5 @@
 import type { Phase } from '../step.ts';
-import { certificateSteps, refuseConflicts } from '../steps/certificates.ts';
+import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
 import { softwareSteps } from '../steps/software.ts';
@@ -9,7 +9,7 @@ export const prepareMachines: Phase = {
   id: 'prepare-machines',
   title: 'Prepare the machines',
   plan: (spec, observed) => {
-    refuseConflicts(spec, observed);
+    refusePkiConflicts(spec, observed);
     return spec.machines.flatMap((machine) => [
       ...packageSteps(spec, observed, machine),
       ...softwareSteps(spec, observed, machine),

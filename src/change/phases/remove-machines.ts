@@ -1,7 +1,7 @@
-import { retiring } from '../../cluster/observe/leaving.ts';
+import { removableMachines } from '../../cluster/observe/leaving.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
-import { withLeaving } from '../../machines/fleet.ts';
+import { withLeavingMachines } from '../../machines/fleet.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { retireSteps } from '../machine/retire-steps.ts';
 import type { Phase } from '../step.ts';
@@ -14,15 +14,15 @@ export const removeMachines: Phase = {
   id: 'remove-machines',
   title: 'Remove machines',
   needs: ['etcd', 'kube'],
-  isForLiving: true,
+  needsRunningCluster: true,
   plan: (spec, observed) =>
     inOrder(spec, observed).flatMap((machine) =>
-      retireSteps(withLeaving(spec, observed.leaving), observed, machine, 'no longer in cluster.yaml'),
+      retireSteps(withLeavingMachines(spec, observed.leaving), observed, machine, 'no longer in cluster.yaml'),
     ),
 };
 
 function inOrder(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
-  const sorted = clusterView(spec, observed).leaderLast(retiring(observed));
+  const sorted = clusterView(spec, observed).leaderLast(removableMachines(observed));
   const answers = ({ name }: MachineSpec) => observed.machines[name]?.facts !== undefined;
   return [...sorted.filter((machine) => !answers(machine)), ...sorted.filter(answers)];
 }

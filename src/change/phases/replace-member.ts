@@ -1,13 +1,13 @@
-import { disarm } from '../../cluster/etcd/maintenance.ts';
+import { disarmAlarms } from '../../cluster/etcd/maintenance.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { voterMachine } from '../machine/healthy-member.ts';
+import { findHealthyVoter } from '../machine/healthy-member.ts';
 import { leaveEtcd, stopApi } from '../machine/retire-steps.ts';
-import { endMember } from '../machine/stop-member.ts';
+import { stopEtcdMember } from '../machine/stop-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -60,7 +60,7 @@ function steps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Ste
             ...about,
             id: `${name}/set-aside`,
             title: 'stop its etcd and move the data aside',
-            run: (ctx, { fleet }) => endMember(ctx, fleet.machine(name), 'set-aside'),
+            run: (ctx, { fleet }) => stopEtcdMember(ctx, fleet.machine(name), 'set-aside'),
           } satisfies Step,
         ]
       : []),
@@ -78,9 +78,9 @@ async function leave(ctx: Context, tools: Toolbox, machine: MachineSpec): Promis
  */
 async function forgetAlarms(ctx: Context, tools: Toolbox): Promise<void> {
   try {
-    const { etcd, via } = await voterMachine(ctx, tools);
+    const { etcd, via } = await findHealthyVoter(ctx, tools);
     const { alarms } = clusterView(tools.fleet.spec, { etcd });
-    if (alarms.length > 0 && alarms.every(({ member }) => member === undefined)) await disarm(ctx, via);
+    if (alarms.length > 0 && alarms.every(({ member }) => member === undefined)) await disarmAlarms(ctx, via);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
     ctx.emit('warning', { text: `the alarms of the removed member could not be cleared: ${messageOf(error)}` });

@@ -2,7 +2,7 @@ import { CORDON_MARK, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { findByName } from '../../core/per-object.ts';
-import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
+import { LAST_GOOD_MARK, PLACEHOLDER_CONFLIST_PATH } from '../../node/paths.ts';
 import {
   type ClusterSpec,
   controlPlanes,
@@ -11,8 +11,8 @@ import {
   type MachineSpec,
   machinesOf,
 } from '../../spec/types.ts';
-import { type GroupInput, groupInput } from '../files/node-groups.ts';
-import { returnToRotation } from '../machine/balancer-rotation.ts';
+import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import { returnToBalancers } from '../machine/balancer-rotation.ts';
 import { machineChange } from '../machine/machine-change.ts';
 import { rollStep } from '../machine/roll-machine.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
@@ -28,7 +28,7 @@ export const rollControlPlanes: Phase = {
   id: 'roll-control-planes',
   title: 'Change the control plane, one machine at a time',
   needs: ['etcd', 'kube'],
-  isForLiving: true,
+  needsRunningCluster: true,
   plan: (spec, observed) => {
     const members = inOrder(spec, observed, machinesOf(spec, 'etcd'));
     const planes = inOrder(spec, observed, controlPlanes(spec));
@@ -60,8 +60,8 @@ function inOrder(spec: ClusterSpec, observed: Observed, machines: readonly Machi
  * no peer takes the virtual IP from its holder. In a cluster that is down, another phase starts them.
  */
 function balancersInOrder(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
-  const isLiving = clusterView(spec, observed).life === 'living';
-  const own = spec.machines.filter((machine) => isLiving || isUp(spec, observed, machine));
+  const isClusterRunning = clusterView(spec, observed).life === 'running';
+  const own = spec.machines.filter((machine) => isClusterRunning || isUp(spec, observed, machine));
   const balances = ({ name }: MachineSpec) => observed.machines[name]?.facts?.units['keepalived.service']?.active;
   return [...own.filter(balances), ...own.filter((machine) => !balances(machine))];
 }
@@ -72,7 +72,7 @@ function isUp(spec: ClusterSpec, observed: Observed, machine: MachineSpec): bool
 }
 
 function changeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'running') return [];
   const change = machineChange(input);
   if (change === undefined) return [];
@@ -81,7 +81,7 @@ function changeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
 }
 
 /** True for a machine that this phase changes. */
-export function isRolled(input: GroupInput): boolean {
+export function needsRollingUpdate(input: FileGroupInput): boolean {
   const { stage } = clusterView(input.spec, input.observed).machine(input.machine.name);
   return input.machine.role === 'control-plane' && stage === 'running' && machineChange(input) !== undefined;
 }
@@ -94,7 +94,7 @@ function leftoverSteps(spec: ClusterSpec, observed: Observed, changes: readonly 
     const { name } = machine;
     const about = { lane: SERIAL_LANE, machine: name, why: 'left over from an interrupted run' };
     const node = observed.kube?.nodes.find((candidate) => candidate.name === name);
-    const isHeld = observed.machines[name]?.facts?.files[HOLD_CONFLIST_PATH] !== undefined;
+    const isHeld = observed.machines[name]?.facts?.files[PLACEHOLDER_CONFLIST_PATH] !== undefined;
     const isCordoned =
       !isChanged(name) && !isHeld && node?.cordonedFor === CORDON_MARK && machine.role === 'control-plane';
     const isOut = balancers.some((backends) => /DRAIN|MAINT|no check/.test(backends[name] ?? ''));
@@ -105,7 +105,7 @@ function leftoverSteps(spec: ClusterSpec, observed: Observed, changes: readonly 
               ...about,
               id: `${name}/rotation`,
               title: 'put its API server back into the load balancers',
-              run: (ctx, tools) => returnToRotation(ctx, tools, name),
+              run: (ctx, tools) => returnToBalancers(ctx, tools, name),
             } satisfies Step,
           ]
         : []),

@@ -1,9 +1,9 @@
 import { CORDON_MARK, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
-import { HOLD_CONFLIST_PATH } from '../../node/paths.ts';
+import { PLACEHOLDER_CONFLIST_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
-import { groupInput } from '../files/node-groups.ts';
+import { fileGroupInput } from '../files/node-groups.ts';
 import { machineChange } from '../machine/machine-change.ts';
 import { rollStep } from '../machine/roll-machine.ts';
 import type { Phase, Step } from '../step.ts';
@@ -20,7 +20,7 @@ export const rollWorkers: Phase = {
   id: 'roll-workers',
   title: 'Change the workers in batches',
   needs: ['kube'],
-  isForLiving: true,
+  needsRunningCluster: true,
   plan: (spec, observed) => {
     const workers = machinesOf(spec, 'worker');
     const size = Math.max(1, Math.floor(workers.length / SHARE));
@@ -34,14 +34,14 @@ export const rollWorkers: Phase = {
 };
 
 function stepsOf(spec: ClusterSpec, observed: Observed, machine: MachineSpec, lane: string): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   const node = findByName(observed.kube?.nodes, machine.name);
   // Another phase lets new workers join.
   if (input === undefined || node === undefined || !hasJoined(observed, machine)) return [];
   const change = machineChange(input);
   if (change !== undefined) return [rollStep(input, change, lane)];
   // Skip a worker whose pod network migration is unfinished: a later phase completes the migration first.
-  const isHeld = input.facts.files[HOLD_CONFLIST_PATH] !== undefined;
+  const isHeld = input.facts.files[PLACEHOLDER_CONFLIST_PATH] !== undefined;
   if (node.cordonedFor !== CORDON_MARK || isHeld) return [];
   return [
     {

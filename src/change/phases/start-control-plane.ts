@@ -1,13 +1,13 @@
 import { refuseLostMembers } from '../../cluster/health/await-healthy.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { carriesEtcd, clusterView } from '../../cluster/view.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
-import { type GroupInput, groupInput, startGroup } from '../files/node-groups.ts';
+import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { firstStartStep } from '../machine/first-start.ts';
 import type { Phase, Step } from '../step.ts';
-import { balancerSteps, isBalancing } from '../steps/load-balancers.ts';
+import { balancerSteps, isLoadBalancerReady } from '../steps/load-balancers.ts';
 
 /** Starts all control planes that are down or new at once. etcd members find each other through a static list. */
 export const startControlPlane: Phase = {
@@ -31,9 +31,9 @@ function refuseUnknown(spec: ClusterSpec, observed: Observed): void {
   const { life, unseen } = clusterView(spec, observed);
   if (life !== 'unknown') return;
   // An earlier phase has started the machines that were powered off.
-  const silent = unseen.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
-  if (silent.length === 0) return;
-  const names = silent.map(({ name }) => name).join(', ');
+  const unreachable = unseen.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
+  if (unreachable.length === 0) return;
+  const names = unreachable.map(({ name }) => name).join(', ');
   throw new QuorateError(
     'MACHINE_UNREACHABLE',
     `${names}: no answer, so cannot check whether a cluster already exists`,
@@ -54,15 +54,15 @@ function refuseTotalLoss(spec: ClusterSpec, observed: Observed): void {
 }
 
 function memberSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'start') return [];
   return startSteps(input);
 }
 
-function startSteps(input: GroupInput): Step[] {
+function startSteps(input: FileGroupInput): Step[] {
   const { spec, machine, facts } = input;
-  const isFirst = carriesEtcd(spec, machine) && !facts.hasEtcdData;
-  return [...(isFirst ? [firstStartStep(input)] : []), ...managedFilesStep(machine, facts, startGroup(input))];
+  const isFirst = runsEtcd(spec, machine) && !facts.hasEtcdData;
+  return [...(isFirst ? [firstStartStep(input)] : []), ...managedFilesStep(machine, facts, startupFileGroup(input))];
 }
 
 function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {
@@ -74,12 +74,12 @@ function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {
  * first.
  */
 function newBalancerSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  if (clusterView(spec, observed).life === 'living') return [];
-  return isBalancing(spec, observed, machine) ? [] : balancerSteps(spec, observed, machine);
+  if (clusterView(spec, observed).life === 'running') return [];
+  return isLoadBalancerReady(spec, observed, machine) ? [] : balancerSteps(spec, observed, machine);
 }
 
 function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'start') return [];
   return [
     // Start load balancers before the kubelet: afterwards etcd and the API servers use all cores.

@@ -2,10 +2,10 @@
 // cluster again to what cluster.yaml asks for.
 import { readSurvivor } from '../../cluster/etcd/survivors.ts';
 import { deleteNode } from '../../cluster/kube/cordon.ts';
-import { forgetPodsOf } from '../../cluster/kube/reconcile.ts';
+import { forceDeletePodsOn } from '../../cluster/kube/reconcile.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { clusterView, standInHolder } from '../../cluster/view.ts';
+import { clusterView, standInHost } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -62,8 +62,8 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
     const known = machines.map((candidate) => candidate.name).join(', ');
     throw new QuorateError('USAGE', `${name} does not run etcd; these do: ${known}`);
   };
-  const { machine: look, quorum } = clusterView(fleet.spec, observed);
-  const hasData = ({ name }: MachineSpec) => look(name).facts?.hasEtcdData === true;
+  const { machine: machineView, quorum } = clusterView(fleet.spec, observed);
+  const hasData = ({ name }: MachineSpec) => machineView(name).facts?.hasEtcdData === true;
   const names = (some: readonly MachineSpec[]) => some.map(({ name }) => name);
 
   const survivor = find(options.survivor);
@@ -93,7 +93,7 @@ async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, optio
       },
     );
   }
-  const isUnfinished = standInHolder(observed) !== undefined;
+  const isUnfinished = standInHost(observed) !== undefined;
   if (!isUnfinished && (hasLeader || survivors.length >= quorum.needed)) {
     throw new QuorateError('ETCD_QUORUM_AT_RISK', 'the quorum is not lost: enough members are left', {
       hint: 'find out what has failed: quorate recover',
@@ -153,7 +153,7 @@ function recoveryPhase({ survivor, survivors, lost }: Members): Phase {
         async (ctx, tools) => {
           const kube = await tools.kube(ctx);
           for (const { name } of lost.filter(isNode)) {
-            await forgetPodsOf(kube, name);
+            await forceDeletePodsOn(kube, name);
             await deleteNode(kube, name);
           }
         },

@@ -1,14 +1,14 @@
 // `quorate recover split`: stops one side of a split etcd and sets its data aside.
-import { describeSide, isRefounded, splitOf } from '../../cluster/etcd/split.ts';
-import type { Side } from '../../cluster/etcd/types.ts';
+import { describeSide, isRebootstrapped, splitSides } from '../../cluster/etcd/split.ts';
+import type { SplitSide } from '../../cluster/etcd/types.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { API_SERVER_MANIFEST } from '../../node/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { endNow } from '../machine/apply-change.ts';
-import { endMember } from '../machine/stop-member.ts';
+import { killProgram } from '../machine/apply-change.ts';
+import { stopEtcdMember } from '../machine/stop-member.ts';
 import { openFleet } from '../open-cluster.ts';
 import type { Phase } from '../step.ts';
 
@@ -21,14 +21,14 @@ export interface SplitOptions extends ChangeOptions {
 export function recoverSplit(ctx: Context, spec: ClusterSpec, options: SplitOptions): Promise<ChangeReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'recover split' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
-    const side = chosenSide(splitOf(await observe(ctx, fleet)), options.discard);
+    const side = chosenSide(splitSides(await observe(ctx, fleet)), options.discard);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
     return (await apply({ fleet, observed }, { phases: [discardPhase(side)], ignoresApi: true })).report;
   });
 }
 
 /** Throws USAGE. */
-export function chosenSide(sides: readonly Side[] | undefined, discard: readonly string[]): Side {
+export function chosenSide(sides: readonly SplitSide[] | undefined, discard: readonly string[]): SplitSide {
   const hint = 'see what has failed: quorate recover';
   if (sides === undefined) throw new QuorateError('USAGE', 'etcd is not split', { hint });
   const side = sides.find(({ machines }) => machines.toSorted().join() === discard.toSorted().join());
@@ -37,11 +37,11 @@ export function chosenSide(sides: readonly Side[] | undefined, discard: readonly
     throw new QuorateError('USAGE', [`--discard takes all machines of one side:`, ...lines].join('\n'), { hint });
   }
   const others = sides.filter((other) => other !== side);
-  if (isRefounded(side) || !others.every(isRefounded)) return side;
+  if (isRebootstrapped(side) || !others.every(isRebootstrapped)) return side;
   throw new QuorateError('USAGE', `${side.machines.join(', ')}: no other side has the cluster's data`, { hint });
 }
 
-function discardPhase(side: Side): Phase {
+function discardPhase(side: SplitSide): Phase {
   return {
     id: 'discard-side',
     title: 'Stop one side of the split',
@@ -57,8 +57,8 @@ function discardPhase(side: Side): Phase {
           run: async (ctx, { fleet }) => {
             const host = fleet.machine(name);
             await host.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);
-            await endNow(ctx, host, 'kube-apiserver');
-            await endMember(ctx, host, 'set-aside');
+            await killProgram(ctx, host, 'kube-apiserver');
+            await stopEtcdMember(ctx, host, 'set-aside');
           },
         })),
   };

@@ -199,8 +199,8 @@ async function writeCertificates(
   survivor: MachineSpec,
   standIns: readonly StandIn[],
 ): Promise<void> {
-  const { authorities } = await tools.shared(ctx);
-  const issue = await loadCa(authorities['etcd/ca']);
+  const { cas } = await tools.shared(ctx);
+  const issue = await loadCa(cas['etcd/ca']);
   const files = await Promise.all(
     standIns.map(async ({ member }) => {
       const { certificate, privateKey } = await issue(
@@ -219,7 +219,7 @@ async function writeCertificates(
       ];
     }),
   );
-  const ca = { path: `${STAND_IN_DIR}/ca.crt`, content: authorities['etcd/ca'].certificate, mode: 0o644 };
+  const ca = { path: `${STAND_IN_DIR}/ca.crt`, content: cas['etcd/ca'].certificate, mode: 0o644 };
   await tools.fleet.machine(survivor.name).writeFiles(ctx, [ca, ...files.flat()]);
 }
 

@@ -1,9 +1,9 @@
 // Who can decrypt backups: the recipients in cluster.yaml, else those on the control planes, else this host's key.
-import { makeIdentity } from '../../backup-archive/keys.ts';
+import { ensureIdentity } from '../../backup-archive/keys.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
-import { lockedIdentityPath, recipientsFile } from '../../node/components/backup.ts';
+import { encryptedIdentityPath, recipientsFile } from '../../node/components/backup.ts';
 import { type RenderedFile, rootFile } from '../../node/file.ts';
 import { RECIPIENTS_PATH } from '../../node/paths.ts';
 import { cipherNameOf } from '../../spec/backup-ciphers.ts';
@@ -13,7 +13,7 @@ import type { Toolbox } from '../toolbox.ts';
 
 export function backupKeySteps(spec: ClusterSpec, observed: Observed): Step[] {
   const isListed = spec.etcd.snapshots.recipients.length > 0;
-  const paths = isListed ? [lockedIdentityPath(spec)] : [RECIPIENTS_PATH, lockedIdentityPath(spec)];
+  const paths = isListed ? [encryptedIdentityPath(spec)] : [RECIPIENTS_PATH, encryptedIdentityPath(spec)];
   const sources = paths.map((path) => ({ path, holder: newestHolder(spec, observed, path) }));
   const targets = controlPlanes(spec).flatMap((machine) => {
     const files = clusterView(spec, observed).machine(machine.name).planningFacts?.files;
@@ -76,5 +76,5 @@ function linesOf(content: Uint8Array): string[] {
 
 /** Creates the key if there is none. `up` and `status` remind the owner to copy it. */
 async function ownRecipient(ctx: Context, spec: ClusterSpec): Promise<string> {
-  return (await makeIdentity(spec.name, cipherNameOf(spec), ctx)).recipient;
+  return (await ensureIdentity(spec.name, cipherNameOf(spec), ctx)).recipient;
 }

@@ -33,7 +33,7 @@ export function credentialSteps(spec: ClusterSpec, observed: Observed): Step[] {
   });
 }
 
-function copiedFiles(s3: S3Spec, { backupCredentials, backupAuthority }: Observed): readonly Copied[] {
+function copiedFiles(s3: S3Spec, { backupCredentials, backupCa }: Observed): readonly Copied[] {
   return [
     {
       id: 'bucket-credentials',
@@ -50,7 +50,7 @@ function copiedFiles(s3: S3Spec, { backupCredentials, backupAuthority }: Observe
       source: s3.caFile,
       path: S3_CA_PATH,
       mode: 0o644,
-      wanted: backupAuthority,
+      wanted: backupCa,
       render: async () => textFile(S3_CA_PATH, (await readCa(s3)) ?? ''),
     },
   ];

@@ -4,17 +4,17 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { trustDigest } from '../../pki/inspect.ts';
+import { caBundleDigest } from '../../pki/inspect.ts';
 import { controlPlaneKubeletConf, issueCertificates } from '../../pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import { certificatesToIssue } from '../../pki/problems.ts';
-import { READ_AT_START } from '../../pki/serving.ts';
-import { sharedFiles, sharedPathsOf, sharingMachines } from '../../pki/shared.ts';
+import { NEEDS_RESTART_TO_RELOAD } from '../../pki/serving.ts';
+import { machinesWithSharedPki, sharedFiles, sharedPathsOf } from '../../pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { awaitReloaded } from './reloaded.ts';
-import { isKeptFor, rotationOf, unfinished } from './rotation-state.ts';
+import { currentRotation, isRotationFileNeeded, unfinishedRotationError } from './rotation-state.ts';
 
 export function certificateSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;
@@ -28,7 +28,7 @@ export function certificateSteps(spec: ClusterSpec, observed: Observed, machine:
 
 /** Machines that have all shared files. */
 function holders(spec: ClusterSpec, observed: Observed): { machine: MachineSpec; facts: MachineFacts }[] {
-  return sharingMachines(spec).flatMap((machine) => {
+  return machinesWithSharedPki(spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     const isComplete = facts && sharedPathsOf(spec, machine).every((path) => facts.files[path] !== undefined);
     return isComplete ? [{ machine, facts }] : [];
@@ -39,8 +39,8 @@ function holders(spec: ClusterSpec, observed: Observed): { machine: MachineSpec;
  * Throws PKI_CONFLICT when machines hold different sets of keys, or ROTATION_UNFINISHED if an interrupted rotation is
  * the reason. A person has to decide which set is right.
  */
-export function refuseConflicts(spec: ClusterSpec, observed: Observed): void {
-  const rotation = rotationOf(spec, observed);
+export function refusePkiConflicts(spec: ClusterSpec, observed: Observed): void {
+  const rotation = currentRotation(spec, observed);
   for (const path of SHARED_PATHS) {
     const copies = holders(spec, observed).flatMap(({ machine, facts }) => {
       const sha256 = facts.files[path]?.sha256;
@@ -48,18 +48,19 @@ export function refuseConflicts(spec: ClusterSpec, observed: Observed): void {
     });
     if (new Set(copies.map(({ sha256 }) => sha256)).size < 2) continue;
     const found = copies.map(({ name, sha256 }) => `${name} has ${sha256.slice(0, 12)}…`).join(', ');
-    if (rotation !== undefined) throw unfinished(rotation.state, `${path} is not the same on all machines: ${found}`);
+    if (rotation !== undefined)
+      throw unfinishedRotationError(rotation.state, `${path} is not the same on all machines: ${found}`);
     throw new QuorateError('PKI_CONFLICT', `${path} is not the same on all machines: ${found}`);
   }
 }
 
 /** A machine that joins during a rotation gets its files too. */
 function rotationSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
-  const rotation = rotationOf(spec, observed);
+  const rotation = currentRotation(spec, observed);
   if (rotation === undefined || rotation.holder === machine.name) return [];
   const held = sharedPathsOf(spec, machine);
   const missing = rotation.paths.filter(
-    (path) => facts.files[path]?.sha256 !== rotation.files[path]?.sha256 && isKeptFor(held, path),
+    (path) => facts.files[path]?.sha256 !== rotation.files[path]?.sha256 && isRotationFileNeeded(held, path),
   );
   if (missing.length === 0) return [];
   return [
@@ -115,7 +116,7 @@ function sharedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
 
 /** Running control planes get certificates one after the other, so that a bad certificate affects only one. */
 function leafSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
-  const wanted = certificatesToIssue(spec, machine, facts.certificates, observed.takenAtMs, facts.authorities);
+  const wanted = certificatesToIssue(spec, machine, facts.certificates, observed.takenAtMs, facts.embeddedCas);
   const lacksConf = machine.role === 'control-plane' && lacksKubeletConf(facts);
   if (wanted.length === 0 && !lacksConf) return [];
   const reasons = new Set(wanted.flatMap(({ problems }) => problems.map(({ detail }) => detail)));
@@ -133,7 +134,7 @@ function leafSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, 
       why: [...reasons].slice(0, 3).join('; ') || `${KUBELET_CONF_PATH} is missing or outdated`,
       run: async (ctx, tools) => {
         const leaves = wanted.map(({ expected }) => expected);
-        await issueLeaves(ctx, tools, spec, machine, leaves);
+        await issueLeafCertificates(ctx, tools, spec, machine, leaves);
         if (isServing) await awaitReloaded(ctx, tools, spec, machine, leaves);
       },
     },
@@ -141,14 +142,14 @@ function leafSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, 
 }
 
 /** True when the kubelet's kubeconfig is missing or trusts outdated CAs. */
-function lacksKubeletConf({ files, authorities, certificates }: MachineFacts): boolean {
-  const [embedded, authority] = [authorities[KUBELET_CONF_PATH], certificates[certificatePath('ca')]];
+function lacksKubeletConf({ files, embeddedCas, certificates }: MachineFacts): boolean {
+  const [embedded, ca] = [embeddedCas[KUBELET_CONF_PATH], certificates[certificatePath('ca')]];
   if (files[KUBELET_CONF_PATH] === undefined) return true;
-  return embedded !== undefined && authority !== undefined && trustDigest(embedded) !== trustDigest(authority);
+  return embedded !== undefined && ca !== undefined && caBundleDigest(embedded) !== caBundleDigest(ca);
 }
 
 /** Writes new certificates, and stops programs that would not reload them. The kubelet restarts those. */
-export async function issueLeaves(
+export async function issueLeafCertificates(
   ctx: Context,
   tools: Toolbox,
   spec: ClusterSpec,
@@ -163,7 +164,7 @@ export async function issueLeaves(
   if (files.some(({ path }) => path === KUBELET_CLIENT_LINK.target)) {
     await remote.exec(ctx, ['ln', '-sfn', KUBELET_CLIENT_LINK.target, KUBELET_CLIENT_LINK.path]);
   }
-  for (const [program, path] of Object.entries(READ_AT_START)) {
+  for (const [program, path] of Object.entries(NEEDS_RESTART_TO_RELOAD)) {
     if (!files.some((file) => file.path === path)) continue;
     // On a new control plane these components do not run yet.
     await remote.exec(ctx, ['pkill', '-TERM', '-f', `^${program} `], { allowFailure: true });

@@ -1,7 +1,7 @@
 import { addonDigest, addonKey, stampAddon } from '../../cluster/kube/addons.ts';
 import { applyObject } from '../../cluster/kube/client.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
-import { joinedByHand } from '../../cluster/observe/joined-by-hand.ts';
+import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -62,7 +62,7 @@ export function policySteps(spec: ClusterSpec, observed: Observed): Step[] {
 }
 
 function guestObjects(spec: ClusterSpec, observed: Observed): readonly KubeObject[] {
-  const names = joinedByHand(spec, observed).map(({ name }) => name);
+  const names = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
   return names.length === 0
     ? []
     : podNetworkOf(spec)
@@ -114,7 +114,7 @@ export function retireObjectSteps(spec: ClusterSpec, observed: Observed): Step[]
   const objects = [
     ...awsObjects({ ...spec, cloud: { provider: 'aws' } }).filter((object) => !wanted.has(addonKey(object))),
     ...(spec.monitoring.enabled ? [] : monitoring),
-    ...(joinedByHand(spec, observed).length > 0 ? [] : podNetworkOf(spec).guestObjects(spec, [])),
+    ...(manuallyJoinedNodes(spec, observed).length > 0 ? [] : podNetworkOf(spec).guestObjects(spec, [])),
     ...(hasEnvoy(spec, observed) ? refuseHttpRules() : []),
     ...(deniesByDefault(spec) ? [] : [defaultDenyPolicy(spec)]),
   ];
@@ -138,10 +138,10 @@ function shortKey(key: string): string {
 
 async function applyAll(ctx: Context, tools: Toolbox, stages: Stages, deadlineMs: number): Promise<void> {
   for (const stage of stages)
-    await mapLimit(stage, CONCURRENCY, (object) => applyPatiently(ctx, tools, object, deadlineMs));
+    await mapLimit(stage, CONCURRENCY, (object) => applyWithRetries(ctx, tools, object, deadlineMs));
 }
 
-async function applyPatiently(ctx: Context, tools: Toolbox, object: KubeObject, deadlineMs: number): Promise<void> {
+async function applyWithRetries(ctx: Context, tools: Toolbox, object: KubeObject, deadlineMs: number): Promise<void> {
   const condition = `${addonKey(object)} is applied`;
   await waitFor(ctx, { condition, deadlineMs, intervalMs: 400 }, async () => {
     await applyObject(await tools.startingKube(ctx), stampAddon(object));

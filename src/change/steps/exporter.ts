@@ -1,17 +1,17 @@
 import { nodeExporter } from '../../artifacts/catalog.ts';
 import { exporter } from '../../node/components/node-exporter.ts';
-import { componentSteps, type GroupInput } from '../files/node-groups.ts';
+import { componentSteps, type FileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 import { installBinaries, missingExporter, removeBinary } from './software.ts';
 
 /** Installs or removes the node exporter. */
-export function exporterSteps(input: GroupInput): Step[] {
+export function exporterSteps(input: FileGroupInput): Step[] {
   const files = componentSteps(input, [exporter]);
   // The binary is installed before its unit, and removed after it.
   return input.spec.monitoring.enabled ? [...installSteps(input), ...files] : [...files, ...removeSteps(input)];
 }
 
-function installSteps({ spec, observed, machine, facts }: GroupInput): Step[] {
+function installSteps({ spec, observed, machine, facts }: FileGroupInput): Step[] {
   const [program] = missingExporter(spec, facts);
   // The image of a new local machine already contains the exporter.
   if (program === undefined || observed.machines[machine.name]?.state === 'absent') return [];
@@ -27,7 +27,7 @@ function installSteps({ spec, observed, machine, facts }: GroupInput): Step[] {
   ];
 }
 
-function removeSteps({ spec, machine, facts }: GroupInput): Step[] {
+function removeSteps({ spec, machine, facts }: FileGroupInput): Step[] {
   const program = nodeExporter(spec.kubernetesVersion);
   if (facts.binaries[program.installPath] === undefined) return [];
   return [

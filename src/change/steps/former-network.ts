@@ -1,21 +1,21 @@
 // Removes a pod network that no node has any more.
 import { addonKey } from '../../cluster/kube/addons.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
-import { withoutFormerNetwork } from '../../cluster/observe/former-network.ts';
+import { withoutPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import { count } from '../../core/terminal/format.ts';
 import { refuseHttpRules } from '../../node/addons/cilium/refuse-http.ts';
 import { pathsOf } from '../../node/catalogue.ts';
-import { finishedRecord } from '../../node/cluster-record.ts';
-import { objectsOf } from '../../node/cni.ts';
+import { recordAfterChange } from '../../node/cluster-record.ts';
+import { podNetworkObjects } from '../../node/cni.ts';
 import { podNetwork } from '../../node/components/pod-network.ts';
 import { CONFLIST_PATH, FLANNEL_LEASE_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import removeFlannel from '../../node/scripts/remove-flannel.sh';
-import { type ClusterSpec, isNode, type OwnNetwork } from '../../spec/types.ts';
-import { retire } from '../files/managed-files.ts';
-import { groupInput } from '../files/node-groups.ts';
+import { type ClusterSpec, isNode, type ManagedPodNetwork } from '../../spec/types.ts';
+import { removeObsoleteFiles } from '../files/managed-files.ts';
+import { fileGroupInput } from '../files/node-groups.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import { networkObjectSteps } from './cluster-objects.ts';
 import { recordStep } from './record.ts';
@@ -26,7 +26,7 @@ const MACHINES_AT_ONCE = 16;
 /** Also cleans up what an interrupted run left on machines. */
 export function removeFormerNetwork(spec: ClusterSpec, observed: Observed): Step[] {
   const { former } = spec.networking;
-  const settled = withoutFormerNetwork(spec);
+  const settled = withoutPreviousNetwork(spec);
   if (former === undefined) return machineSteps(spec, observed);
   return [
     ...objectSteps(spec, observed, former),
@@ -34,12 +34,12 @@ export function removeFormerNetwork(spec: ClusterSpec, observed: Observed): Step
     ...machineSteps(settled, observed),
     // Policies apply only now, when no packet comes from flannel.
     ...networkObjectSteps(settled, observed, SERIAL_LANE),
-    recordStep(finishedRecord(settled, observed.kube?.record), 'every node has migrated'),
+    recordStep(recordAfterChange(settled, observed.kube?.record), 'every node has migrated'),
   ];
 }
 
-function objectSteps(spec: ClusterSpec, { kube }: Observed, former: OwnNetwork): Step[] {
-  const keys = [...objectsOf(former, spec), ...(former === 'cilium' ? refuseHttpRules() : [])]
+function objectSteps(spec: ClusterSpec, { kube }: Observed, former: ManagedPodNetwork): Step[] {
+  const keys = [...podNetworkObjects(former, spec), ...(former === 'cilium' ? refuseHttpRules() : [])]
     .map(addonKey)
     .filter((key) => kube?.addons[key] !== undefined);
   return [
@@ -75,7 +75,7 @@ function machineSteps(spec: ClusterSpec, { machines }: Observed): Step[] {
           );
         }
         const retired = { units: podNetwork.units ?? [], paths: [...paths, FLANNEL_LEASE_PATH] };
-        await mapLimit(remotes, MACHINES_AT_ONCE, (remote) => retire(ctx, remote, retired));
+        await mapLimit(remotes, MACHINES_AT_ONCE, (remote) => removeObsoleteFiles(ctx, remote, retired));
       },
     },
   ];
@@ -84,7 +84,7 @@ function machineSteps(spec: ClusterSpec, { machines }: Observed): Step[] {
 /** Rewrites the firewalls to close the former network's port. */
 function firewallSteps(spec: ClusterSpec, observed: Observed): readonly Step[] {
   return spec.machines.flatMap((machine) => {
-    const input = groupInput(spec, observed, machine);
+    const input = fileGroupInput(spec, observed, machine);
     return input === undefined ? [] : networkSteps(input, SERIAL_LANE);
   });
 }

@@ -3,20 +3,20 @@ import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { kubeletClient } from '../../pki/expected.ts';
-import { daysLeftByPath, expiredWords } from '../../pki/inspect.ts';
+import { kubeletClientCertificate } from '../../pki/expected.ts';
+import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { kubeletConf } from '../../pki/kubeconfig.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { componentSteps, type GroupInput, groupInput } from '../files/node-groups.ts';
+import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { issueLeaves } from './certificates.ts';
-import { binarySteps, runsAlready } from './software.ts';
+import { issueLeafCertificates } from './certificates.ts';
+import { binarySteps, runsNodeOrMember } from './software.ts';
 
 /** Issues a worker's certificate and starts its kubelet. Joined workers are changed by roll-workers. */
 export function joinSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (machine.role !== 'worker' || input === undefined) return [];
   return [
     ...identitySteps(spec, machine, input.facts, observed.takenAtMs),
@@ -24,11 +24,11 @@ export function joinSteps(spec: ClusterSpec, observed: Observed, machine: Machin
   ];
 }
 
-function startSteps(input: GroupInput): readonly Step[] {
+function startSteps(input: FileGroupInput): readonly Step[] {
   const { spec, machine, facts } = input;
   return [
     // A crashing kubelet is updated only now, because none may be newer than an API server.
-    ...(runsAlready(facts) ? binarySteps(spec, machine, facts) : []),
+    ...(runsNodeOrMember(facts) ? binarySteps(spec, machine, facts) : []),
     ...componentSteps(input, [kubelet]),
   ];
 }
@@ -49,7 +49,7 @@ function identitySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFa
       lane: machine.name,
       machine: machine.name,
       title: "issue the kubelet's client certificate",
-      why: isNew ? 'the node has not joined yet' : `the certificate ${expiredWords(days)}`,
+      why: isNew ? 'the node has not joined yet' : `the certificate ${describeExpiry(days)}`,
       run: async (ctx, tools) => {
         await writeIdentity(ctx, tools, spec, machine);
         // The kubelet reads its kubeconfig only when it starts, and cannot renew an expired certificate.
@@ -65,14 +65,14 @@ function identitySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFa
  * API server answers (pkg/kubelet/kubelet_node_status.go, registerWithAPIServer).
  */
 async function writeIdentity(ctx: Context, tools: Toolbox, spec: ClusterSpec, machine: MachineSpec): Promise<void> {
-  await issueLeaves(ctx, tools, spec, machine, [kubeletClient(machine)]);
-  const authority = (await tools.shared(ctx)).authorities.ca.certificate;
+  await issueLeafCertificates(ctx, tools, spec, machine, [kubeletClientCertificate(machine)]);
+  const caBundle = (await tools.shared(ctx)).cas.ca.certificate;
   // kubelet.conf comes last, because it shows that the step is complete.
   await tools.fleet
     .machine(machine.name)
     .writeFiles(ctx, [
-      { path: certificatePath('ca'), content: authority, mode: 0o644 },
-      kubeletConf({ clusterName: spec.name, nodeName: machine.name, server: spec.endpoint.url, authority }),
+      { path: certificatePath('ca'), content: caBundle, mode: 0o644 },
+      kubeletConf({ clusterName: spec.name, nodeName: machine.name, server: spec.endpoint.url, caBundle }),
     ]);
   // The kubelet starts next, and needs a ready API server.
   await tools.kube(ctx);

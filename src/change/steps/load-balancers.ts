@@ -5,18 +5,18 @@ import type { Component } from '../../node/component.ts';
 import { haproxy } from '../../node/components/haproxy.ts';
 import { keepalived } from '../../node/components/keepalived.ts';
 import { nginx } from '../../node/components/nginx.ts';
-import { ownServer } from '../../node/components/own-server.ts';
+import { localApiServerRouting } from '../../node/components/own-server.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
-import { componentSteps, groupInput } from '../files/node-groups.ts';
+import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 /** In starting order. */
-const BALANCERS = [haproxy, nginx, keepalived, ownServer] as const;
+const BALANCERS = [haproxy, nginx, keepalived, localApiServerRouting] as const;
 /** The CA that HAProxy trusts when it checks /readyz. */
-const AUTHORITY_PATH = certificatePath('ca');
+const CA_CERT_PATH = certificatePath('ca');
 
 /** Sets up or removes a machine's load balancer. The cluster CA must exist, or be created by Toolbox.shared. */
 export function balancerSteps(
@@ -25,33 +25,34 @@ export function balancerSteps(
   machine: MachineSpec,
   lane: string = machine.name,
 ): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
   const runs = (component: Component) => component.runsOn.has(input.whole, machine);
   const { type } = spec.loadBalancer;
-  const about = type === 'external' ? ownServer : { id: 'load-balancer', what: `${type} and keepalived configuration` };
+  const about =
+    type === 'external' ? localApiServerRouting : { id: 'load-balancer', what: `${type} and keepalived configuration` };
   return [
     // Remove unused components first, keepalived before the rest so that the virtual IP moves away. HAProxy and NGINX
     // would otherwise listen on the same address.
     ...[...BALANCERS].reverse().flatMap((component) => (runs(component) ? [] : componentSteps(input, [component]))),
-    ...authoritySteps(spec, observed, machine, input.facts),
+    ...caSteps(spec, observed, machine, input.facts),
     ...componentSteps(input, BALANCERS.filter(runs), about),
   ].map((step) => ({ ...step, lane }));
 }
 
 /** True if the machine is not a load balancer, or all of its load balancer units are active. */
-export function isBalancing(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+export function isLoadBalancerReady(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
   const units = observed.machines[machine.name]?.facts?.units ?? {};
   const wanted = BALANCERS.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap((component) => component.units);
   return wanted.every((unit = '') => units[unit]?.active);
 }
 
 /** HAProxy on a dedicated machine needs the CA certificate. Control planes have it, and NGINX does not inspect TLS. */
-function authoritySteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
+function caSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
   if (!haproxy.runsOn.has(spec, machine) || machine.role === 'control-plane') return [];
-  const seen = facts.files[AUTHORITY_PATH]?.sha256;
+  const seen = facts.files[CA_CERT_PATH]?.sha256;
   const right = controlPlanes(spec)
-    .map(({ name }) => observed.machines[name]?.facts?.files[AUTHORITY_PATH]?.sha256)
+    .map(({ name }) => observed.machines[name]?.facts?.files[CA_CERT_PATH]?.sha256)
     .find((sha256) => sha256 !== undefined);
   if (seen !== undefined && (right === undefined || seen === right)) return [];
   return [
@@ -61,16 +62,16 @@ function authoritySteps(spec: ClusterSpec, observed: Observed, machine: MachineS
       machine: machine.name,
       title: "write the cluster's CA certificate",
       why: seen === undefined ? 'not present yet' : 'the control planes have a different CA certificate',
-      run: (ctx, tools) => writeAuthority(ctx, tools, machine.name, seen),
+      run: (ctx, tools) => writeCa(ctx, tools, machine.name, seen),
     },
   ];
 }
 
-async function writeAuthority(ctx: Context, tools: Toolbox, name: string, seen: string | undefined): Promise<void> {
-  const content = (await tools.shared(ctx)).authorities.ca.certificate;
+async function writeCa(ctx: Context, tools: Toolbox, name: string, seen: string | undefined): Promise<void> {
+  const content = (await tools.shared(ctx)).cas.ca.certificate;
   if (createHash('sha256').update(content).digest('hex') === seen) return;
   const machine = tools.fleet.machine(name);
-  await machine.writeFiles(ctx, [{ path: AUTHORITY_PATH, content, mode: 0o644 }]);
+  await machine.writeFiles(ctx, [{ path: CA_CERT_PATH, content, mode: 0o644 }]);
   // HAProxy reads the CA certificate only on start or reload. This is a no-op if HAProxy is not running yet.
   if (seen !== undefined) await machine.exec(ctx, ['systemctl', 'try-reload-or-restart', 'haproxy.service']);
 }

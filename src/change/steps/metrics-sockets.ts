@@ -1,6 +1,6 @@
 import type { Component } from '../../node/component.ts';
 import { controllerManagerMetrics, schedulerMetrics } from '../../node/components/metrics-sockets.ts';
-import { componentSteps, type GroupInput } from '../files/node-groups.ts';
+import { componentSteps, type FileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 
 const SOCKETS = [controllerManagerMetrics, schedulerMetrics] as const;
@@ -9,7 +9,7 @@ const SOCKETS = [controllerManagerMetrics, schedulerMetrics] as const;
  * Starts or removes the metrics sockets. Runs after the static pods have changed, because components set up by earlier
  * versions listen on all addresses.
  */
-export function metricsSocketSteps(input: GroupInput, lane: string = input.machine.name): Step[] {
+export function metricsSocketSteps(input: FileGroupInput, lane: string = input.machine.name): Step[] {
   const runs = ({ runsOn }: Component) => runsOn.has(input.whole, input.machine);
   return [
     ...SOCKETS.flatMap((component) => (runs(component) ? [] : componentSteps(input, [component], component, lane))),

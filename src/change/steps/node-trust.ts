@@ -5,7 +5,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { type ExpectedCertificate, kubeletCertificates } from '../../pki/expected.ts';
-import { isIssuedBy, trustDigest } from '../../pki/inspect.ts';
+import { caBundleDigest, isIssuedBy } from '../../pki/inspect.ts';
 import { issueCertificates } from '../../pki/issue.ts';
 import { kubeletConf } from '../../pki/kubeconfig.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, KUBELET_SERVER_LINK } from '../../pki/names.ts';
@@ -17,15 +17,15 @@ const CA_PATH = certificatePath('ca');
 
 export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const facts = observed.machines[machine.name]?.facts;
-  const authority = caOf(spec, observed);
-  if (!isNode(machine) || facts === undefined || authority === undefined) return [];
+  const caBundle = observedCaBundle(spec, observed);
+  if (!isNode(machine) || facts === undefined || caBundle === undefined) return [];
   // Skip nodes that have not joined: they get these files when they join.
   if (facts.files[KUBELET_CONF_PATH] === undefined) return [];
   const leaves = kubeletCertificates(machine).filter(({ path }) => {
     const found = facts.certificates[path];
-    return found !== undefined && !isIssuedBy(found, authority);
+    return found !== undefined && !isIssuedBy(found, caBundle);
   });
-  const isBehind = machine.role === 'worker' && trustsOthers(facts, authority);
+  const isBehind = machine.role === 'worker' && trustsOthers(facts, caBundle);
   if (leaves.length === 0 && !isBehind) return [];
   const names = leaves.map(({ name }) => name);
   return [
@@ -44,15 +44,17 @@ export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: M
 }
 
 /** PEM, from the first control plane that answers. */
-export function caOf(spec: ClusterSpec, observed: Observed): string | undefined {
+export function observedCaBundle(spec: ClusterSpec, observed: Observed): string | undefined {
   const found = controlPlanes(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[CA_PATH]);
   return found.find((pem) => pem !== undefined);
 }
 
-function trustsOthers({ certificates, authorities }: MachineFacts, authority: string): boolean {
-  const wanted = trustDigest(authority);
-  const embedded = authorities[KUBELET_CONF_PATH];
-  return trustDigest(certificates[CA_PATH]) !== wanted || (embedded !== undefined && trustDigest(embedded) !== wanted);
+function trustsOthers({ certificates, embeddedCas }: MachineFacts, caBundle: string): boolean {
+  const wanted = caBundleDigest(caBundle);
+  const embedded = embeddedCas[KUBELET_CONF_PATH];
+  return (
+    caBundleDigest(certificates[CA_PATH]) !== wanted || (embedded !== undefined && caBundleDigest(embedded) !== wanted)
+  );
 }
 
 async function writeTrust(
@@ -64,14 +66,14 @@ async function writeTrust(
 ): Promise<void> {
   const material = await tools.shared(ctx);
   const remote = tools.fleet.machine(machine.name);
-  const authority = material.authorities.ca.certificate;
+  const caBundle = material.cas.ca.certificate;
   const pems = await issueCertificates(material, spec, leaves, { redactor: ctx.redactor });
-  const about = { clusterName: spec.name, nodeName: machine.name, server: spec.endpoint.url, authority };
+  const about = { clusterName: spec.name, nodeName: machine.name, server: spec.endpoint.url, caBundle };
   await remote.writeFiles(ctx, pems);
   for (const { path, target } of [KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK]) {
     if (pems.some((file) => file.path === target)) await remote.exec(ctx, ['ln', '-sfn', target, path]);
   }
   // Control planes get these files with their other certificates. The CA bundle is last: it marks the step complete.
   if (machine.role !== 'worker') return;
-  await remote.writeFiles(ctx, [kubeletConf(about), { path: CA_PATH, content: authority, mode: 0o644 }]);
+  await remote.writeFiles(ctx, [kubeletConf(about), { path: CA_PATH, content: caBundle, mode: 0o644 }]);
 }

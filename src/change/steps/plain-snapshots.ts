@@ -1,5 +1,5 @@
 // Deletes snapshots of etcd that are not encrypted, once an encrypted backup is newer.
-import { firstIntact, listArchives } from '../../backup-archive/store.ts';
+import { firstIntactArchive, listArchives } from '../../backup-archive/store.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
@@ -44,5 +44,5 @@ export function plainSnapshotSteps(spec: ClusterSpec, observed: Observed): Step[
 async function hasBackupAfter(ctx: Context, fleet: Fleet, timeMs: number): Promise<boolean> {
   const { archives } = await listArchives(ctx, fleet);
   const newer = archives.filter(({ label }) => Date.parse(label.takenAt) > timeMs);
-  return (await firstIntact(ctx, fleet, newer)) !== undefined;
+  return (await firstIntactArchive(ctx, fleet, newer)) !== undefined;
 }

@@ -1,15 +1,15 @@
 // Updates the cluster's record (node/cluster-record.ts).
 import { applyObject } from '../../cluster/kube/client.ts';
-import { retiring } from '../../cluster/observe/leaving.ts';
+import { removableMachines } from '../../cluster/observe/leaving.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { type ClusterRecord, finishedRecord, recordObject } from '../../node/cluster-record.ts';
+import { type ClusterRecord, recordAfterChange, recordObject } from '../../node/cluster-record.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 
 /** At most one step. */
 export function recordSteps(spec: ClusterSpec, observed: Observed, before: ClusterRecord | undefined): Step[] {
   if (observed.kube === undefined && before !== undefined) return [];
-  const wanted = finishedRecord(spec, before, retiring(observed));
+  const wanted = recordAfterChange(spec, before, removableMachines(observed));
   const why = before === undefined ? 'not present yet' : 'the record is outdated';
   return before !== undefined && isSameRecord(wanted, before) ? [] : [recordStep(wanted, why)];
 }

@@ -2,13 +2,13 @@
 import { QuorateError } from '../../core/errors.ts';
 import { registries } from '../../node/components/registries.ts';
 import { isNode } from '../../spec/types.ts';
-import { componentSteps, type GroupInput } from '../files/node-groups.ts';
+import { componentSteps, type FileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 
 /**
  * Without the operator's files, machines keep what they have. Throws CREDENTIALS_UNREADABLE if a machine lacks a file.
  */
-export function registrySteps(input: GroupInput): readonly Step[] {
+export function registrySteps(input: FileGroupInput): readonly Step[] {
   const { observed, machine, spec, facts } = input;
   const access = observed.registryAccess;
   if (access !== undefined && 'problem' in access && isNode(machine)) {

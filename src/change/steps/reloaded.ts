@@ -1,13 +1,13 @@
 // Waits until new certificates are in use: ports present them, and programs that read theirs only once have
 // restarted.
 
-import { readServing } from '../../cluster/observe/served.ts';
+import { readServingFacts } from '../../cluster/observe/served.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { servedPort } from '../../pki/inventory.ts';
-import { READ_AT_START, servingPorts } from '../../pki/serving.ts';
+import { NEEDS_RESTART_TO_RELOAD, servingPorts } from '../../pki/serving.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -18,7 +18,7 @@ import type { Toolbox } from '../toolbox.ts';
 const RELOAD_DEADLINE_MS = 150_000;
 
 /**
- * `silent`: whether to wait for ports that do not respond. 'let be' skips them, as when all certificates have expired.
+ * `onUnresponsive`: whether to wait for ports that do not respond. 'let be' skips them, as when all certificates have expired.
  * Throws WAIT_TIMED_OUT.
  */
 export async function awaitReloaded(
@@ -27,25 +27,25 @@ export async function awaitReloaded(
   spec: ClusterSpec,
   machine: MachineSpec,
   leaves: readonly Pick<ExpectedCertificate, 'path'>[],
-  silent: 'let be' | 'wait' = 'let be',
+  onUnresponsive: 'let be' | 'wait' = 'let be',
 ): Promise<void> {
   const written = new Set(leaves.map(({ path }) => path));
   const ports = servingPorts(spec, machine).filter(({ path }) => path !== undefined && written.has(path));
-  const programs = Object.entries(READ_AT_START).filter(([, path]) => written.has(path));
+  const programs = Object.entries(NEEDS_RESTART_TO_RELOAD).filter(([, path]) => written.has(path));
   if (ports.length + programs.length === 0) return;
   const remote = tools.fleet.machine(machine.name);
   const onDisk = await readCertificates(ctx, remote, ports);
   const condition = `the components on ${machine.name} use their new certificates`;
   await waitFor(ctx, { condition, deadlineMs: RELOAD_DEADLINE_MS, intervalMs: 1_000 }, async () => {
-    const seen = await readServing(ctx, remote, ports);
+    const seen = await readServingFacts(ctx, remote, ports);
     const behind = ports.flatMap((port) => {
       const { state } = servedPort(port, seen.presented[port.target], onDisk);
-      if (state === 'silent') return silent === 'wait' ? [`${port.name} does not answer`] : [];
+      if (state === 'silent') return onUnresponsive === 'wait' ? [`${port.name} does not answer`] : [];
       return state === 'same' ? [] : [`${port.name} still presents the old certificate`];
     });
     const old = programs.flatMap(([name]) => {
       if (seen.programs[name] === 'stale') return [`${name} still uses the old certificate`];
-      return seen.programs[name] === undefined && silent === 'wait' ? [`${name} is not running`] : [];
+      return seen.programs[name] === undefined && onUnresponsive === 'wait' ? [`${name} is not running`] : [];
     });
     return [...behind, ...old].join(', ') || true;
   });

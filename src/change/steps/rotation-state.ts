@@ -4,16 +4,16 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import {
-  furthest,
-  keptPath,
+  mostAdvancedState,
   ROTATION_DIR,
   ROTATION_STATE_PATH,
   type RotationKind,
   type RotationState,
   rotatedPaths,
+  rotationCopyPath,
   stateOfDigest,
 } from '../../pki/rotation.ts';
-import { sharedPathsOf, sharingMachines } from '../../pki/shared.ts';
+import { machinesWithSharedPki, sharedPathsOf } from '../../pki/shared.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export const ROTATION_COMMANDS: Readonly<Record<RotationKind, string>> = {
@@ -32,13 +32,13 @@ interface FoundRotation {
 }
 
 /** Throws ROTATION_UNFINISHED if two rotations are in progress. */
-export function rotationOf(spec: ClusterSpec, observed: Observed): FoundRotation | undefined {
-  const found = sharingMachines(spec).flatMap((machine) => {
+export function currentRotation(spec: ClusterSpec, observed: Observed): FoundRotation | undefined {
+  const found = machinesWithSharedPki(spec).flatMap((machine) => {
     const files = observed.machines[machine.name]?.facts?.files ?? {};
     const state = stateOfDigest(files[ROTATION_STATE_PATH]?.sha256);
     return state === undefined ? [] : [{ machine, files, state }];
   });
-  const state = furthest(found.map((one) => one.state));
+  const state = mostAdvancedState(found.map((one) => one.state));
   if (state === undefined) return undefined;
   // With external etcd no machine keeps all files.
   const [holder] = found
@@ -56,15 +56,15 @@ export function rotationOf(spec: ClusterSpec, observed: Observed): FoundRotation
 }
 
 /** No machine keeps a key that it does not use. */
-export function isKeptFor(held: readonly string[], path: string): boolean {
+export function isRotationFileNeeded(held: readonly string[], path: string): boolean {
   const kinds: readonly RotationKind[] = ['authorities', 'service-account', 'encryption'];
   const source = kinds
     .flatMap(rotatedPaths)
-    .find((shared) => keptPath('before', shared) === path || keptPath('after', shared) === path);
+    .find((shared) => rotationCopyPath('before', shared) === path || rotationCopyPath('after', shared) === path);
   return source === undefined || held.includes(source);
 }
 
-export function unfinished({ kind, stage }: RotationState, detail: string): QuorateError {
+export function unfinishedRotationError({ kind, stage }: RotationState, detail: string): QuorateError {
   return new QuorateError('ROTATION_UNFINISHED', `a rotation was interrupted in stage "${stage}": ${detail}`, {
     hint: `resume it: ${ROTATION_COMMANDS[kind]}`,
     data: { kind, stage },

@@ -15,7 +15,7 @@ import type { Toolbox } from '../toolbox.ts';
 import { REGISTER_DEADLINE_MS } from './register-node.ts';
 
 /** Gets kubelets their serving certificates at once; the control planes' timer would take a minute. */
-export function servingSteps(spec: ClusterSpec, observed: Observed): Step[] {
+export function servingCertificateSteps(spec: ClusterSpec, observed: Observed): Step[] {
   const waiting = spec.machines.filter(isNode).filter(({ name }) => {
     const seen = observed.machines[name];
     if (seen?.state === 'absent') return true;
@@ -82,9 +82,9 @@ async function approveOpen(
 ): Promise<string> {
   const argv = ['sh', '-c', renderScript(approveScript), 'approve', 'judge'];
   const { stdout, stderr } = await host.exec(ctx, argv, { stdin: JSON.stringify({ items }) });
-  const good = stdout.split('\n');
+  const validNames = stdout.split('\n');
   await Promise.all(
-    items.filter(({ metadata }) => good.includes(metadata?.name ?? '')).map((item) => approve(kube, item)),
+    items.filter(({ metadata }) => validNames.includes(metadata?.name ?? '')).map((item) => approve(kube, item)),
   );
   return lastLine(stderr);
 }

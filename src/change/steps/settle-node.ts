@@ -2,22 +2,22 @@ import type { V1Pod, V1Toleration } from '@kubernetes/client-node';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
-import { markText, patchNode, wrongMarks } from '../../cluster/kube/nodes.ts';
-import { fateOf, isOfDaemonSet, podsOnNode } from '../../cluster/kube/pods.ts';
+import { describeLabelTaintDrift, labelTaintDrift, patchNode } from '../../cluster/kube/nodes.ts';
+import { drainActionFor, isDaemonSetPod, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
-import { isSameTaint, nodeLabels, nodeTaints, unwantedMarks } from '../../node/node-labels.ts';
+import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/node-labels.ts';
 import { BOOTSTRAP_KUBELET_CONF_PATH, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { MachineSpec, Taint } from '../../spec/types.ts';
-import { endingLines } from '../machine/moving-pods.ts';
+import { taintEvictionLines } from '../machine/moving-pods.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { awaitNode, registerSteps } from './register-node.ts';
 
 /** Sets the labels and taints that a kubelet may not set itself, and removes what the node joined with. */
-export function settleSteps(observed: Observed, machine: MachineSpec): Step[] {
+export function labelAndTaintSteps(observed: Observed, machine: MachineSpec): Step[] {
   return [...nodeSteps(machine, observed), ...tokenSteps(machine, observed)];
 }
 
@@ -25,7 +25,7 @@ function nodeSteps(machine: MachineSpec, observed: Observed): Step[] {
   const node = findByName(observed.kube?.nodes, machine.name);
   const reachable = observed.machines[machine.name]?.facts !== undefined;
   if (node === undefined && !reachable && observed.machines[machine.name]?.state !== 'absent') return [];
-  const wrong = node === undefined ? undefined : wrongMarks(machine, node);
+  const wrong = node === undefined ? undefined : labelTaintDrift(machine, node);
   if (node !== undefined && wrong === undefined) return [];
   const about = { lane: machine.name, machine: machine.name };
   return [
@@ -34,10 +34,13 @@ function nodeSteps(machine: MachineSpec, observed: Observed): Step[] {
       ...about,
       id: `${machine.name}/labels`,
       title: 'label and taint the node for its role',
-      why: wrong === undefined ? 'the node registers during this run' : markText(wrong),
+      why: wrong === undefined ? 'the node registers during this run' : describeLabelTaintDrift(wrong),
       ...(node === undefined
         ? {}
-        : { explain: async (ctx, tools) => endingLines(await guests(await tools.kube(ctx), machine, node.taints)) }),
+        : {
+            explain: async (ctx, tools) =>
+              taintEvictionLines(await guests(await tools.kube(ctx), machine, node.taints)),
+          }),
       run: (ctx, tools) => markNode(ctx, tools, machine),
     },
   ];
@@ -48,7 +51,7 @@ async function guests(
   machine: MachineSpec,
   present: ObservedNode['taints'],
 ): Promise<readonly V1Pod[]> {
-  return podsEndedBy(kube, machine.name, newTaints(machine, present));
+  return podsEvictedByTaints(kube, machine.name, newTaints(machine, present));
 }
 
 function newTaints(machine: MachineSpec, present: ObservedNode['taints']): readonly Taint[] {
@@ -58,7 +61,7 @@ function newTaints(machine: MachineSpec, present: ObservedNode['taints']): reado
 async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
   const node = await awaitNode(ctx, tools, machine.name);
   const kube = await tools.kube(ctx);
-  const unwanted = unwantedMarks(machine);
+  const unwanted = unwantedLabelsAndTaints(machine);
   const mark = () =>
     patchNode(kube, machine.name, {
       labels: { ...nodeLabels(machine), ...Object.fromEntries(unwanted.labels.map((key) => [key, null])) },
@@ -69,10 +72,10 @@ async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Pro
   const pods = node === undefined ? [] : await guests(kube, machine, node.taints);
   if (node === undefined || pods.length === 0) return mark();
   // Evict the pods first: the taint would delete them at once, whereas evictions respect PodDisruptionBudgets.
-  ctx.emit('note', { text: `${machine.name}: ${endingLines(pods).join('; ')}` });
+  ctx.emit('note', { text: `${machine.name}: ${taintEvictionLines(pods).join('; ')}` });
   if (node.schedulable) await cordonNode(kube, machine.name, CORDON_MARK);
   const taints = newTaints(machine, node.taints);
-  const only = (pod: V1Pod) => isEndedBy(pod, taints);
+  const only = (pod: V1Pod) => isEvictedByTaints(pod, taints);
   await drainNode(ctx, kube, machine.name, { deadlineMs: DRAIN_DEADLINE_MS, only });
   await mark();
   if (node.schedulable) await uncordonNode(kube, machine.name);
@@ -102,7 +105,7 @@ function tokenSteps(machine: MachineSpec, observed: Observed): Step[] {
 }
 
 /** True if a pod does not tolerate one of these NoExecute taints, or tolerates it only for a while. */
-export function isEndedBy({ spec }: V1Pod, taints: readonly Taint[]): boolean {
+export function isEvictedByTaints({ spec }: V1Pod, taints: readonly Taint[]): boolean {
   return taints.some(
     (taint) => taint.effect === 'NoExecute' && !spec?.tolerations?.some((toleration) => tolerates(toleration, taint)),
   );
@@ -120,9 +123,13 @@ function tolerates({ key, operator, value, effect, tolerationSeconds }: V1Tolera
  * The node's pods that these taints would delete, including DaemonSet pods; the other pods are evicted first. Throws
  * KUBE_FAILED, API_UNREACHABLE.
  */
-export async function podsEndedBy(kube: KubeClient, node: string, taints: readonly Taint[]): Promise<readonly V1Pod[]> {
+export async function podsEvictedByTaints(
+  kube: KubeClient,
+  node: string,
+  taints: readonly Taint[],
+): Promise<readonly V1Pod[]> {
   if (!taints.some(({ effect }) => effect === 'NoExecute')) return [];
   return (await podsOnNode(kube, node)).filter(
-    (pod) => (fateOf(pod) !== 'skip' || isOfDaemonSet(pod)) && isEndedBy(pod, taints),
+    (pod) => (drainActionFor(pod) !== 'skip' || isDaemonSetPod(pod)) && isEvictedByTaints(pod, taints),
   );
 }

@@ -9,7 +9,7 @@ import { network } from '../../node/components/network.ts';
 import { podNetwork } from '../../node/components/pod-network.ts';
 import { BINARIES_STAMP, type MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { componentSteps, type GroupInput, groupInput } from '../files/node-groups.ts';
+import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { imageSteps, missingImages } from './images.ts';
@@ -20,12 +20,12 @@ import { registrySteps } from './registries.ts';
  * to the roll phases.
  */
 export function softwareSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = groupInput(spec, observed, machine);
+  const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
   const { facts } = input;
   // The image of new local machines contains binaries and images.
   const isNew = observed.machines[machine.name]?.state === 'absent';
-  const isRunning = runsAlready(facts);
+  const isRunning = runsNodeOrMember(facts);
   return [
     ...(isNew || isRunning ? [] : binarySteps(spec, machine, facts)),
     ...registrySteps(input),
@@ -39,12 +39,12 @@ export function softwareSteps(spec: ClusterSpec, observed: Observed, machine: Ma
   ];
 }
 
-export function networkSteps(input: GroupInput, lane?: string): readonly Step[] {
+export function networkSteps(input: FileGroupInput, lane?: string): readonly Step[] {
   return componentSteps(input, [network, podNetwork], undefined, lane);
 }
 
 /** True if the machine runs a kubelet or an etcd member, which replacing its binaries would disrupt. */
-export function runsAlready(facts: MachineFacts): boolean {
+export function runsNodeOrMember(facts: MachineFacts): boolean {
   // `activating`: the unit is crash-looping, and systemd will start whichever binary is installed next.
   const states = ['kubelet.service', 'etcd.service'].map((unit) => facts.units[unit]?.state ?? '');
   return states.some((state) => ['active', 'reloading', 'activating'].includes(state));

@@ -7,7 +7,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { previousOf } from '../engine/version-change.ts';
+import { rollbackVersion } from '../engine/version-change.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 
 const KUBELET = '/usr/local/bin/kubelet';
@@ -29,7 +29,7 @@ export function upgradeBackupSteps(spec: ClusterSpec, observed: Observed): Step[
       ctx.emit('note', { text: `the backup from before ${to} is ${name}` });
     } catch (error) {
       // A failed backup must not block a rollback, which may repair the cause.
-      if (to !== previousOf(record) || !hasCode(error, 'BACKUP_FAILED')) throw error;
+      if (to !== rollbackVersion(record) || !hasCode(error, 'BACKUP_FAILED')) throw error;
       ctx.emit('warning', { text: `rolling back without a new backup: ${messageOf(error)}` });
     }
   };

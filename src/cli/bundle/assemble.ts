@@ -1,6 +1,6 @@
 // Assembles a bundle: artifacts, OS packages, quorate itself, and an SBOM that covers them all.
-import { type BundleFile, PROGRAM, README, SBOM, systemsIn } from '../../artifacts/bundle/format.ts';
-import { componentOf, renderSbom, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
+import { type BundleFile, bundledSystems, QUORATE_PROGRAM, README, SBOM } from '../../artifacts/bundle/format.ts';
+import { renderSbom, type SbomComponent, sbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
 import { artifactFile, textFile, writeBundle } from '../../artifacts/bundle/write.ts';
 import { goArch } from '../../artifacts/components.ts';
@@ -12,7 +12,7 @@ import { hasCode, type QuorateError } from '../../core/errors.ts';
 import { hostSystem } from '../../machines/debian.ts';
 import { makeRepository } from '../../machines/package-repository.ts';
 import { VERSION } from '../version.ts';
-import { ownFiles } from './own-files.ts';
+import { cliDistribution } from './own-files.ts';
 
 /** What `quorate artifacts bundle -o json` prints. */
 export interface BundleReport {
@@ -32,9 +32,9 @@ export interface BundleReport {
 }
 
 /** The part of the report that comes from the checksum list. */
-export function reportOf(path: string, sums: ReadonlyMap<string, string>): Omit<BundleReport, 'problems'> {
-  const hasQuorate = sums.has(`${PROGRAM}/quorate`);
-  return { path, architecture: goArch(), files: sums.size, systems: systemsIn(sums), hasQuorate };
+export function bundleReport(path: string, sums: ReadonlyMap<string, string>): Omit<BundleReport, 'problems'> {
+  const hasQuorate = sums.has(`${QUORATE_PROGRAM}/quorate`);
+  return { path, architecture: goArch(), files: sums.size, systems: bundledSystems(sums), hasQuorate };
 }
 
 interface MakeOptions {
@@ -64,7 +64,7 @@ export async function makeBundle(
       problems.push(`no packages for ${system}: ${reasonOf(error)}`);
     }
   }
-  const own = await ownFiles(ctx);
+  const own = await cliDistribution(ctx);
   files.push(...own.files);
   components.push(...own.components);
   if (own.problem !== undefined) problems.push(own.problem);
@@ -76,7 +76,7 @@ export async function makeBundle(
   ];
   await writeBundle(ctx, dir, all, { key });
   return {
-    ...reportOf(dir, new Map(all.map(({ path, sha256 }) => [path, sha256]))),
+    ...bundleReport(dir, new Map(all.map(({ path, sha256 }) => [path, sha256]))),
     kubernetesVersion,
     sizeBytes: all.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     ...(key === undefined ? {} : { signedBy: fingerprintOf(key) }),
@@ -96,7 +96,7 @@ async function componentsOf(cached: readonly CachedArtifact[]): Promise<SbomComp
     cached.map(async (entry, index) => {
       const digest = entry.artifact.kind === 'image' ? await archiveDigest(entry.path) : undefined;
       const { path } = artifactFile(entry);
-      return componentOf(entry.artifact, { sha256: entry.sha256, source: listed[index]?.source, digest, path });
+      return sbomComponent(entry.artifact, { sha256: entry.sha256, source: listed[index]?.source, digest, path });
     }),
   );
 }

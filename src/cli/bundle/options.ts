@@ -1,6 +1,6 @@
 // Options of every command that can take artifacts from a bundle.
 import { Option } from 'commander';
-import { type BundleOpener, bundleAt } from '../../artifacts/bundle/open.ts';
+import { type BundleOpener, lazyBundle } from '../../artifacts/bundle/open.ts';
 
 export const BUNDLE_OPTIONS: readonly Option[] = [
   new Option('--bundle <dir>', 'look for artifacts in this directory before the network'),
@@ -17,6 +17,6 @@ export interface BundleFlags {
   readonly bundleKey?: string;
 }
 
-export function bundleOf({ bundle, bundleKey }: BundleFlags): { readonly bundle?: BundleOpener } {
-  return bundle === undefined ? {} : { bundle: bundleAt(bundle, bundleKey) };
+export function bundleFromFlags({ bundle, bundleKey }: BundleFlags): { readonly bundle?: BundleOpener } {
+  return bundle === undefined ? {} : { bundle: lazyBundle(bundle, bundleKey) };
 }

@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type BundleFile, PROGRAM } from '../../artifacts/bundle/format.ts';
+import { type BundleFile, QUORATE_PROGRAM } from '../../artifacts/bundle/format.ts';
 import { purl, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { hostFile } from '../../artifacts/bundle/write.ts';
 import { nodeRuntime } from '../../artifacts/node-runtime.ts';
@@ -23,7 +23,7 @@ const BESIDE = ['quorate', 'package.json', 'LICENSE', 'README.md', 'schema/clust
 /** The first path where the launcher looks for Node.js. */
 const NODE_PATH = 'bin/node';
 
-export interface OwnFiles {
+export interface CliDistribution {
   readonly files: readonly BundleFile[];
   readonly components: readonly SbomComponent[];
   /** What is missing, and why. */
@@ -31,7 +31,7 @@ export interface OwnFiles {
 }
 
 /** `from`: for tests. Throws ABORTED, DISK_FULL. */
-export async function ownFiles(ctx: Context, from = HERE): Promise<OwnFiles> {
+export async function cliDistribution(ctx: Context, from = HERE): Promise<CliDistribution> {
   const built = await filesBelow(from.built);
   if (!built.includes('quorate.js')) {
     return {
@@ -45,7 +45,7 @@ export async function ownFiles(ctx: Context, from = HERE): Promise<OwnFiles> {
     ...built.map((path) => [`dist/package/${path}`, join(from.built, path)] as const),
     ...[...BESIDE, ...docs.map((path) => `docs/${path}`)].map((path) => [path, join(from.root, path)] as const),
   ];
-  const files = await Promise.all(sources.map(([path, source]) => hostFile(join(PROGRAM, path), source)));
+  const files = await Promise.all(sources.map(([path, source]) => hostFile(join(QUORATE_PROGRAM, path), source)));
   const licences = (await readTextOrUndefined(join(from.built, 'THIRD-PARTY-LICENSES.txt'))) ?? '';
   const own: SbomComponent = {
     type: 'application',
@@ -53,12 +53,12 @@ export async function ownFiles(ctx: Context, from = HERE): Promise<OwnFiles> {
     version: VERSION,
     licence: 'Apache-2.0',
     purl: purl('generic', 'quorate', VERSION),
-    path: PROGRAM,
+    path: QUORATE_PROGRAM,
     parts: librariesIn(licences),
   };
   try {
     const node = await nodeRuntime(ctx);
-    const file = await hostFile(join(PROGRAM, NODE_PATH), node.path);
+    const file = await hostFile(join(QUORATE_PROGRAM, NODE_PATH), node.path);
     const component: SbomComponent = {
       type: 'platform',
       name: 'node',

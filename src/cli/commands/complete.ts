@@ -1,13 +1,13 @@
 import { Command } from 'commander';
-import type { Frame } from '../command.ts';
+import type { CommandRuntime } from '../command.ts';
 import { type Candidate, type Completion, completionsFor } from '../completion/candidates.ts';
-import { FILES_MARK } from '../completion/scripts.ts';
+import { FILE_COMPLETION_DIRECTIVE } from '../completion/scripts.ts';
 
 /**
  * `quorate __complete -- WORDS...`, hidden: called by the completion scripts. The last word is the one being typed.
  * Prints one candidate per line, with its help after a tab. Never fails: completion cannot show errors.
  */
-export function completeCommand(frame: Frame): Command {
+export function completeCommand(frame: CommandRuntime): Command {
   const command: Command = new Command('__complete')
     .argument('[words...]')
     .helpOption(false)
@@ -19,7 +19,7 @@ export function completeCommand(frame: Frame): Command {
       const lines = [...candidates, ...(await lookUp(wants, words))].map(({ word, help }) =>
         help === '' ? word : `${word}\t${help}`,
       );
-      if (wants === 'files') lines.push(FILES_MARK);
+      if (wants === 'files') lines.push(FILE_COMPLETION_DIRECTIVE);
       if (lines.length > 0) frame.io.stdout.write(`${lines.join('\n')}\n`);
     });
   return command;
@@ -54,7 +54,7 @@ const LOOK_UPS: Record<NonNullable<Completion['wants']>, LookUp> = {
 /** Asks the cluster, like kubectl. */
 async function accessCandidates(wants: 'namespaces' | 'people' | 'roles', words: readonly string[]) {
   const { findSpec } = await import('../cluster-file.ts');
-  const { candidatesOf } = await import('../kubeconfig/candidates.ts');
+  const { completionCandidates: candidatesOf } = await import('../kubeconfig/candidates.ts');
   return await candidatesOf(wants, (await findSpec(clusterIn(words))).spec, words.at(-1) ?? '');
 }
 

@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { COMPLETION_SCRIPTS, SHELLS, type Shell } from '../completion/scripts.ts';
 
 export const command: CommandDefinition = {
@@ -14,7 +14,7 @@ export const command: CommandDefinition = {
   arguments: [new Argument('<shell>', 'your shell').choices(SHELLS)],
 };
 
-export async function run(_session: Session, { args: [shell] }: Call<object, [shell: Shell]>): Promise<Result> {
+export async function run(_session: Session, { args: [shell] }: Invocation<object, [shell: Shell]>): Promise<Result> {
   const script = COMPLETION_SCRIPTS[shell];
   return { data: { shell, script }, text: () => script };
 }

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { openDashboard } from '../../dashboard/server/open.ts';
-import { API_VERSION, type Call, type CommandDefinition, type Session } from '../command.ts';
-import { watchFirst } from '../first-sample.ts';
+import { API_VERSION, type CommandDefinition, type Invocation, type Session } from '../command.ts';
+import { watchUntilFirstSample } from '../first-sample.ts';
 import type { GlobalOptions } from '../global-options.ts';
 import { abortOnSignals } from '../signals.ts';
 
@@ -39,11 +39,11 @@ interface Flags {
   readonly open?: boolean;
 }
 
-export async function run(session: Session, { options }: Call<Flags>): Promise<number> {
+export async function run(session: Session, { options }: Invocation<Flags>): Promise<number> {
   const { port, bind: address, insecureBind: mayBeReached = false, allowDrills = false, open = false } = options;
   const stop = abortOnSignals();
   const signal = AbortSignal.any([session.ctx.signal, stop.signal]);
-  const start = () => watchFirst(session, stop.signal);
+  const start = () => watchUntilFirstSample(session, stop.signal);
   try {
     const served = await openDashboard(session.ctx, await session.spec(), start, {
       listen: { mayBeReached, address, ...(port === undefined ? {} : { port }) },

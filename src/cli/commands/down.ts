@@ -2,9 +2,9 @@ import { FAMILIES } from '../../core/error-codes.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
-import { type DownReport, down, forgetContext } from '../operations/down.ts';
+import { type DownReport, down, removeKubeconfigContext } from '../operations/down.ts';
 
 export const command: CommandDefinition = {
   kind: 'Down',
@@ -20,7 +20,7 @@ export const command: CommandDefinition = {
 
 export async function run(
   session: Session,
-  { options }: Call<{ readonly wipeForeign?: readonly string[] }>,
+  { options }: Invocation<{ readonly wipeForeign?: readonly string[] }>,
 ): Promise<Result> {
   const { ctx } = session;
   const spec = await session.spec();
@@ -31,7 +31,7 @@ export async function run(
         : `Destroy ${count(machines.length, 'machine')} of cluster ${spec.name} with all data (${machines.join(', ')})?`,
     );
   const report = await down(ctx, spec, { ...options, confirm });
-  await forgetContext(ctx, spec.name);
+  await removeKubeconfigContext(ctx, spec.name);
   const exitCode = report.skipped.length === 0 ? 0 : FAMILIES.incomplete;
   return { data: report, exitCode, text: (theme) => render(report, theme) };
 }

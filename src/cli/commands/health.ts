@@ -9,10 +9,10 @@ import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { exactly } from '../../core/time-factor.ts';
+import { unscaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { parseDuration } from '../duration.ts';
 import { noteLines } from '../render/notes.ts';
 import { renderConditions } from '../screens/conditions.ts';
@@ -60,7 +60,7 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
   const { conditions, observed } =
     waitMs === undefined
       ? await checkOnce(ctx, fleet)
-      : await awaitHealthy(ctx, fleet, { deadlineMs: exactly(waitMs), successes, look: inspect });
+      : await awaitHealthy(ctx, fleet, { deadlineMs: unscaled(waitMs), successes, observeCluster: inspect });
   const healthy = conditions.every(({ state }) => state !== 'failed');
   return { cluster: spec.name, healthy, conditions, notes: healthNotes(spec, observed) };
 }
@@ -73,7 +73,7 @@ async function checkOnce(ctx: Context, fleet: Fleet): Promise<Pick<Health, 'cond
 /** For --wait without a duration. Nodes become Ready within a minute or two on a busy host. */
 const DEFAULT_WAIT_MS = 300_000;
 
-export async function run(session: Session, { options }: Call<HealthFlags>): Promise<Result> {
+export async function run(session: Session, { options }: Invocation<HealthFlags>): Promise<Result> {
   const waitMs = options.wait === true ? DEFAULT_WAIT_MS : options.wait;
   const report = await health(session.ctx, await session.spec(), {
     waitMs,

@@ -4,7 +4,7 @@ import { replaceUserFile } from '../../core/atomic-file.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
 import { freeSubnet, type InitOptions, renderClusterYaml } from '../../spec/init.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { DEFAULT_FILE } from '../global-options.ts';
 import { usedNetworks } from '../operations/used-networks.ts';
 import { SCHEMA_FILE } from '../version.ts';
@@ -57,7 +57,7 @@ interface Flags extends InitOptions {
   readonly force?: boolean;
 }
 
-export async function run({ ctx }: Session, { options }: Call<Flags>): Promise<Result> {
+export async function run({ ctx }: Session, { options }: Invocation<Flags>): Promise<Result> {
   const { file, force = false, ...choices } = options;
   const subnet = choices.driver === 'ssh' ? choices.subnet : (choices.subnet ?? freeSubnet(await usedNetworks(ctx)));
   const content = renderClusterYaml({ schema: SCHEMA_FILE, ...choices, subnet });

@@ -10,7 +10,7 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { withoutProxy } from '../../core/proxy.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Call, CommandDefinition, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Session } from '../command.ts';
 import { kubeconfigText } from '../kubeconfig/of-cluster.ts';
 
 export const command: CommandDefinition = {
@@ -51,5 +51,5 @@ async function kubectlPath(spec: ClusterSpec): Promise<string> {
   return cached?.state === 'cached' && cached.path !== undefined ? cached.path : 'kubectl';
 }
 
-export const run = async ({ ctx, spec }: Session, { args: [words] }: Call<object, [words: string[]]>) =>
+export const run = async ({ ctx, spec }: Session, { args: [words] }: Invocation<object, [words: string[]]>) =>
   kubectl(ctx, await spec(), words);

@@ -1,4 +1,4 @@
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
 import { showPlan } from '../operations/plan.ts';
 
@@ -16,7 +16,7 @@ export const command: CommandDefinition = {
 
 export async function run(
   session: Session,
-  { options }: Call<{ readonly wipeForeign?: readonly string[] }>,
+  { options }: Invocation<{ readonly wipeForeign?: readonly string[] }>,
 ): Promise<Result> {
   return showPlan(session, await session.spec({ showWarnings: true }), options.wipeForeign ?? []);
 }

@@ -1,16 +1,16 @@
 import { Argument } from 'commander';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
-import { refuseForeign } from '../../change/engine/guard.ts';
-import { refuseLastCopy } from '../../change/machine/retire-steps.ts';
+import { refuseForeignMachines } from '../../change/engine/guard.ts';
+import { refuseLosingLastCaCopy } from '../../change/machine/retire-steps.ts';
 import { machineNamed, openCluster } from '../../change/open-cluster.ts';
 import { refuseWithoutEtcd, retireMachine } from '../../change/phases/retire-machine.ts';
 import { wipeForeign } from '../../change/phases/wipe-foreign.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
-import { forgetMachine } from '../../drills/heal.ts';
+import { forgetMachineFaults } from '../../drills/heal.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { confirmPlan } from '../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
 
 export const command: CommandDefinition = {
@@ -43,28 +43,29 @@ export function resetMachine(
     const cluster = await openCluster(ctx, spec, options);
     const { fleet, observed } = cluster;
     const machine = machineNamed(fleet, name);
-    refuseForeign(spec, observed, `reset ${name}`);
+    refuseForeignMachines(spec, observed, `reset ${name}`);
     if (observed.machines[name]?.facts?.foreign !== undefined) {
       // The machine is not part of this cluster, which may not even exist.
       return (await apply(cluster, { phases: [wipeForeign], ignoresApi: true })).report;
     }
     refuseWithoutEtcd(observed, name);
-    refuseLastCopy(spec, observed, machine);
+    refuseLosingLastCaCopy(spec, observed, machine);
     const { report } = await apply(cluster, { phases: [retireMachine(name, `Reset ${name}`, 'requested')] });
-    if (fleet.provider) await forgetMachine(ctx, spec.name, name);
+    if (fleet.provider) await forgetMachineFaults(ctx, spec.name, name);
     return report;
   });
 }
 
 export async function run(
   session: Session,
-  { args: [name], options }: Call<Pick<ResetOptions, 'wipeForeign'>, [name: string]>,
+  { args: [name], options }: Invocation<Pick<ResetOptions, 'wipeForeign'>, [name: string]>,
 ): Promise<Result> {
   const confirm = confirmPlan(session);
   const report = await resetMachine(session.ctx, await session.spec(), name, { ...options, confirm });
   const left = `${name} has left cluster ${report.cluster}`;
-  const isSilent = report.skipped.some((machine) => machine.name === name);
-  if (!isSilent) return { data: report, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${left} and is clean` };
+  const isUnresponsive = report.skipped.some((machine) => machine.name === name);
+  if (!isUnresponsive)
+    return { data: report, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${left} and is clean` };
   return {
     data: report,
     exitCode: FAMILIES.incomplete,

@@ -2,9 +2,14 @@ import { Option } from 'commander';
 import { type RestoreReport, restoreBackup, writeArchivedSpec } from '../../backup/restore.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
-import { briefingOf } from '../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
-import { ARCHIVE, OPEN_OPTIONS, type OpenFlags, openOptions } from './etcd/snapshot/shared.ts';
+import { planSummary } from '../change.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
+import {
+  ARCHIVE_ARGUMENT,
+  OPEN_BACKUP_OPTIONS,
+  type OpenBackupFlags,
+  openBackupOptions,
+} from './etcd/snapshot/shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'Restore',
@@ -17,25 +22,25 @@ export const command: CommandDefinition = {
     ['quorate restore ARCHIVE --write-spec cluster.yaml', 'only write the cluster.yaml of the backup'],
   ],
   takes: ['cluster', 'act'],
-  arguments: [ARCHIVE],
+  arguments: [ARCHIVE_ARGUMENT],
   options: [
-    ...OPEN_OPTIONS,
+    ...OPEN_BACKUP_OPTIONS,
     new Option('--confirm <name>', 'the name of the cluster, instead of typing it'),
     new Option('--write-spec <file>', 'only write the cluster.yaml of the backup to this file'),
   ],
 };
 
-interface RestoreFlags extends OpenFlags {
+interface RestoreFlags extends OpenBackupFlags {
   readonly confirm?: string;
   readonly writeSpec?: string;
 }
 
-export async function run(session: Session, { args, options }: Call<RestoreFlags, [string]>): Promise<Result> {
+export async function run(session: Session, { args, options }: Invocation<RestoreFlags, [string]>): Promise<Result> {
   const startedMs = Date.now();
   const { ctx } = session;
   const spec = await session.spec();
   const { writeSpec, confirm: given } = options;
-  const keys = openOptions(options);
+  const keys = openBackupOptions(options);
   if (writeSpec !== undefined) {
     const written = await writeArchivedSpec(ctx, spec, args[0], keys, writeSpec);
     const text = `${written.path} is the cluster.yaml from the backup taken at ${written.takenAt}: all settings, without comments, anchors and x- fields`;
@@ -47,7 +52,7 @@ export async function run(session: Session, { args, options }: Call<RestoreFlags
     bundle: keys.bundle,
     confirm: async (plan) => {
       const question = `The state of cluster ${spec.name} will be replaced. Type its name to continue:`;
-      await session.confirmName(question, spec.name, given, briefingOf(plan));
+      await session.confirmName(question, spec.name, given, planSummary(plan));
     },
   });
   return { data: report, text: (theme) => render(report, theme) };

@@ -4,13 +4,13 @@ import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import { statusReport } from '../../cluster/status.ts';
 import type { Context } from '../../core/context.ts';
-import { examine } from '../../doctor/examine.ts';
+import { examineMachines } from '../../doctor/examine.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
-import { watchFirst } from '../first-sample.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
+import { watchUntilFirstSample } from '../first-sample.ts';
 import { type ClusterStatus, renderStatus } from '../screens/status.ts';
 import { abortOnSignals } from '../signals.ts';
-import { showPictures } from '../watch.ts';
+import { showLiveStatus } from '../watch.ts';
 
 interface StatusFlags {
   readonly watch?: true;
@@ -35,11 +35,11 @@ export async function status(ctx: Context, spec: ClusterSpec, options: DriverOpt
   const fleet = openFleet(ctx, spec, options);
   const observed = await inspect(ctx, fleet);
   const key = await uncopiedKey(spec, observed);
-  const { situations } = await examine(ctx, fleet, observed);
+  const { situations } = await examineMachines(ctx, fleet, observed);
   return { ...statusReport(spec, observed), situations, ...(key === undefined ? {} : { backupKey: key }) };
 }
 
-export async function run(session: Session, { options }: Call<StatusFlags>): Promise<Result | number> {
+export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {
   if (options.watch) return watch(session);
   const report = await status(session.ctx, await session.spec());
   return { data: report, text: (theme) => renderStatus(report, theme) };
@@ -48,8 +48,8 @@ export async function run(session: Session, { options }: Call<StatusFlags>): Pro
 async function watch(session: Session): Promise<number> {
   const stop = abortOnSignals();
   try {
-    const source = await watchFirst(session, stop.signal);
-    await showPictures(session, source, stop.signal, renderStatus);
+    const source = await watchUntilFirstSample(session, stop.signal);
+    await showLiveStatus(session, source, stop.signal, renderStatus);
     source.close();
   } catch (error) {
     if (!stop.signal.aborted) throw error;

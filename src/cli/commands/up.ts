@@ -1,10 +1,10 @@
 import { Option } from 'commander';
 import type { CommandDefinition } from '../command.ts';
-import { UP_OPTIONS, WHAT_UP_DOES } from '../operations/run-up.ts';
+import { UP_DESCRIPTION, UP_OPTIONS } from '../operations/run-up.ts';
 
 export const command: CommandDefinition = {
   kind: 'Up',
-  description: `${WHAT_UP_DOES} Without a file it builds the built-in demo: 3 control planes and 2 workers on this host, or with --single one machine that does everything.`,
+  description: `${UP_DESCRIPTION} Without a file it builds the built-in demo: 3 control planes and 2 workers on this host, or with --single one machine that does everything.`,
   examples: [
     ['quorate up', 'the demo, or ./cluster.yaml'],
     ['quorate up --single', 'the demo on one machine, with little memory'],

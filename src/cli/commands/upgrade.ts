@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/upstream.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
-import { previousOf, reachedVersion } from '../../change/engine/version-change.ts';
+import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
 import { type DriverOptions, openCluster } from '../../change/open-cluster.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -11,12 +11,12 @@ import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { rewriteKubernetesVersion } from '../../spec/edit.ts';
 import { specWithVersion } from '../../spec/load.ts';
-import { endedOn, testedRelease, todayIs, whyUnsupported } from '../../spec/releases.ts';
+import { endOfLifeDate, isoDate, testedRelease, whyUnsupported } from '../../spec/releases.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { withV } from '../../spec/versions.ts';
-import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../bundle/options.ts';
+import { withVPrefix } from '../../spec/versions.ts';
+import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { up } from '../operations/up.ts';
 import { type UpgradeTarget, upgradeTargets } from '../upgrade-targets.ts';
 
@@ -68,7 +68,7 @@ async function previousVersion(ctx: Context, spec: ClusterSpec, options: DriverO
   const { observed } = await openCluster(ctx, spec, options);
   if (observed.kube === undefined)
     throw new QuorateError('API_UNREACHABLE', 'no API server responds, so the previous version is unknown');
-  const previous = previousOf(observed.kube.record);
+  const previous = rollbackVersion(observed.kube.record);
   if (previous !== undefined) return previous;
   throw new QuorateError('VERSION_SKEW', `cluster ${spec.name} has no upgrade to roll back`, {
     hint: 'see its versions: quorate upgrade',
@@ -108,12 +108,12 @@ interface ReportOptions extends DriverOptions {
 export async function upgradeReport(
   ctx: Context,
   spec: ClusterSpec,
-  { releases = lookUpReleases, today = todayIs(), ...options }: ReportOptions = {},
+  { releases = lookUpReleases, today = isoDate(), ...options }: ReportOptions = {},
 ): Promise<UpgradeReport> {
   const [{ observed }, upstream] = await Promise.all([openCluster(ctx, spec, options), releases(ctx)]);
   const version = reachedVersion(observed);
   const record = observed.kube?.record;
-  const previous = previousOf(record);
+  const previous = rollbackVersion(record);
   return {
     cluster: spec.name,
     ...(version === undefined ? { problem: whyUnknown(observed) } : { version }),
@@ -137,7 +137,7 @@ interface UpgradeFlags extends BundleFlags {
   readonly rollback?: boolean;
 }
 
-export async function run(session: Session, { options }: Call<UpgradeFlags>): Promise<Result> {
+export async function run(session: Session, { options }: Invocation<UpgradeFlags>): Promise<Result> {
   const { to, rollback } = options;
   const spec = await session.spec({ showWarnings: true });
   if (to === undefined && !rollback) {
@@ -152,8 +152,8 @@ export async function run(session: Session, { options }: Call<UpgradeFlags>): Pr
     });
   }
   const report = await upgrade(session.ctx, spec, {
-    to: to === undefined ? 'previous' : withV(to),
-    ...bundleOf(options),
+    to: to === undefined ? 'previous' : withVPrefix(to),
+    ...bundleFromFlags(options),
     confirm: confirmPlan(session),
   });
   return changeResult(report);
@@ -186,14 +186,14 @@ export function renderVersions(report: UpgradeReport, theme: Theme): string {
 
 function renderTargets(targets: readonly UpgradeTarget[], theme: Theme): string {
   const { green, dim, yellow } = theme.style;
-  const today = todayIs();
+  const today = isoDate();
   const columns: readonly Column<UpgradeTarget>[] = [
     { header: 'VERSION', value: ({ version }) => version, paint: (text, { ok }) => (ok ? green(text) : dim(text)) },
     { header: 'AVAILABLE', value: ({ availability }) => (availability === 'cached' ? 'on this host' : 'released') },
     {
       header: 'END OF LIFE',
       value: ({ endOfLife }) => endOfLife,
-      paint: (text, { version }) => (endedOn(version, today) === undefined ? text : yellow(text)),
+      paint: (text, { version }) => (endOfLifeDate(version, today) === undefined ? text : yellow(text)),
     },
     { header: 'FROM HERE', value: ({ reason }) => reason },
   ];

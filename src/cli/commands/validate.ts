@@ -1,10 +1,10 @@
 import { Argument, Option } from 'commander';
-import { notesOfSpec } from '../../cluster/policies/notes.ts';
+import { specPolicyNotes } from '../../cluster/policies/notes.ts';
 import { count } from '../../core/terminal/format.ts';
 import { loadSpec } from '../../spec/load.ts';
 import { controlPlanes, etcdMachines, machinesOf } from '../../spec/types.ts';
-import { quorum, tolerance } from '../../spec/voters.ts';
-import type { Call, CommandDefinition, Result, Session } from '../command.ts';
+import { failureTolerance, quorum } from '../../spec/voters.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { DEFAULT_FILE } from '../global-options.ts';
 
 export const command: CommandDefinition = {
@@ -20,7 +20,7 @@ export const command: CommandDefinition = {
   options: [new Option('-f, --file <file>', 'the cluster file, as an alternative to the argument')],
 };
 
-export async function run(session: Session, { args }: Call<object, [string | undefined]>): Promise<Result> {
+export async function run(session: Session, { args }: Invocation<object, [string | undefined]>): Promise<Result> {
   const file = args[0] ?? session.options.file ?? DEFAULT_FILE;
   const { spec, warnings } = await loadSpec(file);
   const voters = etcdMachines(spec).length;
@@ -33,9 +33,9 @@ export async function run(session: Session, { args }: Call<object, [string | und
     workers: machinesOf(spec, 'worker').length,
     voters,
     quorum: quorum(voters),
-    tolerance: tolerance(voters),
+    tolerance: failureTolerance(voters),
     problems: warnings,
-    notes: notesOfSpec(spec),
+    notes: specPolicyNotes(spec),
   };
   const machines = `${count(data.controlPlanes, 'control plane')}, ${count(data.workers, 'worker')}`;
   return {

@@ -4,14 +4,14 @@ export const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof SHELLS)[number];
 
 /** Tells the shell to complete file names. */
-export const FILES_MARK = ':files';
+export const FILE_COMPLETION_DIRECTIVE = ':files';
 
 const BASH = `# quorate completion for bash. Load it with: source <(quorate completion bash)
 _quorate() {
   local line words=()
   COMPREPLY=()
   while IFS= read -r line; do
-    if [ "$line" = "${FILES_MARK}" ]; then
+    if [ "$line" = "${FILE_COMPLETION_DIRECTIVE}" ]; then
       compopt -o default 2>/dev/null
       return
     fi
@@ -29,7 +29,7 @@ _quorate() {
   local -a described
   for line in "\${(@f)$(quorate __complete -- "\${(@)words[2,CURRENT]}" 2>/dev/null)}"; do
     [[ -z "$line" ]] && continue
-    if [[ "$line" == "${FILES_MARK}" ]]; then
+    if [[ "$line" == "${FILE_COMPLETION_DIRECTIVE}" ]]; then
       _files
       return
     fi
@@ -44,7 +44,7 @@ const FISH = `# quorate completion for fish. Load it with: quorate completion fi
 function __quorate_complete
   set -l words (commandline -opc) (commandline -ct)
   set -l answer (quorate __complete -- $words[2..-1] 2>/dev/null)
-  if test "$answer" = "${FILES_MARK}"
+  if test "$answer" = "${FILE_COMPLETION_DIRECTIVE}"
     __fish_complete_path (commandline -ct)
   else
     printf '%s\\n' $answer

@@ -1,6 +1,6 @@
 // What the Tab key offers for `quorate kubeconfig --for`.
 import { openFleet } from '../../change/open-cluster.ts';
-import { isInternal, listAccess, listNamespaces, listRoles } from '../../cluster/kube/access.ts';
+import { isSystemName, listAccess, listNamespaces, listRoles } from '../../cluster/kube/access.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { silentContext } from '../../core/context.ts';
@@ -9,7 +9,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { Candidate } from '../completion/candidates.ts';
 
 /** Short, because users press Tab again when nothing appears. */
-const PATIENCE_MS = 3000;
+const RESPONSE_TIMEOUT_MS = 3000;
 
 /** The built-in roles of every cluster (kubernetes.io, "Using RBAC Authorization"). */
 const ROLES: readonly Candidate[] = [
@@ -20,20 +20,20 @@ const ROLES: readonly Candidate[] = [
 ];
 
 const QUESTIONS = {
-  roles: async (kube: KubeClient) => (await listRoles(kube)).filter((name) => !isInternal(name)),
+  roles: async (kube: KubeClient) => (await listRoles(kube)).filter((name) => !isSystemName(name)),
   namespaces: listNamespaces,
   people: async (kube: KubeClient) => (await listAccess(kube)).access.flatMap(({ user, id }) => [user, id]),
 };
 
 /** Queries the cluster, unless the typed text is a prefix of a built-in role. */
-export async function candidatesOf(
+export async function completionCandidates(
   wants: keyof typeof QUESTIONS,
   spec: ClusterSpec,
   current: string,
 ): Promise<Candidate[]> {
   const known = wants === 'roles' ? ROLES : [];
   if (current !== '' && known.some(({ word }) => word.startsWith(current))) return [...known];
-  const ctx = { ...silentContext(), signal: timeoutSignal(PATIENCE_MS) };
+  const ctx = { ...silentContext(), signal: timeoutSignal(RESPONSE_TIMEOUT_MS) };
   const ask = async () => await QUESTIONS[wants](await connectKube(ctx, openFleet(ctx, spec)));
   const found = new Set(await ask().catch(() => []));
   for (const { word } of known) found.delete(word);

@@ -1,6 +1,6 @@
 import { type Document, isMap, isScalar, isSeq, Pair, parseDocument, type YAMLMap, YAMLSeq } from 'yaml';
 import { QuorateError } from '../../core/errors.ts';
-import { quoteTexts, withoutLastMarker } from '../../core/yaml.ts';
+import { quoteAmbiguousStrings, stripTrailingDocumentMarker } from '../../core/yaml.ts';
 import { yamlProblem } from '../../core/yaml-characters.ts';
 
 export interface KubeconfigEntry {
@@ -25,7 +25,7 @@ export class KubeconfigDocument {
   /** `path` is for messages. Throws KUBE_FAILED for a text that is not a kubeconfig. */
   constructor(stored: string, path: string) {
     this.#path = path;
-    const text = withoutLastMarker(stored);
+    const text = stripTrailingDocumentMarker(stored);
     const problem = yamlProblem(text);
     if (problem !== undefined) throw this.#refusal(problem);
     // All values are strings, so on, 007 and 1_000 stay as they are.
@@ -110,7 +110,7 @@ export class KubeconfigDocument {
 
   #node(value: unknown) {
     const node = this.#document.createNode(value);
-    quoteTexts(node);
+    quoteAmbiguousStrings(node);
     return node;
   }
 

@@ -1,8 +1,8 @@
 // The options of `quorate kubeconfig --for`, and the kubeconfig that they make.
 import { Option } from 'commander';
-import { type Access, type AccessRequest, GROUP_PREFIX, isInternal } from '../../cluster/kube/access.ts';
+import { type Access, type AccessRequest, GROUP_PREFIX, isSystemName } from '../../cluster/kube/access.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { SHORTEST_TTL_MS } from '../../cluster/kube/client-certificate.ts';
+import { MIN_TTL_MS } from '../../cluster/kube/client-certificate.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { KeyPair } from '../../pki/certificate.ts';
 import { certificateUser, contextName } from '../../pki/kubeconfig.ts';
@@ -15,7 +15,7 @@ const DEFAULT_TTL = '8h';
 /** ub-common-name and ub-organization-name in RFC 5280. */
 const MAX_NAME_LENGTH = 64;
 
-export interface PersonFlags {
+export interface UserAccessFlags {
   readonly for?: string;
   readonly role?: string;
   readonly namespace?: readonly string[];
@@ -23,7 +23,7 @@ export interface PersonFlags {
   readonly expires?: number;
 }
 
-export const PERSON_OPTIONS: readonly Option[] = [
+export const USER_ACCESS_OPTIONS: readonly Option[] = [
   new Option('--for <name>', 'for this person, with a key and a certificate of their own'),
   new Option('--role <role>', 'view, edit, admin, cluster-admin or another ClusterRole (default: view)'),
   new Option('-n, --namespace <namespaces...>', 'grant the role only in these namespaces (default: cluster-wide)'),
@@ -34,7 +34,7 @@ export const PERSON_OPTIONS: readonly Option[] = [
 ];
 
 /** What was asked for; undefined without --for. Throws USAGE. */
-export function accessRequest(flags: PersonFlags): AccessRequest | undefined {
+export function accessRequest(flags: UserAccessFlags): AccessRequest | undefined {
   const { for: user, role, namespace = [], group = [], expires = parseDuration(DEFAULT_TTL) } = flags;
   if (user === undefined) {
     const others = (['role', 'namespace', 'group', 'expires'] as const).filter((name) => flags[name] !== undefined);
@@ -43,7 +43,7 @@ export function accessRequest(flags: PersonFlags): AccessRequest | undefined {
     throw new QuorateError('USAGE', `--${others[0]} needs --for`, { hint });
   }
   for (const name of [user, ...group]) requireName(name);
-  if (expires < SHORTEST_TTL_MS) {
+  if (expires < MIN_TTL_MS) {
     throw new QuorateError('USAGE', 'Kubernetes does not sign certificates valid for less than 10 minutes', {
       hint: 'pass --expires 10m, and revoke the access sooner with: quorate kubeconfig revoke',
     });
@@ -56,7 +56,7 @@ export function accessRequest(flags: PersonFlags): AccessRequest | undefined {
 
 /** Certificates with these names would get the permissions of Kubernetes components, which cannot be revoked. */
 function requireName(name: string): void {
-  const isReserved = isInternal(name) || name.startsWith('kubeadm:') || name.startsWith(GROUP_PREFIX);
+  const isReserved = isSystemName(name) || name.startsWith('kubeadm:') || name.startsWith(GROUP_PREFIX);
   if (isReserved) {
     throw new QuorateError('USAGE', `"${name}" is reserved for Kubernetes components`, {
       hint: 'for an administrator, pass --role cluster-admin',
@@ -70,7 +70,7 @@ function requireName(name: string): void {
 }
 
 /** The context is named alice@quorate-demo, to coexist with the administrator's context. */
-export function personKubeconfig(spec: ClusterSpec, kube: KubeClient, access: Access, pair: KeyPair): string {
+export function userKubeconfig(spec: ClusterSpec, kube: KubeClient, access: Access, pair: KeyPair): string {
   const cluster = {
     'certificate-authority-data': kube.config.getCurrentCluster()?.caData ?? '',
     server: publicUrl(spec.endpoint),

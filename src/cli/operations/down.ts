@@ -1,6 +1,6 @@
 // Destroys a cluster, for `down` and `lab stop`.
 import { changeCluster } from '../../change/change-cluster.ts';
-import { refuseForeign } from '../../change/engine/guard.ts';
+import { refuseForeignMachines } from '../../change/engine/guard.ts';
 import { wipeMachine } from '../../change/machine/wipe-machine.ts';
 import { type FleetOptions, openFleet } from '../../change/open-cluster.ts';
 import { observe } from '../../cluster/observe/observe.ts';
@@ -37,7 +37,7 @@ export function down(ctx: Context, spec: ClusterSpec, options: DownOptions): Pro
   return changeCluster(ctx, spec, { verb: 'down' }, async ({ alone }) => {
     if (fleet.provider) return destroy(ctx, fleet, options.confirm);
     const observed = await observe(ctx, fleet, { parts: [] });
-    refuseForeign(spec, observed, 'down');
+    refuseForeignMachines(spec, observed, 'down');
     return alone({ fleet, observed }, async (own) => {
       // Wiping a host does not undo packet filters of a drill.
       await healBeforeLeaving(own, fleet);
@@ -70,7 +70,7 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
 }
 
 /** Removes the cluster from the user's own kubeconfig, if it is there. */
-export async function forgetContext(ctx: Context, cluster: string): Promise<void> {
+export async function removeKubeconfigContext(ctx: Context, cluster: string): Promise<void> {
   await removeFromKubeconfig(defaultKubeconfigPath(), cluster).catch((error: unknown) =>
     ctx.emit('warning', { text: `your kubeconfig still has the context of ${cluster}: ${messageOf(error)}` }),
   );
@@ -79,6 +79,6 @@ export async function forgetContext(ctx: Context, cluster: string): Promise<void
 /** Throws LOCKED. */
 export async function removeLab(ctx: Context, { spec }: Lab): Promise<DownReport> {
   const report = await down(ctx, spec, { confirm: async () => {} });
-  await forgetContext(ctx, spec.name);
+  await removeKubeconfigContext(ctx, spec.name);
   return report;
 }

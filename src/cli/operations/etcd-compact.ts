@@ -1,16 +1,16 @@
 // The steps that compact etcd.
-import { voterMachine } from '../../change/machine/healthy-member.ts';
+import { findHealthyVoter } from '../../change/machine/healthy-member.ts';
 import { SERIAL_LANE, type Step } from '../../change/step.ts';
 import { compactTo } from '../../cluster/etcd/maintenance.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 
-export interface Compacted {
+export interface CompactionResult {
   readonly revision: number;
   /** false: etcd was already compacted that far. */
   readonly isNew: boolean;
 }
 
-export function compactSteps(observed: Observed, keep: number): Step<Compacted>[] {
+export function compactSteps(observed: Observed, keep: number): Step<CompactionResult>[] {
   const revision = compactionTarget(observed, keep);
   if (revision === undefined) return [];
   return [
@@ -20,7 +20,7 @@ export function compactSteps(observed: Observed, keep: number): Step<Compacted>[
       title: `delete revisions before ${revision}`,
       why: keep === 0 ? 'etcd needs the space' : `keeping the newest ${keep}`,
       run: async (ctx, tools) => {
-        const { via } = await voterMachine(ctx, tools);
+        const { via } = await findHealthyVoter(ctx, tools);
         return { revision, isNew: await compactTo(ctx, via, revision) };
       },
     },

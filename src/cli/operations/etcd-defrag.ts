@@ -1,8 +1,8 @@
 // Chooses the etcd members to defragment, and plans their steps.
-import { type Defragmented, defragMember } from '../../change/machine/defrag-member.ts';
+import { type DefragResult, defragMember } from '../../change/machine/defrag-member.ts';
 import { requireMember } from '../../change/open-etcd.ts';
 import { SERIAL_LANE, type Step } from '../../change/step.ts';
-import { whyNotDefragment } from '../../cluster/etcd/space.ts';
+import { defragSkipReason } from '../../cluster/etcd/space.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, type MemberView } from '../../cluster/view.ts';
 import { bytes } from '../../core/terminal/format.ts';
@@ -16,7 +16,7 @@ export interface SkippedMember {
   readonly reason: string;
 }
 
-export function defragSteps(machines: readonly MachineSpec[], why: string): Step<Defragmented>[] {
+export function defragSteps(machines: readonly MachineSpec[], why: string): Step<DefragResult>[] {
   return machines.map((machine) => ({
     id: `${machine.name}/defragment`,
     lane: SERIAL_LANE,
@@ -51,11 +51,11 @@ function whySkipped(spec: ClusterSpec, { machine, status, isLearner }: MemberVie
   if (machine === undefined || !spec.machines.includes(machine)) return 'its machine is not in cluster.yaml';
   if (status === undefined) return 'it is unreachable';
   if (isLearner) return 'learners cannot be defragmented';
-  return force ? undefined : whyNotDefragment(status);
+  return force ? undefined : defragSkipReason(status);
 }
 
 /** Members with the sizes of their files before and after. */
-export function defragmentedLines(members: readonly Defragmented[], { style, glyphs }: Theme): string[] {
+export function defragmentedLines(members: readonly DefragResult[], { style, glyphs }: Theme): string[] {
   return members.map(({ name, beforeBytes, afterBytes, durationMs }) => {
     const took = style.dim(`unavailable for ${formatDuration(durationMs)}`);
     return `${style.green(glyphs.ok)} ${name}: ${bytes(beforeBytes)} before, ${bytes(afterBytes)} after  ${took}`;

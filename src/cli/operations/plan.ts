@@ -3,12 +3,12 @@ import { planOf } from '../../change/change-cluster.ts';
 import { explainPlan, type PlanReport, planReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
-import { UP } from '../../change/phases/index.ts';
-import { type Note, undecided } from '../../cluster/policies/notes.ts';
+import { UP_PHASES } from '../../change/phases/index.ts';
+import { type Note, unsetPodRestrictions } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
-import { BRIEF_DISK_MS } from '../../doctor/preflight.ts';
+import { QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Result, Session } from '../command.ts';
 import { renderPlan } from '../screens/plan-screen.ts';
@@ -23,10 +23,10 @@ export interface CheckedPlan extends PlanReport {
 /** Compares the cluster with its specification. Writes nothing but a scratch file that measures the disks of etcd. */
 export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOptions = {}): Promise<CheckedPlan> {
   await ensureReleaseKnown(ctx, spec, options);
-  const looks = inspectionRequests(spec, { onlyNew: false, diskMs: BRIEF_DISK_MS });
-  const { fleet, observed } = await openCluster(ctx, spec, options, looks);
-  const report = planReport(spec, observed, await explainPlan(ctx, fleet, planOf(spec, observed, UP)));
-  return { ...report, checks: machineProblems({ spec, observed }), notes: undecided(spec) };
+  const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: QUICK_DISK_TEST_MS });
+  const { fleet, observed } = await openCluster(ctx, spec, options, inspections);
+  const report = planReport(spec, observed, await explainPlan(ctx, fleet, planOf(spec, observed, UP_PHASES)));
+  return { ...report, checks: machineProblems({ spec, observed }), notes: unsetPodRestrictions(spec) };
 }
 
 /** Also the result of `quorate up --dry-run`. */

@@ -1,13 +1,13 @@
 // The options and the handler that `up` and `apply` share.
 import { Option } from 'commander';
-import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../bundle/options.ts';
+import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
-import type { Call, Result, Session } from '../command.ts';
+import type { Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
 import { showPlan } from './plan.ts';
 import { up } from './up.ts';
 
-export const WHAT_UP_DOES =
+export const UP_DESCRIPTION =
   'Compares the cluster with its file, shows the plan, asks for confirmation, applies it, and waits until the cluster is healthy. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It also caches on this host the binaries that a restore or rehearsal needs.';
 
 export const UP_OPTIONS = [
@@ -22,12 +22,12 @@ interface UpFlags extends BundleFlags {
   readonly wipeForeign?: readonly string[];
 }
 
-export async function runUp(session: Session, { options }: Call<UpFlags>): Promise<Result> {
+export async function runUp(session: Session, { options }: Invocation<UpFlags>): Promise<Result> {
   const { single = false, dryRun, wipeForeign = [] } = options;
   const spec = await session.spec({ showWarnings: true, single });
   if (dryRun) return showPlan(session, spec, wipeForeign);
   const report = await up(session.ctx, spec, {
-    ...bundleOf(options),
+    ...bundleFromFlags(options),
     wipeForeign,
     confirm: confirmPlan(session),
   });

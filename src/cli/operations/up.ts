@@ -1,13 +1,13 @@
 // Builds a cluster or brings it in line with cluster.yaml, for `up`, `apply` and `upgrade`.
-import { type ComponentOrigins, stockCache } from '../../artifacts/stock.ts';
+import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { openCluster } from '../../change/open-cluster.ts';
-import { UP } from '../../change/phases/index.ts';
+import { UP_PHASES } from '../../change/phases/index.ts';
 import type { Context } from '../../core/context.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';
-import { BRIEF_DISK_MS, preflight } from '../../doctor/preflight.ts';
+import { preflight, QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface UpReport extends ChangeReport {
@@ -20,18 +20,18 @@ export interface UpOptions extends ChangeOptions {
   /** Machines from which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
   /** For benchmarks, whose machines are not real. */
-  readonly stock?: typeof stockCache;
+  readonly stock?: typeof prefetchArtifacts;
 }
 
 /** Brings the cluster in line with its specification, whatever state it is in. Throws changeCluster's errors. */
 export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = 'up'): Promise<UpReport> {
   return changeCluster(ctx, spec, { ...options, verb }, async ({ apply }) => {
-    const looks = inspectionRequests(spec, { onlyNew: true, diskMs: BRIEF_DISK_MS });
-    const cluster = await openCluster(ctx, spec, options, looks);
+    const inspections = inspectionRequests(spec, { onlyNew: true, diskMs: QUICK_DISK_TEST_MS });
+    const cluster = await openCluster(ctx, spec, options, inspections);
     await preflight(ctx, spec, cluster.observed, options.bundle);
-    const { report } = await apply(cluster, UP);
+    const { report } = await apply(cluster, UP_PHASES);
     const key = await uncopiedKey(spec, cluster.observed);
-    const { stock = stockCache, bundle } = options;
+    const { stock = prefetchArtifacts, bundle } = options;
     const components = await stock(ctx, spec, { bundle, mayBuild: report.changes > 0 });
     return { ...report, components, ...(key === undefined ? {} : { backupKey: key }) };
   });

@@ -2,7 +2,12 @@
 import type { EventData, Outcome, QuorateEvent } from '../../core/events.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { RunView } from '../../core/terminal/progress/view.ts';
-import { artifactReadyWords, commandWords, drillStartWords, stepWords } from '../../core/terminal/progress/words.ts';
+import {
+  describeArtifactReady,
+  describeCommand,
+  describeDrillStart,
+  describeStep,
+} from '../../core/terminal/progress/words.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
 
@@ -22,12 +27,12 @@ export function finishedLine(event: QuorateEvent, before: RunView, theme: Theme,
       return phaseLine(event.data, before, theme);
     case 'step.finished':
       if (event.data.outcome !== 'failed') return undefined;
-      return `  ${style.red(glyphs.failed)} ${stepWords(event.data)}${errorTail(event.data)}`;
+      return `  ${style.red(glyphs.failed)} ${describeStep(event.data)}${errorTail(event.data)}`;
     case 'artifact.ready':
       if (event.data.source === 'cache' || event.data.durationMs < SLOW_ARTIFACT_MS) return undefined;
-      return `  ${style.dim(glyphs.bullet)} ${artifactReadyWords(event.data)}`;
+      return `  ${style.dim(glyphs.bullet)} ${describeArtifactReady(event.data)}`;
     case 'drill.started':
-      return `${style.dim(glyphs.bullet)} ${drillStartWords(event.data)}`;
+      return `${style.dim(glyphs.bullet)} ${describeDrillStart(event.data)}`;
     case 'machine.changed':
       // A phase already shows its steps, and a drill its faults.
       if (before.phases.size > 0 || before.drill !== undefined) return undefined;
@@ -37,7 +42,7 @@ export function finishedLine(event: QuorateEvent, before: RunView, theme: Theme,
     case 'note':
       return `${style.dim(glyphs.bullet)} ${event.data.text}`;
     case 'command.finished':
-      return debug ? style.dim(commandWords(event.data)) : undefined;
+      return debug ? style.dim(describeCommand(event.data)) : undefined;
     default:
       return undefined;
   }

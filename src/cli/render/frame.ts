@@ -1,7 +1,12 @@
 // Renders one frame of progress as lines. Pure: view + time + theme in, text out.
-import { clock, count } from '../../core/terminal/format.ts';
+import { count, formatElapsed } from '../../core/terminal/format.ts';
 import type { RunningDrill, RunningPhase, RunView } from '../../core/terminal/progress/view.ts';
-import { artifactWords, drillWords, probeWords, stepWords } from '../../core/terminal/progress/words.ts';
+import {
+  describeArtifactProgress,
+  describeDrillProgress,
+  describeProbes,
+  describeStep,
+} from '../../core/terminal/progress/words.ts';
 import { truncate } from '../../core/terminal/style.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 
@@ -18,10 +23,10 @@ export function renderFrame(view: RunView, nowMs: number, theme: Theme, rows = 2
   const lines = [
     ...[...view.phases.values()].flatMap((phase) => phaseLines(phase, nowMs, theme, spinner)),
     ...(view.drill === undefined ? [] : drillLines(view.drill, nowMs, theme, spinner)),
-    ...[...view.artifacts].map(([name, artifact]) => `${lead}${artifactWords(name, artifact, nowMs)}`),
+    ...[...view.artifacts].map(([name, artifact]) => `${lead}${describeArtifactProgress(name, artifact, nowMs)}`),
     ...[...view.conditions].map(([name, { detail, startedMs }]) => {
       const reason = detail === undefined ? '' : theme.style.dim(` (${firstLine(detail)})`);
-      return `${lead}waiting for: ${name}  ${clock(nowMs - startedMs)}${reason}`;
+      return `${lead}waiting for: ${name}  ${formatElapsed(nowMs - startedMs)}${reason}`;
     }),
   ];
   const room = Math.max(1, Math.min(MAX_LINES, rows - 1));
@@ -32,17 +37,22 @@ export function renderFrame(view: RunView, nowMs: number, theme: Theme, rows = 2
 
 function phaseLines(phase: RunningPhase, nowMs: number, { style, glyphs }: Theme, spinner: string): string[] {
   const progress = phase.totalSteps > 0 ? `${phase.doneSteps} of ${count(phase.totalSteps, 'step')}` : '';
-  const about = [progress, clock(nowMs - phase.startedMs)].filter((text) => text !== '').join(` ${glyphs.bullet} `);
+  const about = [progress, formatElapsed(nowMs - phase.startedMs)]
+    .filter((text) => text !== '')
+    .join(` ${glyphs.bullet} `);
   const head = `${style.cyan(spinner)} ${style.bold(phase.title)}  ${style.dim(about)}`;
   const slow = [...phase.steps.values()].filter((step) => nowMs - step.startedMs >= SHOW_STEP_AFTER_MS);
-  return [head, ...slow.map((step) => `    ${stepWords(step)}  ${style.dim(clock(nowMs - step.startedMs))}`)];
+  return [
+    head,
+    ...slow.map((step) => `    ${describeStep(step)}  ${style.dim(formatElapsed(nowMs - step.startedMs))}`),
+  ];
 }
 
 function drillLines(drill: RunningDrill, nowMs: number, { style, glyphs }: Theme, spinner: string): string[] {
-  const about = [drill.phase, clock(nowMs - drill.startedMs)].join(` ${glyphs.bullet} `);
-  const head = `${style.cyan(spinner)} ${style.bold(drillWords(drill))}  ${style.dim(about)}`;
+  const about = [drill.phase, formatElapsed(nowMs - drill.startedMs)].join(` ${glyphs.bullet} `);
+  const head = `${style.cyan(spinner)} ${style.bold(describeDrillProgress(drill))}  ${style.dim(about)}`;
   if (drill.probes === undefined) return [head];
-  const words = probeWords(drill.probes);
+  const words = describeProbes(drill.probes);
   return [head, `    ${drill.probes.silent.length === 0 ? style.dim(words) : style.red(words)}`];
 }
 

@@ -1,7 +1,7 @@
 // Draws the status of a cluster.
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
-import { yetToJoin } from '../../cluster/pending-joins.ts';
+import { describePendingJoins } from '../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../cluster/powered-off.ts';
 import type { EtcdRow, StatusReport } from '../../cluster/status.ts';
 import { age, bytes, count } from '../../core/terminal/format.ts';
@@ -67,7 +67,7 @@ function quorumLine({ quorum, machines }: StatusReport, { style }: Theme): strin
   const have = `${quorum.up} of ${count(quorum.voters, 'voter')} up, ${quorum.needed} needed`;
   if (quorum.survives < 0) return `${style.red('quorum lost')}: ${have}; writes are refused until it is back`;
   if (quorum.survives === 0) {
-    const toCome = yetToJoin(quorum.voters, machines);
+    const toCome = describePendingJoins(quorum.voters, machines);
     const isMeant = quorum.designed === 0 && toCome === undefined;
     const why = isMeant ? 'by design: one more failure stops writes' : 'the next failure stops writes';
     return `${style.yellow('survives no failure')}: ${[have, toCome, why].filter(Boolean).join('; ')}`;

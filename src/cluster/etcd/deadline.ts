@@ -13,7 +13,7 @@ export function databaseDeadlineMs(bytes: number = QUOTA_BACKEND_BYTES): number 
   return BASE_MS + Math.ceil(bytes / BYTES_PER_MS);
 }
 
-/** The flag for etcdctl that belongs to LARGE_REQUEST. */
+/** The flag for etcdctl that belongs to LARGE_REQUEST_OPTIONS. */
 export const LARGE_REQUEST_FLAG: string = `--command-timeout=${Math.ceil(databaseDeadlineMs() / 1000)}s`;
 /** Options of Machine.exec and runCommand for a request that reads or writes the whole database. */
-export const LARGE_REQUEST: { readonly timeoutMs: number } = { timeoutMs: databaseDeadlineMs() + GRACE_MS };
+export const LARGE_REQUEST_OPTIONS: { readonly timeoutMs: number } = { timeoutMs: databaseDeadlineMs() + GRACE_MS };

@@ -32,11 +32,11 @@ export function etcdctl(...args: readonly string[]): readonly string[] {
 }
 
 export function readEtcd(ctx: Context, machines: readonly Machine[]): Promise<ObservedEtcd> {
-  return fromFirstMember(ctx, machines, (machine) => readEtcdFrom(ctx, machine));
+  return queryAnyMember(ctx, machines, (machine) => readEtcdFrom(ctx, machine));
 }
 
 /** Asks one machine after another until one answers. Throws ETCD_UNAVAILABLE with every reason. */
-export async function fromFirstMember<T>(
+export async function queryAnyMember<T>(
   ctx: Context,
   machines: readonly Machine[],
   ask: (machine: Machine) => Promise<T>,
@@ -54,7 +54,7 @@ export async function fromFirstMember<T>(
 }
 
 /** argv that prints the status of each reachable member at `urls`, like `etcdctl endpoint status -w json`. */
-export function statusOf(urls: readonly string[]): readonly string[] {
+export function endpointStatusArgv(urls: readonly string[]): readonly string[] {
   const script = renderScript(etcdStatus, {
     ETCDCTL: scaledFlags(ETCDCTL).join(' '),
     CONNECT_SECONDS: scaled(CONNECT_TIMEOUT_MS) / 1000,
@@ -70,7 +70,7 @@ async function readEtcdFrom(ctx: Context, machine: Machine): Promise<ObservedEtc
   );
   const urls = (list.members ?? []).flatMap(({ clientURLs = [] }) => clientURLs);
   const [status, alarms] = await Promise.all([
-    machine.exec(ctx, statusOf(urls), { ...options, allowFailure: true }),
+    machine.exec(ctx, endpointStatusArgv(urls), { ...options, allowFailure: true }),
     machine.exec(ctx, etcdctl('alarm', 'list', '-w', 'json'), { ...options, allowFailure: true }),
   ]);
   const statuses = parseJson<EndpointStatus[]>(status.stdout || '[]');

@@ -10,7 +10,7 @@ export interface HashKV {
 
 /**
  * Arguments of etcdctl that print the hash of all keys, values and versions up to a revision. The member takes no
- * writes while it hashes (server/storage/mvcc, HashByRev). Run them with the options LARGE_REQUEST.
+ * writes while it hashes (server/storage/mvcc, HashByRev). Run them with the options LARGE_REQUEST_OPTIONS.
  */
 export function hashKVArguments(revision: number | string): readonly string[] {
   return ['endpoint', 'hashkv', `--rev=${revision}`, '-w', 'json', LARGE_REQUEST_FLAG];

@@ -3,7 +3,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { LARGE_REQUEST, LARGE_REQUEST_FLAG } from './deadline.ts';
+import { LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from './deadline.ts';
 import { etcdctl } from './etcdctl.ts';
 
 const TIMEOUT = { timeoutMs: 20_000 };
@@ -13,7 +13,7 @@ const WRITE_CHECK_KEY = '/quorate/write-check';
 
 /** Defragments the machine's member, which serves no requests meanwhile. Throws COMMAND_FAILED. */
 export async function defragment(ctx: Context, machine: Machine): Promise<void> {
-  await machine.exec(ctx, etcdctl(LARGE_REQUEST_FLAG, 'defrag'), LARGE_REQUEST);
+  await machine.exec(ctx, etcdctl(LARGE_REQUEST_FLAG, 'defrag'), LARGE_REQUEST_OPTIONS);
 }
 
 /**
@@ -22,7 +22,7 @@ export async function defragment(ctx: Context, machine: Machine): Promise<void> 
  */
 export async function compactTo(ctx: Context, via: Machine, revision: number): Promise<boolean> {
   const argv = etcdctl(LARGE_REQUEST_FLAG, 'compaction', '--physical', String(revision));
-  const result = await via.exec(ctx, argv, { ...LARGE_REQUEST, allowFailure: true });
+  const result = await via.exec(ctx, argv, { ...LARGE_REQUEST_OPTIONS, allowFailure: true });
   if (result.exitCode === 0) return true;
   if (/required revision has been compacted/.test(result.stderr)) return false;
   throw new QuorateError(
@@ -32,7 +32,7 @@ export async function compactTo(ctx: Context, via: Machine, revision: number): P
 }
 
 /** Clears all alarms. An alarm returns with the next write unless its cause was fixed. */
-export async function disarm(ctx: Context, via: Machine): Promise<void> {
+export async function disarmAlarms(ctx: Context, via: Machine): Promise<void> {
   await via.exec(ctx, etcdctl('alarm', 'disarm'), TIMEOUT);
 }
 

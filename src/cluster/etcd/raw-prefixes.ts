@@ -5,11 +5,11 @@ import { lastLine, shellJoin } from '../../core/text.ts';
 import { scaledFlags } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { VALUE_PREFIXES_AWK } from '../../node/etcd-keys.ts';
-import { LARGE_REQUEST, LARGE_REQUEST_FLAG } from './deadline.ts';
+import { LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from './deadline.ts';
 import { etcdctl } from './etcdctl.ts';
 
 /** argv that counts the values under `keyPrefix`. `client`: etcdctl's argv without a subcommand. */
-export function prefixCommand(client: readonly string[], keyPrefix: string): readonly string[] {
+export function countPrefixesArgv(client: readonly string[], keyPrefix: string): readonly string[] {
   const end = keyPrefix.slice(0, -1) + String.fromCharCode(keyPrefix.charCodeAt(keyPrefix.length - 1) + 1);
   const ask = `ask=${shellJoin([...client, ...scaledFlags([LARGE_REQUEST_FLAG]), 'get'])}`;
   return ['env', 'LC_ALL=C', ask, 'revision=0', `from=${keyPrefix}`, `to=${end}`, 'awk', VALUE_PREFIXES_AWK];
@@ -21,7 +21,7 @@ export async function countByEncryption(
   machine: Machine,
   keyPrefix: string,
 ): Promise<ReadonlyMap<string, number>> {
-  const { stdout, stderr } = await machine.exec(ctx, prefixCommand(etcdctl(), keyPrefix), LARGE_REQUEST);
+  const { stdout, stderr } = await machine.exec(ctx, countPrefixesArgv(etcdctl(), keyPrefix), LARGE_REQUEST_OPTIONS);
   const counts = parseCounts(stdout);
   if (counts !== undefined) return counts;
   throw new QuorateError(
@@ -30,7 +30,7 @@ export async function countByEncryption(
   );
 }
 
-/** Parses the output of prefixCommand; undefined if it is incomplete. */
+/** Parses the output of countPrefixesArgv; undefined if it is incomplete. */
 export function parseCounts(text: string): ReadonlyMap<string, number> | undefined {
   if (!/^all \d+$/m.test(text)) return undefined;
   return new Map([...text.matchAll(/^(\d+) (.+)$/gm)].map(([, count, name = '']) => [name, Number(count)]));

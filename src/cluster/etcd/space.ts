@@ -10,7 +10,7 @@ export function fragmentation({ dbSizeBytes, dbInUseBytes }: Sizes): number {
 }
 
 /** Why a member is skipped; undefined if it needs defragmenting. Keep in sync with scripts/defragment-etcd.sh. */
-export function whyNotDefragment(sizes: Sizes): string | undefined {
+export function defragSkipReason(sizes: Sizes): string | undefined {
   const { dbSizeBytes, dbInUseBytes } = sizes;
   if (dbSizeBytes < DEFRAG_MIN_BYTES) return `its database is smaller than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB`;
   if ((dbSizeBytes - dbInUseBytes) * 100 > dbSizeBytes * DEFRAG_MIN_PERCENT) return undefined;

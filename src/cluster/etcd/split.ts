@@ -5,15 +5,15 @@ import { sleep } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { RECORD_NAME } from '../../node/cluster-record.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { FORMED_PATH } from '../../node/paths.ts';
+import { BOOTSTRAPPED_MARKER_PATH } from '../../node/paths.ts';
 import type { Observed } from '../observe/observed.ts';
 import { etcdctl } from './etcdctl.ts';
 import { isMemberAt } from './members.ts';
 import { readSurvivor, type Survivor } from './survivors.ts';
-import type { ObservedEtcd, Side } from './types.ts';
+import type { ObservedEtcd, SplitSide } from './types.ts';
 
 /** A machine with etcd data. */
-export interface Holder {
+export interface EtcdDataHolder {
   readonly machine: Machine;
   readonly facts: MachineFacts;
 }
@@ -22,27 +22,31 @@ export interface Holder {
 const CONFIRM_AFTER_MS = 2_000;
 
 /** Adds `split` to the observation. Members are queried one by one only if the first response is inconclusive. */
-export async function withSplit(ctx: Context, etcd: ObservedEtcd, holders: readonly Holder[]): Promise<ObservedEtcd> {
-  const served = holders.filter(({ facts }) => facts.files[FORMED_PATH] !== undefined);
+export async function detectSplitBrain(
+  ctx: Context,
+  etcd: ObservedEtcd,
+  holders: readonly EtcdDataHolder[],
+): Promise<ObservedEtcd> {
+  const served = holders.filter(({ facts }) => facts.files[BOOTSTRAPPED_MARKER_PATH] !== undefined);
   if (!isInDoubt(etcd, served)) return etcd;
   const named = served.map(({ machine: { name, address } }) => ({ name, address }));
-  const read = async () => splitAmong(await readSides(ctx, holders), named);
+  const read = async () => findSplitSides(await readSides(ctx, holders), named);
   if ((await read()) === undefined) return etcd;
   await sleep(CONFIRM_AFTER_MS, ctx);
   const split = await read();
   return split === undefined ? etcd : { ...etcd, split };
 }
 
-function isInDoubt({ members }: ObservedEtcd, served: readonly Holder[]): boolean {
+function isInDoubt({ members }: ObservedEtcd, served: readonly EtcdDataHolder[]): boolean {
   const leaders = new Set(members.flatMap(({ status }) => (status && status.leaderId !== '0' ? status.leaderId : [])));
-  const isUnaccounted = ({ machine, facts }: Holder) => {
+  const isUnaccounted = ({ machine, facts }: EtcdDataHolder) => {
     const member = members.find((one) => isMemberAt(one, machine.address));
     return member === undefined || (member.status === undefined && facts.running.includes('etcd'));
   };
   return leaders.size > 1 || served.some(isUnaccounted);
 }
 
-async function readSides(ctx: Context, holders: readonly Holder[]): Promise<readonly Side[]> {
+async function readSides(ctx: Context, holders: readonly EtcdDataHolder[]): Promise<readonly SplitSide[]> {
   const running = holders.filter(({ facts }) => facts.running.includes('etcd'));
   const groups = new Map<string, (Survivor & { readonly host: Machine })[]>();
   const seen = await Promise.all(
@@ -53,7 +57,7 @@ async function readSides(ctx: Context, holders: readonly Holder[]): Promise<read
     groups.set(ids.join(), [...(groups.get(ids.join()) ?? []), one]);
   }
   return Promise.all(
-    [...groups.values()].map(async (group): Promise<Side> => {
+    [...groups.values()].map(async (group): Promise<SplitSide> => {
       const serving = group.find(({ hasLeader }) => hasLeader) ?? group.find(({ answers }) => answers);
       return {
         machines: group.map(({ machine }) => machine),
@@ -67,7 +71,7 @@ async function readSides(ctx: Context, holders: readonly Holder[]): Promise<read
 }
 
 /** Reads the cluster record from the member's own data, because the endpoint may lead to either side. */
-async function readRecorded(ctx: Context, machine: Machine): Promise<Side['recorded']> {
+async function readRecorded(ctx: Context, machine: Machine): Promise<SplitSide['recorded']> {
   const argv = etcdctl(
     'get',
     `/registry/configmaps/kube-system/${RECORD_NAME}`,
@@ -84,12 +88,12 @@ async function readRecorded(ctx: Context, machine: Machine): Promise<Side['recor
  * Returns the sides if two have a leader, or if the only side with a leader has no record of the others. A removed or
  * lagging member is not a split. `served`: machines with data that have been part of the cluster. Pure.
  */
-export function splitAmong(
-  sides: readonly Side[],
+export function findSplitSides(
+  sides: readonly SplitSide[],
   served: readonly { readonly name: string; readonly address: string }[],
-): readonly Side[] | undefined {
+): readonly SplitSide[] | undefined {
   const led = sides.filter(({ leaderId }) => leaderId !== undefined);
-  const disowns = ({ members, recorded = [] }: Side) => {
+  const disowns = ({ members, recorded = [] }: SplitSide) => {
     const outside = served.filter(({ name }) => !members.includes(name));
     return 2 * outside.length >= served.length && outside.some(({ address }) => !recorded.includes(address));
   };
@@ -100,10 +104,10 @@ export function splitAmong(
 }
 
 /** The sides of a split. A single side means that an existing cluster's etcd has started over without its data. */
-export function splitOf({ etcd, kube, machines }: Partial<Observed>): readonly Side[] | undefined {
+export function splitSides({ etcd, kube, machines }: Partial<Observed>): readonly SplitSide[] | undefined {
   if (etcd === undefined || etcd.split !== undefined) return etcd?.split;
   const all = Object.values(machines ?? {});
-  const hasFormed = all.some(({ facts }) => facts?.files[FORMED_PATH] !== undefined);
+  const hasFormed = all.some(({ facts }) => facts?.files[BOOTSTRAPPED_MARKER_PATH] !== undefined);
   const isEmpty = kube !== undefined && kube.record === undefined && Object.keys(kube.addons).length === 0;
   if (!hasFormed || !isEmpty) return undefined;
   const members = etcd.members.map(({ name, id }) => name || id).sort();
@@ -113,29 +117,29 @@ export function splitOf({ etcd, kube, machines }: Partial<Observed>): readonly S
 }
 
 /** True if the side was bootstrapped after the cluster, and has none of the cluster's objects. */
-export function isRefounded({ recorded }: Side): boolean {
+export function isRebootstrapped({ recorded }: SplitSide): boolean {
   return recorded?.length === 0;
 }
 
 /** `cp1: members cp1; accepts writes at revision 212; has none of the cluster's data` */
-export function describeSide(side: Side): string {
+export function describeSide(side: SplitSide): string {
   const { machines, members, leaderId, revision } = side;
   if (members.length === 0) return `${machines.join(', ')}: etcd data exists, but no member responds`;
   const serves = leaderId === undefined ? 'no leader' : 'accepts writes';
   return [
     `${machines.join(', ')}: members ${members.join(', ')}`,
     revision === undefined ? serves : `${serves}, revision ${revision}`,
-    ...(isRefounded(side) ? ["started without the cluster's data"] : []),
+    ...(isRebootstrapped(side) ? ["started without the cluster's data"] : []),
   ].join('; ');
 }
 
-export function splitTitle(sides: readonly Side[]): string {
+export function splitTitle(sides: readonly SplitSide[]): string {
   return sides.length > 1 ? 'etcd members disagree about who is in the cluster' : 'etcd has started over without data';
 }
 
 /** Throws ETCD_SPLIT, because any change would trust one side and could discard the other. */
 export function refuseSplit(observed: Partial<Observed>): void {
-  const sides = splitOf(observed);
+  const sides = splitSides(observed);
   if (sides === undefined) return;
   const lines = sides.map((side) => `  ${describeSide(side)}`);
   throw new QuorateError('ETCD_SPLIT', [splitTitle(sides), ...lines].join('\n'), { data: { sides } });

@@ -39,7 +39,7 @@ const TIMEOUT = { timeoutMs: 15_000, allowFailure: true } as const;
 
 /** Queries only this machine's member. Returns `answers: false` instead of throwing if it is unreachable. */
 export async function readSurvivor(ctx: Context, machine: Machine): Promise<Survivor> {
-  const silent = {
+  const unreachable = {
     machine: machine.name,
     id: '0',
     answers: false,
@@ -53,7 +53,8 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
       machine.exec(ctx, etcdctl('endpoint', 'status', '-w', 'json'), TIMEOUT),
       machine.exec(ctx, etcdctl('member', 'list', '--consistency=s', '-w', 'json'), TIMEOUT),
     ]);
-    if (status.exitCode !== 0 || list.exitCode !== 0) return { ...silent, members: await askPeerPort(ctx, machine) };
+    if (status.exitCode !== 0 || list.exitCode !== 0)
+      return { ...unreachable, members: await askPeerPort(ctx, machine) };
     const [entry] = parseJson<EndpointStatus[]>(status.stdout);
     const { members = [] } = parseJson<{ members?: (ListedMember & { ID: string })[] }>(list.stdout);
     const own = entry?.Status;
@@ -73,7 +74,7 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
     };
   } catch (error) {
     if (!hasCode(error, 'MACHINE_UNREACHABLE', 'COMMAND_TIMED_OUT', 'COMMAND_NOT_FOUND')) throw error;
-    return silent;
+    return unreachable;
   }
 }
 

@@ -31,11 +31,11 @@ export interface ObservedEtcd {
   readonly members: readonly ObservedMember[];
   readonly alarms: readonly { readonly memberId: string; readonly alarm: string }[];
   /** Present when members disagree about the membership. `members` then comes from one side only. */
-  readonly split?: readonly Side[];
+  readonly split?: readonly SplitSide[];
 }
 
 /** One side of a split brain: machines that share an etcd history. */
-export interface Side {
+export interface SplitSide {
   readonly machines: readonly string[];
   /** Names of the members that they list; empty if none of them responds. */
   readonly members: readonly string[];

@@ -2,29 +2,37 @@
 import { findByName } from '../../core/per-object.ts';
 import { MONITORING_NAMESPACE } from '../../node/monitoring/names.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { isShort, workloadKey } from '../kube/pod-trouble.ts';
+import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import type { ObservedKube } from '../kube/types.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import type { ClusterInspection } from '../observe/inspect-cluster.ts';
-import { joinedByHand } from '../observe/joined-by-hand.ts';
-import { type Condition, type ConditionResult, expectNone, failed, ok, silent, skipped } from './condition.ts';
+import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
+import {
+  apiUnavailable,
+  type Condition,
+  type ConditionResult,
+  expectNoProblems,
+  failed,
+  ok,
+  skipped,
+} from './condition.ts';
 
 /** `lost`: number of unready nodes that were joined by hand. Their pods do not count. */
 function allReady(
   workloads: ObservedKube['workloads'],
-  closer: ClusterInspection | undefined,
+  inspection: ClusterInspection | undefined,
   lost = 0,
 ): ConditionResult {
   const isExcused = ({ kind, ready, desired }: ObservedKube['workloads'][number]) =>
     kind === 'DaemonSet' && desired > 0 && desired - ready <= lost;
-  const short = workloads.filter((workload) => isShort(workload) && !isExcused(workload));
+  const short = workloads.filter((workload) => lacksReadyReplicas(workload) && !isExcused(workload));
   const problems = short.map((workload) => {
     const { name, ready, desired } = workload;
-    const reason = closer?.workloads?.[workloadKey(workload)]?.reason;
+    const reason = inspection?.workloads?.[workloadKey(workload)]?.reason;
     return `${name} ${ready}/${desired}${reason === undefined ? '' : ` (${reason})`}`;
   });
   if (workloads.length === 0) return failed('not applied yet');
-  return expectNone(problems, workloads.map(({ name, ready }) => `${name} ${ready}`).join(', '));
+  return expectNoProblems(problems, workloads.map(({ name, ready }) => `${name} ${ready}`).join(', '));
 }
 
 const NEEDS_NETWORK = 'needs the pod network';
@@ -39,27 +47,27 @@ export const workloadsReady: Condition = {
   needsKubeOnly: true,
   title: 'network, proxy, DNS and metrics run',
   check: (spec, observed) => {
-    const { kube, kubeError, closer } = observed;
-    if (!kube) return silent(kubeError);
+    const { kube, kubeError, inspection } = observed;
+    if (!kube) return apiUnavailable(kubeError);
     return allReady(
       kube.workloads.filter((workload) => workload.namespace !== MONITORING_NAMESPACE && canRun(spec, kube, workload)),
-      closer,
-      joinedByHand(spec, observed).filter(({ name }) => !findByName(kube.nodes, name)?.ready).length,
+      inspection,
+      manuallyJoinedNodes(spec, observed).filter(({ name }) => !findByName(kube.nodes, name)?.ready).length,
     );
   },
 };
 
-export const monitoringRuns: Condition = {
+export const monitoringRunning: Condition = {
   id: 'monitoring',
   needsKubeOnly: true,
   title: 'Prometheus and Alertmanager run',
-  check: (spec, { kube, kubeError, closer }) => {
+  check: (spec, { kube, kubeError, inspection }) => {
     if (!spec.monitoring.enabled) return skipped('the cluster has no monitoring');
-    if (!kube) return silent(kubeError);
+    if (!kube) return apiUnavailable(kubeError);
     if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return skipped(NEEDS_NETWORK);
     return allReady(
       kube.workloads.filter(({ namespace }) => namespace === MONITORING_NAMESPACE),
-      closer,
+      inspection,
     );
   },
 };
@@ -69,7 +77,7 @@ export const dnsSpread: Condition = {
   needsKubeOnly: true,
   title: 'CoreDNS is spread over nodes',
   check: (spec, { kube, kubeError }) => {
-    if (!kube) return silent(kubeError);
+    if (!kube) return apiUnavailable(kubeError);
     if (spec.machines.filter(isNode).length < 2) return skipped('there is one node');
     if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return skipped(NEEDS_NETWORK);
     const nodes = new Set(kube.dnsNodes);

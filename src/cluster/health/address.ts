@@ -16,7 +16,7 @@ export function otherAddresses({ endpoint, networking }: ClusterSpec, facts: Mac
 }
 
 /** The command that rejoins a machine at its new address in cluster.yaml. */
-export function rejoin(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation, 'command' | 'does'> {
+export function rejoinCommand(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation, 'command' | 'does'> {
   const isLast = [controlPlanes(spec), etcdMachines(spec)].some((all) => all.length === 1 && all[0]?.name === name);
   return isLast
     ? {
@@ -29,7 +29,7 @@ export function rejoin(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation
 /** For a machine of the cluster that has lost the address in cluster.yaml. */
 export function addressFix(spec: ClusterSpec, machine: MachineSpec, [other = 'the new address']: string[]): string {
   const { name, address } = machine;
-  return `give ${name} the address ${address} again; or write ${other} into cluster.yaml, then: ${rejoin(spec, machine).command}`;
+  return `give ${name} the address ${address} again; or write ${other} into cluster.yaml, then: ${rejoinCommand(spec, machine).command}`;
 }
 
 export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
@@ -39,7 +39,7 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
     const former = findByName(kube?.record?.machines, name)?.address ?? address;
     if (former !== address && findByName(kube?.nodes, name) !== undefined) {
       const found = [`the cluster knows ${name} at ${former}, but cluster.yaml has ${address}`];
-      return [{ ...about, title: `${name} has a new address`, found, ...rejoin(spec, machine) }];
+      return [{ ...about, title: `${name} has a new address`, found, ...rejoinCommand(spec, machine) }];
     }
     const facts = machines[name]?.facts;
     const others = facts?.cluster === undefined ? undefined : otherAddresses(spec, facts);
@@ -48,7 +48,7 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
     const repair = differsIn('power', machine)
       ? {
           command: `quorate machine stop ${name} && quorate machine start ${name}`,
-          does: `reboots the machine with its old address; or write the new address into cluster.yaml, then: ${rejoin(spec, machine).command}`,
+          does: `reboots the machine with its old address; or write the new address into cluster.yaml, then: ${rejoinCommand(spec, machine).command}`,
         }
       : {
           command: `quorate machine exec ${name} -- ip -brief address`,

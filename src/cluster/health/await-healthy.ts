@@ -3,34 +3,34 @@
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Emit } from '../../core/events.ts';
-import { exactly, scaled, type Timeout } from '../../core/time-factor.ts';
+import { scaled, type Timeout, unscaled } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
-import { type Fleet, withLeaving } from '../../machines/fleet.ts';
+import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { awaitKube } from '../kube/connect.ts';
-import { workloadTroubles } from '../kube/pod-trouble.ts';
+import { workloadProblems } from '../kube/pod-trouble.ts';
 import { readKubeState } from '../kube/read.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { inspectCluster } from '../observe/inspect-cluster.ts';
 import { observe } from '../observe/observe.ts';
-import { NOTHING_SEEN, type Observed } from '../observe/observed.ts';
+import { EMPTY_OBSERVATION, type Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { type CheckedCondition, describeConditions, evaluate } from './condition.ts';
-import { HEALTH_CONDITIONS, PRESENT_CONDITIONS } from './health.ts';
+import { CURRENT_STATE_CONDITIONS, HEALTH_CONDITIONS } from './health.ts';
 import { lacksOnlyDnsCache, servicesUsable } from './service-access.ts';
 
 /** Nodes become Ready and DNS serves within seconds of the last step; a busy host takes many times that. */
 const DEADLINE_MS = 300_000;
 /** The API cannot tell why a machine is missing, so all machines are inspected at this interval. */
-const PATIENCE_MS = 15_000;
+const API_WAIT_MS = 15_000;
 /** Conditions that must hold even while machines are missing. */
 const SERVES = ['etcd-quorum', 'etcd-leader', 'endpoint', 'leases'];
-const PRESENT = PRESENT_CONDITIONS.map(({ id }) => id);
+const PRESENT = CURRENT_STATE_CONDITIONS.map(({ id }) => id);
 
 /** What is waited for, and how. */
-export interface HealthWait {
+export interface HealthWaitOptions {
   /** Shown while waiting. */
   readonly condition?: string;
   /** Milliseconds; default: five minutes, plus CILIUM_START_MS with Cilium. */
@@ -45,7 +45,7 @@ export interface HealthWait {
   /** A fresh observation to use for the first check. */
   readonly seen?: Observed;
   /** Observes the whole cluster. */
-  readonly look?: (ctx: Context, fleet: Fleet) => Promise<Observed>;
+  readonly observeCluster?: (ctx: Context, fleet: Fleet) => Promise<Observed>;
 }
 
 /** The cluster as last seen. */
@@ -62,31 +62,31 @@ export interface Health {
  * Waits for the health conditions. Inspecting a machine costs 0.1 s of CPU, which a starting cluster needs, so only the
  * API is polled while it shows a failed condition. Throws ABORTED.
  */
-export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWait = {}): Promise<Health> {
-  const { condition = 'the cluster is healthy', successes = 1, look = observe } = options;
+export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWaitOptions = {}): Promise<Health> {
+  const { condition = 'the cluster is healthy', successes = 1, observeCluster = observe } = options;
   const { spec } = fleet;
   const deadlineMs = options.deadlineMs ?? DEADLINE_MS + (spec.networking.cni === 'cilium' ? CILIUM_START_MS : 0);
   const startMs = Date.now();
-  let lookedMs = startMs;
+  let observedAtMs = startMs;
   let { seen } = options;
   let health: Health | undefined;
   let kube: KubeClient | undefined;
 
   const askApi = async (): Promise<readonly CheckedCondition[]> => {
-    const machines = (await fleet.provider?.status(ctx, withLeaving(spec, fleet.leaving))) ?? [];
+    const machines = (await fleet.provider?.status(ctx, withLeavingMachines(spec, fleet.leaving))) ?? [];
     if (machines.some(({ state }) => state !== 'running')) return [];
     try {
       const leftMs = startMs + scaled(deadlineMs) - Date.now();
       if (kube === undefined || kube.isBroken())
-        kube = await awaitKube(ctx, fleet, exactly(Math.min(scaled(PATIENCE_MS), leftMs)));
+        kube = await awaitKube(ctx, fleet, unscaled(Math.min(scaled(API_WAIT_MS), leftMs)));
       const state = await readKubeState(kube);
-      const workloads = isLate() ? await workloadTroubles(kube, state.workloads) : {};
+      const workloads = isLate() ? await workloadProblems(kube, state.workloads) : {};
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);
       const observed = {
-        ...NOTHING_SEEN,
+        ...EMPTY_OBSERVATION,
         takenAtMs: Date.now(),
         kube: { ...state, addons: {} },
-        closer: { workloads },
+        inspection: { workloads },
       };
       return failing(evaluate(conditions, spec, observed), spec, observed, options);
     } catch {
@@ -94,19 +94,19 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
       return [];
     }
   };
-  const isLate = () => Date.now() - startMs > PATIENCE_MS;
-  const lookAtAll = async (): Promise<Health> => {
-    const whole = seen ?? (await look(ctx, fleet));
+  const isLate = () => Date.now() - startMs > API_WAIT_MS;
+  const observeAll = async (): Promise<Health> => {
+    const whole = seen ?? (await observeCluster(ctx, fleet));
     seen = undefined;
     const judged = await judge(ctx, fleet, whole, options, isLate());
-    lookedMs = Date.now();
+    observedAtMs = Date.now();
     return judged;
   };
   const probe = async () => {
     health = undefined;
     const pending = seen === undefined ? await askApi() : [];
-    if (pending.length > 0 && Date.now() - lookedMs < PATIENCE_MS) return describeConditions(pending);
-    health = await lookAtAll();
+    if (pending.length > 0 && Date.now() - observedAtMs < API_WAIT_MS) return describeConditions(pending);
+    health = await observeAll();
     refuseLostMembers(spec, health.observed);
     return health.failed.length === 0 || describeConditions(health.failed);
   };
@@ -116,10 +116,10 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   } catch (error) {
     // The timeout of the whole command is not a health result.
     if (!hasCode(error, 'WAIT_TIMED_OUT', 'ETCD_MEMBER_LOST') || ctx.signal.aborted) throw error;
-    const last = health ?? (await lookAtAll());
+    const last = health ?? (await observeAll());
     return last.failed.length === 0 ? last : { ...last, problem: error };
   }
-  return health ?? lookAtAll();
+  return health ?? observeAll();
 }
 
 /** Services are tested only once nothing else fails. `isLate`: also report why pods do not run. */
@@ -127,7 +127,7 @@ async function judge(
   ctx: Context,
   fleet: Fleet,
   whole: Observed,
-  options: HealthWait,
+  options: HealthWaitOptions,
   isLate: boolean,
 ): Promise<Health> {
   const isPartial = Object.values(whole.machines).some(({ facts }) => facts === undefined);
@@ -138,7 +138,7 @@ async function judge(
     return { observed, conditions, failed };
   };
   const health = healthOf(whole);
-  if (whole.closer !== undefined) return health;
+  if (whole.inspection !== undefined) return health;
   if (health.failed.length > 0)
     return isLate ? healthOf(await inspectCluster(ctx, fleet, whole, ['workloads'])) : health;
   return wanted === PRESENT ? healthOf(await inspectCluster(ctx, fleet, whole, ['services'])) : health;
@@ -148,7 +148,7 @@ function failing(
   conditions: readonly CheckedCondition[],
   spec: ClusterSpec,
   observed: Observed,
-  { mayMissMachines }: HealthWait,
+  { mayMissMachines }: HealthWaitOptions,
 ): readonly CheckedCondition[] {
   return conditions.filter((one) => isFailed(one) && !(mayMissMachines && isForOwner(spec, one, observed)));
 }

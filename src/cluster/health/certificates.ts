@@ -2,17 +2,17 @@
 
 import { count } from '../../core/terminal/format.ts';
 import type { RenewalState } from '../../node/facts.ts';
-import { leavesOf, localServer } from '../../pki/expected.ts';
-import { trustDigest } from '../../pki/inspect.ts';
+import { leafCertificatesOf, localApiServerUrl } from '../../pki/expected.ts';
+import { caBundleDigest } from '../../pki/inspect.ts';
 import type { CertificateRow, MissingCertificate, ServedPort } from '../../pki/inventory.ts';
 import { certificatePath, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import { type CertificateProblem, RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { KubeconfigFacts } from '../observe/served.ts';
-import { type CheckedCondition, type ConditionResult, expectNone, failed, skipped } from './condition.ts';
+import { type CheckedCondition, type ConditionResult, expectNoProblems, failed, skipped } from './condition.ts';
 
 /** Certificate facts of one reachable machine. */
-export interface SurveyedMachine {
+export interface MachineCertificates {
   readonly machine: MachineSpec;
   readonly rows: readonly CertificateRow[];
   readonly missing: readonly MissingCertificate[];
@@ -30,23 +30,23 @@ export interface SurveyedMachine {
 }
 
 /** A cluster's certificates at one moment. */
-export interface CertificateSurvey {
+export interface ClusterCertificates {
   readonly cluster: string;
   readonly takenAtMs: number;
-  readonly machines: readonly SurveyedMachine[];
+  readonly machines: readonly MachineCertificates[];
   /** Machines that do not answer. */
   readonly silent: readonly { readonly name: string; readonly reason: string }[];
 }
 
 /** Every condition, in the order in which they are shown. */
-export function checkCertificates(spec: ClusterSpec, survey: CertificateSurvey): CheckedCondition[] {
+export function checkCertificates(spec: ClusterSpec, survey: ClusterCertificates): CheckedCondition[] {
   return QUESTIONS.map(([id, title, ask]) => ({ id, title, ...ask(survey, spec) }));
 }
 
 type Question = readonly [
   id: string,
   title: string,
-  ask: (survey: CertificateSurvey, spec: ClusterSpec) => ConditionResult,
+  ask: (survey: ClusterCertificates, spec: ClusterSpec) => ConditionResult,
 ];
 
 const QUESTIONS: readonly Question[] = [
@@ -70,9 +70,9 @@ const QUESTIONS: readonly Question[] = [
   ['renewal', 'the last automatic renewal did not fail', renewalWorks],
 ];
 
-function machinesAnswer({ machines, silent }: CertificateSurvey): ConditionResult {
+function machinesAnswer({ machines, silent }: ClusterCertificates): ConditionResult {
   const problems = silent.map(({ name, reason }) => `${name}: ${reason}`);
-  return expectNone(problems, `${machines.length} of ${machines.length}`);
+  return expectNoProblems(problems, `${machines.length} of ${machines.length}`);
 }
 
 /** CAs and certificates that the kubelet rotates are checked by date only, the others against cluster.yaml. */
@@ -81,7 +81,7 @@ const isEnded = (row: CertificateRow) => row.daysLeft < 0 && !isJudged(row);
 const isEnding = (row: CertificateRow) => row.daysLeft >= 0 && row.daysLeft < RENEW_BELOW_DAYS && !isJudged(row);
 
 function problemsOf(
-  { machines }: CertificateSurvey,
+  { machines }: ClusterCertificates,
   kinds: readonly CertificateProblem['kind'][],
   isBad: (row: CertificateRow) => boolean = () => false,
 ): ConditionResult {
@@ -94,7 +94,7 @@ function problemsOf(
     .flatMap(({ rows }) => rows)
     .filter(isBad)
     .map(({ machine, name, ends }) => `${name} of ${machine} expires on ${ends.slice(0, 10)}`);
-  return expectNone([...found, ...dated], `${all.length} checked`);
+  return expectNoProblems([...found, ...dated], `${all.length} checked`);
 }
 
 /** `expires in 3 days` can follow a name directly; `not a certificate` needs "is" before it. */
@@ -102,29 +102,29 @@ function is(detail: string): string {
   return /^(expire|issued)/.test(detail) ? detail : `is ${detail}`;
 }
 
-function servedIsOnDisk({ machines }: CertificateSurvey): ConditionResult {
+function servedIsOnDisk({ machines }: ClusterCertificates): ConditionResult {
   const ports = machines.flatMap(({ machine, ports: own }) => own.map((port) => ({ ...port, machine: machine.name })));
   if (ports.length === 0) return skipped('no machine answers');
   const problems = ports.flatMap(({ machine, name, target, path, state }) => {
     if (state === 'silent') return [`${name} of ${machine} does not answer at ${target}`];
     return state === 'other' ? [`${name} of ${machine} serves a certificate other than ${path}`] : [];
   });
-  return expectNone(problems, `${count(ports.length, 'port')} checked`);
+  return expectNoProblems(problems, `${count(ports.length, 'port')} checked`);
 }
 
-function programsAreFresh({ machines }: CertificateSurvey): ConditionResult {
+function programsAreFresh({ machines }: ClusterCertificates): ConditionResult {
   const all = machines.flatMap(({ machine, programs }) =>
     Object.entries(programs).map(([program, state]) => ({ machine: machine.name, program, state })),
   );
   if (all.length === 0) return skipped('no component is running');
   const stale = all.filter(({ state }) => state === 'stale');
-  return expectNone(
+  return expectNoProblems(
     stale.map(({ machine, program }) => `${program} of ${machine} started before its kubeconfig was written`),
     `${all.length} checked`,
   );
 }
 
-function sharedIsEqual({ machines }: CertificateSurvey): ConditionResult {
+function sharedIsEqual({ machines }: ClusterCertificates): ConditionResult {
   const problems = SHARED_PATHS.flatMap((path) => {
     const copies = machines.flatMap(({ machine, digests }) =>
       // Workers and load balancers have their own copy, which may differ.
@@ -137,10 +137,10 @@ function sharedIsEqual({ machines }: CertificateSurvey): ConditionResult {
     if (new Set(copies.map(({ digest }) => digest)).size < 2) return [];
     return [`${path} differs: ${copies.map(({ name, digest }) => `${name} ${digest.slice(0, 12)}`).join(', ')}`];
   });
-  return expectNone(problems, `${SHARED_PATHS.length} files`);
+  return expectNoProblems(problems, `${SHARED_PATHS.length} files`);
 }
 
-function kubeconfigsAreRight({ machines }: CertificateSurvey, spec: ClusterSpec): ConditionResult {
+function kubeconfigsAreRight({ machines }: ClusterCertificates, spec: ClusterSpec): ConditionResult {
   const all = machines.flatMap(({ machine, kubeconfigs, certificates }) =>
     kubeconfigs.map((conf) => ({
       ...conf,
@@ -150,23 +150,25 @@ function kubeconfigsAreRight({ machines }: CertificateSurvey, spec: ClusterSpec)
     })),
   );
   if (all.length === 0) return skipped('no kubeconfig can be read');
-  const problems = all.flatMap(({ machine, path, server, wanted, authority, trusted }) => [
+  const problems = all.flatMap(({ machine, path, server, wanted, caBundle, trusted }) => [
     ...(server === wanted ? [] : [`${path} of ${machine} points to ${server || 'no server'}, not ${wanted}`]),
-    ...(authority === '' || trusted === undefined || trustDigest(authority) === trustDigest(trusted)
+    ...(caBundle === '' || trusted === undefined || caBundleDigest(caBundle) === caBundleDigest(trusted)
       ? []
       : [`${path} of ${machine} trusts a CA other than ${certificatePath('ca')}`]),
   ]);
-  return expectNone(problems, `${all.length} checked`);
+  return expectNoProblems(problems, `${all.length} checked`);
 }
 
 /** Control plane components use their local API server; every other client uses the endpoint. */
 function serverOf(spec: ClusterSpec, machine: MachineSpec, path: string): string {
-  const leaf = leavesOf(spec, machine).find((candidate) => candidate.path === path);
+  const leaf = leafCertificatesOf(spec, machine).find((candidate) => candidate.path === path);
   if (leaf?.server !== undefined) return leaf.server;
-  return machine.role === 'control-plane' && path === KUBELET_CONF_PATH ? localServer(machine) : spec.endpoint.url;
+  return machine.role === 'control-plane' && path === KUBELET_CONF_PATH
+    ? localApiServerUrl(machine)
+    : spec.endpoint.url;
 }
 
-function renewalWorks({ machines }: CertificateSurvey): ConditionResult {
+function renewalWorks({ machines }: ClusterCertificates): ConditionResult {
   const seen = machines.flatMap(({ machine, renewal }) => (renewal ? [{ name: machine.name, renewal }] : []));
   const bad = seen.filter(({ renewal }) => renewal.outcome !== 'ok');
   if (bad.length > 0)
@@ -175,7 +177,7 @@ function renewalWorks({ machines }: CertificateSurvey): ConditionResult {
         .map(({ name, renewal: { lastAttempt, error, outcome } }) => `${name}, ${lastAttempt}: ${error ?? outcome}`)
         .join('; '),
     );
-  return expectNone(
+  return expectNoProblems(
     [],
     seen.length === 0
       ? 'no renewal was due yet'

@@ -34,40 +34,42 @@ export const failed = (detail: string): ConditionResult => ({ state: 'failed', d
 export const skipped = (detail: string): ConditionResult => ({ state: 'skipped', detail });
 
 /** The first line of the reason why the API is unavailable. */
-export function silent(error: ErrorData | undefined): ConditionResult {
+export function apiUnavailable(error: ErrorData | undefined): ConditionResult {
   return failed(error === undefined ? 'the API does not answer' : (error.message.split('\n')[0] ?? error.message));
 }
 
 /** Result for a missing part of the inspection: failed if the part was tried, otherwise skipped. */
-export function unchecked({ closer }: Observed, part: InspectionPart): ConditionResult {
-  const why = closer?.errors?.[part];
+export function unchecked({ inspection }: Observed, part: InspectionPart): ConditionResult {
+  const why = inspection?.errors?.[part];
   return why === undefined ? skipped('not checked') : failed(`cannot check: ${why}`);
 }
 
-export function expectNone(problems: readonly string[], good: string): ConditionResult {
-  return problems.length === 0 ? ok(good) : failed(problems.join('; '));
+export function expectNoProblems(problems: readonly string[], okDetail: string): ConditionResult {
+  return problems.length === 0 ? ok(okDetail) : failed(problems.join('; '));
 }
 
 const NAMED_MACHINES = 5;
 
 /** `w1, w2, w3, w4, w5 and 495 more` */
-export function someOf(names: readonly string[]): string {
+export function abbreviateNames(names: readonly string[]): string {
   const more = names.length - NAMED_MACHINES;
   return `${names.slice(0, NAMED_MACHINES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 /** Turns `ok` into `skipped` if some machines were not checked. */
-export function exceptOn(unchecked: readonly string[], result: ConditionResult): ConditionResult {
-  return result.state === 'failed' || unchecked.length === 0 ? result : skipped(`not checked on ${someOf(unchecked)}`);
+export function skipIfUnchecked(unchecked: readonly string[], result: ConditionResult): ConditionResult {
+  return result.state === 'failed' || unchecked.length === 0
+    ? result
+    : skipped(`not checked on ${abbreviateNames(unchecked)}`);
 }
 
 /** Turns a result into `skipped` if a required machine has no facts. The `machines` condition reports that machine. */
-export function onAllMachines(
+export function requireAllMachines(
   wanted: readonly MachineSpec[],
   { machines }: Observed,
   result: ConditionResult,
 ): ConditionResult {
-  return exceptOn(
+  return skipIfUnchecked(
     wanted.flatMap(({ name }) => (machines[name]?.facts === undefined ? [name] : [])),
     result,
   );

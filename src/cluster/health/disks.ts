@@ -1,7 +1,7 @@
 // Whether every file system that the cluster writes to has free space.
 import type { Disk, MachineFacts } from '../../node/facts.ts';
 import type { Observed } from '../observe/observed.ts';
-import { type Condition, expectNone, onAllMachines } from './condition.ts';
+import { type Condition, expectNoProblems, requireAllMachines } from './condition.ts';
 
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
@@ -9,7 +9,7 @@ const GIB = 1024 ** 3;
 const LEAST_INODES = 10_000;
 
 /** etcd needs room for its log, and kubelets of local machines evict pods below 1 GiB. A small /var/log needs less. */
-export function leastFreeBytes({ sizeBytes }: Disk): number {
+export function minFreeBytes({ sizeBytes }: Disk): number {
   return Math.min(GIB, sizeBytes / 5);
 }
 
@@ -28,7 +28,7 @@ export function fullFileSystems({ disks }: MachineFacts): readonly FullFileSyste
     const { path, otherPaths = [], mountPoint, freeBytes, inodes } = disk;
     const about = { mountPoint, paths: [path, ...otherPaths] };
     if (disk.isReadOnly) return [{ ...about, cause: 'read-only', what: `has a read-only file system below ${path}` }];
-    if (freeBytes < leastFreeBytes(disk))
+    if (freeBytes < minFreeBytes(disk))
       return [{ ...about, cause: 'space', what: `has ${Math.floor(freeBytes / MIB)} MiB left below ${path}` }];
     if (inodes !== undefined && inodes.free < Math.min(LEAST_INODES, inodes.total / 20))
       return [{ ...about, cause: 'inodes', what: `has ${inodes.free} inodes left below ${path}` }];
@@ -63,7 +63,7 @@ export function fullDisks({ machines, kube }: Observed): readonly FullDisk[] {
   return [...full, ...pressed];
 }
 
-export const disksHaveRoom: Condition = {
+export const diskSpaceAvailable: Condition = {
   id: 'disks',
   title: 'disks have free space',
   check: (spec, observed) => {
@@ -75,6 +75,6 @@ export const disksHaveRoom: Condition = {
     ];
     const least = Math.min(...seen.flatMap(({ disks }) => disks.map(({ freeBytes }) => freeBytes)));
     const room = least < GIB ? `${Math.floor(least / MIB)} MiB` : `${Math.floor(least / GIB)} GiB`;
-    return onAllMachines(spec.machines, observed, expectNone(problems, `at least ${room} free`));
+    return requireAllMachines(spec.machines, observed, expectNoProblems(problems, `at least ${room} free`));
   },
 };

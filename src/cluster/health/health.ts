@@ -3,38 +3,38 @@
 import { findByName } from '../../core/per-object.ts';
 import { count } from '../../core/terminal/format.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
-import { driftOn, idleUnitsOn } from '../../node/catalogue.ts';
-import { daysLeftByPath, expiredWords } from '../../pki/inspect.ts';
+import { driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
+import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
 import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
-import { joinedByHand } from '../observe/joined-by-hand.ts';
+import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
-import { dnsSpread, monitoringRuns, workloadsReady } from './addons.ts';
+import { dnsSpread, monitoringRunning, workloadsReady } from './addons.ts';
 import {
+  apiUnavailable,
   type Condition,
   type ConditionResult,
-  expectNone,
+  expectNoProblems,
   failed,
   ok,
-  onAllMachines,
-  silent,
+  requireAllMachines,
   skipped,
 } from './condition.ts';
-import { disksHaveRoom } from './disks.ts';
-import { oneHistory } from './history.ts';
-import { objectsThere, podsAdmitted } from './objects.ts';
-import { kubeletsReached, podsReached } from './paths.ts';
+import { diskSpaceAvailable } from './disks.ts';
+import { noSplitBrain } from './history.ts';
+import { objectsPresent, podsAdmitted } from './objects.ts';
+import { kubeletsReachable, podsReachable } from './paths.ts';
 import { servicesUsable } from './service-access.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** Whether a recent backup exists, and none of the control planes failed to make one. */
-export const backupsMade: Condition = {
+export const backupsRecent: Condition = {
   id: 'backups',
   title: 'backups are made',
   isAboutPast: true,
@@ -42,14 +42,14 @@ export const backupsMade: Condition = {
     const { machines, takenAtMs } = observed;
     const { newest, failures, sinceMs } = clusterBackups(spec, machines, takenAtMs);
     if (failures.length > 0)
-      return expectNone(
+      return expectNoProblems(
         failures.map(({ machine, error }) => `${machine}: ${error}`),
         '',
       );
     // Allows one missed backup. The extra hour covers each machine's delay and the backup itself.
     const limitMs = 2 * cronPeriodMs(spec.etcd.snapshots.schedule) + HOUR_MS;
     const ageMs = newest === undefined ? Number.POSITIVE_INFINITY : takenAtMs - Date.parse(newest.takenAt);
-    const seen = (result: ConditionResult) => onAllMachines(controlPlanes(spec), observed, result);
+    const seen = (result: ConditionResult) => requireAllMachines(controlPlanes(spec), observed, result);
     if (newest !== undefined && ageMs <= limitMs) return seen(ok(`${newest.machine}, ${newest.takenAt}`));
     if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return seen(skipped('no backup was due yet'));
     return failed(
@@ -69,9 +69,9 @@ const machinesAnswer: Condition = {
   id: 'machines',
   title: 'all machines answer',
   check: (spec, { machines }) => {
-    const silent = spec.machines.filter(({ name }) => machines[name]?.facts === undefined);
-    const problems = silent.map(({ name }) => `${name} is ${machines[name]?.state ?? 'unknown'}`);
-    return expectNone(problems, `${spec.machines.length} of ${spec.machines.length}`);
+    const unreachable = spec.machines.filter(({ name }) => machines[name]?.facts === undefined);
+    const problems = unreachable.map(({ name }) => `${name} is ${machines[name]?.state ?? 'unknown'}`);
+    return expectNoProblems(problems, `${spec.machines.length} of ${spec.machines.length}`);
   },
 };
 
@@ -86,7 +86,7 @@ const clocksAgree: Condition = {
       .filter(({ skew }) => Math.abs(skew) > MAX_CLOCK_SKEW_MS)
       .map(({ name, skew }) => `${name} is ${skew} ms off`);
     const widest = Math.max(0, ...skews.map(({ skew }) => Math.abs(skew)));
-    return onAllMachines(spec.machines, observed, expectNone(off, `within ${widest} ms`));
+    return requireAllMachines(spec.machines, observed, expectNoProblems(off, `within ${widest} ms`));
   },
 };
 
@@ -94,15 +94,15 @@ const unitsRun: Condition = {
   id: 'services',
   title: 'every service runs',
   check: (spec, observed) =>
-    onAllMachines(spec.machines, observed, expectNone(idleUnits(spec, observed), 'on every machine')),
+    requireAllMachines(spec.machines, observed, expectNoProblems(inactiveUnits(spec, observed), 'on every machine')),
 };
 
 /** Units that should run on a reachable machine but are stopped or disabled: `kubelet is failed on w1`. */
-export function idleUnits(spec: ClusterSpec, { machines }: Observed): readonly string[] {
+export function inactiveUnits(spec: ClusterSpec, { machines }: Observed): readonly string[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
     return facts
-      ? idleUnitsOn(spec, machine, facts).map((unit) => describeUnit(machine.name, unit, facts.units[unit]?.state))
+      ? inactiveUnitsOn(spec, machine, facts).map((unit) => describeUnit(machine.name, unit, facts.units[unit]?.state))
       : [];
   });
 }
@@ -118,11 +118,11 @@ const rulesLoaded: Condition = {
   id: 'network-rules',
   title: 'firewall, Service rules and kernel settings are applied',
   check: (spec, observed) =>
-    onAllMachines(spec.machines, observed, expectNone(notInForce(spec, observed), 'on every machine')),
+    requireAllMachines(spec.machines, observed, expectNoProblems(runtimeDrift(spec, observed), 'on every machine')),
 };
 
 /** `w1: nftables has no table inet quorate` */
-export function notInForce(spec: ClusterSpec, { machines }: Observed): readonly string[] {
+export function runtimeDrift(spec: ClusterSpec, { machines }: Observed): readonly string[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
     return facts ? driftOn(spec, machine, facts).map((what) => `${machine.name}: ${what}`) : [];
@@ -155,7 +155,7 @@ const etcdMembers: Condition = {
       ]),
       ...alarms.map(({ alarm, memberId, member }) => `alarm ${alarm} on ${member ?? `member ${memberId}`}`),
     ];
-    return expectNone(problems, count(members.length, 'member'));
+    return expectNoProblems(problems, count(members.length, 'member'));
   },
 };
 
@@ -182,7 +182,7 @@ const apiServersReady: Condition = {
       .filter(({ ready }) => !ready)
       .map(({ machine, detail }) => `${machine}: ${detail ?? 'not ready'}`);
     if (apiServers.length === 0) return skipped('not checked');
-    return expectNone(problems, `${apiServers.length} of ${apiServers.length}`);
+    return expectNoProblems(problems, `${apiServers.length} of ${apiServers.length}`);
   },
 };
 
@@ -193,7 +193,7 @@ const oneVipHolder: Condition = {
     const [{ endpoint, loadBalancer }, { vipHolders }] = [spec, observed];
     if (endpoint.vip === undefined || loadBalancer.type === 'external') return skipped('quorate manages no virtual IP');
     if (vipHolders.length === 1)
-      return onAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
+      return requireAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
     return failed(vipHolders.length === 0 ? `no machine holds ${endpoint.vip}` : `${vipHolders.join(' and ')} hold it`);
   },
 };
@@ -219,12 +219,12 @@ const backendsUp: Condition = {
       const down = controlPlanes(spec).filter((backend) => !facts.backends[backend.name]?.startsWith('UP'));
       return down.map((backend) => `${name} sees ${backend.name} as ${facts.backends[backend.name] ?? 'unknown'}`);
     });
-    return onAllMachines(loadBalancers(spec), observed, expectNone(problems, 'all up'));
+    return requireAllMachines(loadBalancers(spec), observed, expectNoProblems(problems, 'all up'));
   },
 };
 
 /** Leases that the scheduler or the controller-manager does not renew, with the reason. */
-export function freeLeases({ kube, takenAtMs }: Observed): Readonly<Record<string, string>> {
+export function staleLeases({ kube, takenAtMs }: Observed): Readonly<Record<string, string>> {
   const free = COMPONENT_LEASES.flatMap((name): [string, string][] => {
     const lease = kube?.leases[name];
     if (!lease || lease.holder === '') return [[name, `no machine holds ${name}`]];
@@ -252,9 +252,9 @@ const leasesHeld: Condition = {
   title: 'scheduler and controller-manager have a leader',
   check: (_spec, observed) => {
     const { kube, kubeError } = observed;
-    if (!kube) return silent(kubeError);
-    return expectNone(
-      Object.values({ ...abandonedLeases(observed), ...freeLeases(observed) }),
+    if (!kube) return apiUnavailable(kubeError);
+    return expectNoProblems(
+      Object.values({ ...abandonedLeases(observed), ...staleLeases(observed) }),
       COMPONENT_LEASES.map((name) => `${name}: ${kube.leases[name]?.holder}`).join(', '),
     );
   },
@@ -266,7 +266,7 @@ const nodesReady: Condition = {
   title: 'every node is Ready',
   check: (spec, observed) => {
     const { kube, kubeError } = observed;
-    if (!kube) return silent(kubeError);
+    if (!kube) return apiUnavailable(kubeError);
     const wanted = spec.machines.filter(isNode);
     const waiting = nodesWithoutNetwork(spec, kube.nodes);
     const others = wanted.flatMap(({ name }) => {
@@ -283,14 +283,14 @@ const nodesReady: Condition = {
       ...others,
     ];
     const cordoned = wanted.filter(({ name }) => findByName(kube.nodes, name)?.schedulable === false);
-    const guests = joinedByHand(spec, observed).map(({ name }) =>
+    const guests = manuallyJoinedNodes(spec, observed).map(({ name }) =>
       findByName(kube.nodes, name)?.ready ? name : `${name} (not Ready)`,
     );
     const aside = [
       ...(cordoned.length === 0 ? [] : [`; cordoned: ${cordoned.map(({ name }) => name).join(', ')}`]),
       ...(guests.length === 0 ? [] : [`; joined by hand: ${guests.join(', ')}`]),
     ].join('');
-    return expectNone(problems, `${wanted.length} of ${wanted.length}${aside}`);
+    return expectNoProblems(problems, `${wanted.length} of ${wanted.length}${aside}`);
   },
 };
 
@@ -299,7 +299,7 @@ const controlPlanePods: Condition = {
   needsKubeOnly: true,
   title: 'every control plane pod is ready',
   check: (spec, { kube, kubeError }) => {
-    if (!kube) return silent(kubeError);
+    if (!kube) return apiUnavailable(kubeError);
     // External etcd does not run in pods.
     const components = STATIC_PODS.filter((component) => component !== 'etcd' || spec.etcd.topology === 'stacked');
     const wanted = controlPlanes(spec).flatMap(({ name }) => components.map((component) => `${component}-${name}`));
@@ -308,7 +308,7 @@ const controlPlanePods: Condition = {
       if (pod === undefined) return [`${name} is not in the API`];
       return pod.ready ? [] : [`${name} is not ready${pod.waiting === undefined ? '' : ` (${pod.waiting})`}`];
     });
-    return expectNone(problems, `${wanted.length} of ${wanted.length}`);
+    return expectNoProblems(problems, `${wanted.length} of ${wanted.length}`);
   },
 };
 
@@ -328,27 +328,27 @@ const certificatesValid: Condition = {
     const least = Math.min(...all.map(({ days }) => days));
     const expired = soon.filter(({ days }) => days < 0).length;
     const more = soon.length - SHOWN_CERTIFICATES;
-    const result = expectNone(
+    const result = expectNoProblems(
       [
         ...(expired === 0 ? [] : [`${expired} of ${all.length} have expired`]),
         ...soon
           .slice(0, SHOWN_CERTIFICATES)
-          .map(({ name, path, days }) => `${path} on ${name}: ${days < 0 ? expiredWords(days) : count(days, 'day')}`),
+          .map(({ name, path, days }) => `${path} on ${name}: ${days < 0 ? describeExpiry(days) : count(days, 'day')}`),
         ...(more > 0 ? [`and ${more} more: quorate certs list`] : []),
       ],
       `at least ${count(least, 'day')} left`,
     );
-    return onAllMachines(spec.machines, observed, result);
+    return requireAllMachines(spec.machines, observed, result);
   },
 };
 
 export const HEALTH_CONDITIONS: readonly Condition[] = [
   machinesAnswer,
   clocksAgree,
-  disksHaveRoom,
+  diskSpaceAvailable,
   unitsRun,
   rulesLoaded,
-  oneHistory,
+  noSplitBrain,
   etcdQuorum,
   etcdMembers,
   etcdLeader,
@@ -358,18 +358,20 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   endpointAnswers,
   leasesHeld,
   nodesReady,
-  kubeletsReached,
-  podsReached,
-  objectsThere,
+  kubeletsReachable,
+  podsReachable,
+  objectsPresent,
   podsAdmitted,
   controlPlanePods,
   workloadsReady,
-  monitoringRuns,
+  monitoringRunning,
   dnsSpread,
   servicesUsable,
   certificatesValid,
-  backupsMade,
+  backupsRecent,
 ];
 
 /** Without conditions about the past, such as a failed backup, which say nothing about the cluster now. */
-export const PRESENT_CONDITIONS: readonly Condition[] = HEALTH_CONDITIONS.filter(({ isAboutPast }) => !isAboutPast);
+export const CURRENT_STATE_CONDITIONS: readonly Condition[] = HEALTH_CONDITIONS.filter(
+  ({ isAboutPast }) => !isAboutPast,
+);

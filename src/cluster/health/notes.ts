@@ -3,20 +3,20 @@ import { shellJoin } from '../../core/text.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
 import type { Observed } from '../observe/observed.ts';
-import { type Note, notesOf } from '../policies/notes.ts';
-import { someOf } from './condition.ts';
+import { type Note, policyNotes } from '../policies/notes.ts';
+import { abbreviateNames } from './condition.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
 
 export function healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
-  return [...apiNotes(observed), ...bootNotes(spec, observed), ...notesOf(observed)];
+  return [...apiNotes(observed), ...bootNotes(spec, observed), ...policyNotes(observed)];
 }
 
 const API = { id: 'api-unavailable', more: 'docs/runbooks/api-unavailable.md' } as const;
 
-export function apiNotes({ closer }: Observed): readonly Note[] {
-  const why = closer?.errors?.unavailableApis;
+export function apiNotes({ inspection }: Observed): readonly Note[] {
+  const why = inspection?.errors?.unavailableApis;
   if (why !== undefined) return [{ ...API, text: `cannot check APIServices: ${why}` }];
-  return (closer?.unavailableApis ?? []).map((api) => ({
+  return (inspection?.unavailableApis ?? []).map((api) => ({
     ...API,
     text: `APIService ${api.name} is not available (${api.reason}): namespaces cannot be deleted`,
     fix: apiFix(api),
@@ -45,7 +45,7 @@ export function bootNotes(spec: ClusterSpec, { machines }: Observed): readonly N
   }
   return [...found.values()].map(({ risk: { what, fix }, names }) => ({
     id: 'next-boot',
-    text: `${someOf([...new Set(names)])}: ${what}`,
+    text: `${abbreviateNames([...new Set(names)])}: ${what}`,
     ...(fix && { fix: typeof fix === 'string' ? fix : `quorate machine exec ${names[0]} -- ${shellJoin(fix)}` }),
     more: 'docs/runbooks/next-boot.md',
   }));

@@ -1,15 +1,15 @@
 // Whether the objects that quorate applied still exist, and whether the API admits new pods.
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
 import type { Observed } from '../observe/observed.ts';
-import { type Condition, expectNone, failed, ok, skipped, unchecked } from './condition.ts';
+import { type Condition, expectNoProblems, failed, ok, skipped, unchecked } from './condition.ts';
 
 /** Keys of all objects that a cluster has. Their content does not matter here. */
-const wantedKeys = perObject((spec: ClusterSpec) =>
+const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
   [...addonObjects(spec, { caCertificate: '' }), ...(spec.monitoring.enabled ? [alertmanagerSecret('')] : [])].map(
     addonKey,
   ),
@@ -31,13 +31,13 @@ function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
 }
 
 /** A deleted DaemonSet, ConfigMap or binding goes unnoticed until it is needed next. */
-export const objectsThere: Condition = {
+export const objectsPresent: Condition = {
   id: 'objects',
   title: 'all objects that quorate applied exist',
   check: (spec, { kube }) => {
     if (kube === undefined) return skipped('not checked');
     const missing = absentFrom(kube, spec);
-    return expectNone(
+    return expectNoProblems(
       missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`],
       `${wantedKeys(spec).length} objects`,
     );
@@ -49,8 +49,8 @@ export const podsAdmitted: Condition = {
   id: 'admission',
   title: 'the API admits new pods to kube-system',
   check: (_spec, observed) => {
-    const { closer } = observed;
-    if (closer?.refusal === undefined) return unchecked(observed, 'refusal');
-    return closer.refusal === null ? ok('checked with a dry run') : failed(closer.refusal.reason);
+    const { inspection } = observed;
+    if (inspection?.refusal === undefined) return unchecked(observed, 'refusal');
+    return inspection.refusal === null ? ok('checked with a dry run') : failed(inspection.refusal.reason);
   },
 };

@@ -3,34 +3,34 @@ import { count } from '../../core/terminal/format.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { VXLAN_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { type DialledPath, readyNodes } from '../observe/network.ts';
-import { type Condition, exceptOn, expectNone, skipped, someOf, unchecked } from './condition.ts';
+import { type ProbedConnection, readyNodes } from '../observe/network.ts';
+import { abbreviateNames, type Condition, expectNoProblems, skipIfUnchecked, skipped, unchecked } from './condition.ts';
 
 /** A machine that is cut off, and the connections that failed because of it. */
-export interface CutOff {
+export interface IsolatedMachine {
   readonly machine: string;
   /** Set if only one peer is unreachable: the fault may be at either end. */
   readonly other?: string;
-  readonly silent: readonly DialledPath[];
+  readonly unanswered: readonly ProbedConnection[];
 }
 
-const isSilent = ({ answer }: DialledPath) => answer === 'silent' || answer === 'pods-only';
+const isUnresponsive = ({ answer }: ProbedConnection) => answer === 'silent' || answer === 'pods-only';
 const concerns =
   (machine: string) =>
-  ({ from, to }: DialledPath): boolean =>
+  ({ from, to }: ProbedConnection): boolean =>
     from === machine || to === machine;
 
 /**
  * The fewest machines that explain all failed connections. The end with more failures is blamed: a node behind a
  * firewall reaches no other node, while the others still reach each other.
  */
-export function cutOffMachines(paths: readonly DialledPath[]): readonly CutOff[] {
-  const found: CutOff[] = [];
-  let left = paths.filter(isSilent);
+export function isolatedMachines(paths: readonly ProbedConnection[]): readonly IsolatedMachine[] {
+  const found: IsolatedMachine[] = [];
+  let left = paths.filter(isUnresponsive);
   while (left.length > 0) {
     const share = (name: string) => {
       const own = paths.filter(({ from, to }) => from !== to).filter(concerns(name));
-      return own.filter(isSilent).length / Math.max(1, own.length) + left.filter(concerns(name)).length / 1e6;
+      return own.filter(isUnresponsive).length / Math.max(1, own.length) + left.filter(concerns(name)).length / 1e6;
     };
     const ends = [...new Set(left.flatMap(({ to, from }) => [to, from]))];
     const weights = new Map(ends.map((name) => [name, share(name)]));
@@ -42,29 +42,33 @@ export function cutOffMachines(paths: readonly DialledPath[]): readonly CutOff[]
 }
 
 /** Blames a single machine if its kubelet is unreachable or it forwards nothing; otherwise it may be either end. */
-function cutOff(machine: string, silent: readonly DialledPath[]): CutOff {
-  const others = othersOf(machine, silent);
-  const isBetween = silent.every(({ what }) => what !== 'kubelet') && silent.some(({ answer }) => answer === 'silent');
+function cutOff(machine: string, unanswered: readonly ProbedConnection[]): IsolatedMachine {
+  const others = unreachablePeers(machine, unanswered);
+  const isBetween =
+    unanswered.every(({ what }) => what !== 'kubelet') && unanswered.some(({ answer }) => answer === 'silent');
   const [first = machine, second, ...more] = [machine, ...others].sort();
   return second !== undefined && more.length === 0 && isBetween
-    ? { machine: first, other: second, silent }
-    : { machine, silent };
+    ? { machine: first, other: second, unanswered }
+    : { machine, unanswered };
 }
 
-export function othersOf(machine: string, silent: readonly DialledPath[]): readonly string[] {
-  return [...new Set(silent.flatMap(({ from, to }) => (from === machine ? to : from)))];
+export function unreachablePeers(machine: string, unanswered: readonly ProbedConnection[]): readonly string[] {
+  return [...new Set(unanswered.flatMap(({ from, to }) => (from === machine ? to : from)))];
 }
 
 /** Why machines do not reach each other's pods, and the command that comes next. */
-export interface Explanation {
+export interface ConnectivityDiagnosis {
   readonly why: string;
   readonly does: string;
   readonly command: string;
 }
 
 /** Uses the first failure with a known cause. If there is none, a firewall is the likely cause. */
-export function explain(spec: ClusterSpec, { machine, other, silent }: CutOff): Explanation {
-  const known = silent.find(({ cause }) => cause !== undefined && cause !== 'blocked');
+export function diagnoseConnectivity(
+  spec: ClusterSpec,
+  { machine, other, unanswered }: IsolatedMachine,
+): ConnectivityDiagnosis {
+  const known = unanswered.find(({ cause }) => cause !== undefined && cause !== 'blocked');
   const { cause = 'blocked', at = machine } = known ?? {};
   const { cni, cilium } = spec.networking;
   const { agent } = podNetworkOf(spec);
@@ -103,44 +107,44 @@ export function explain(spec: ClusterSpec, { machine, other, silent }: CutOff): 
   }
 }
 
-function notTried(paths: readonly DialledPath[]): readonly string[] {
+function notTried(paths: readonly ProbedConnection[]): readonly string[] {
   const left = paths.filter(({ answer }) => answer === 'unchecked');
-  const ends = (end: 'from' | 'to') => someOf([...new Set(left.map((path) => path[end]))]);
+  const ends = (end: 'from' | 'to') => abbreviateNames([...new Set(left.map((path) => path[end]))]);
   return left.length === 0 ? [] : [`cannot check from ${ends('from')} to ${ends('to')}`];
 }
 
 function reached(
-  kinds: readonly DialledPath['what'][],
+  kinds: readonly ProbedConnection['what'][],
   about: Pick<Condition, 'id' | 'title'>,
-  say: (found: CutOff, spec: ClusterSpec) => string,
-  summarize: (paths: readonly DialledPath[]) => string,
+  say: (found: IsolatedMachine, spec: ClusterSpec) => string,
+  summarize: (paths: readonly ProbedConnection[]) => string,
 ): Condition {
   return {
     ...about,
     check: (spec, observed) => {
-      const { closer } = observed;
-      if (closer?.network === undefined) return unchecked(observed, 'network');
-      const isMeant = ({ what }: DialledPath) => kinds.includes(what);
-      const dialled = closer.network.filter(isMeant);
+      const { inspection } = observed;
+      if (inspection?.network === undefined) return unchecked(observed, 'network');
+      const isMeant = ({ what }: ProbedConnection) => kinds.includes(what);
+      const dialled = inspection.network.filter(isMeant);
       if (dialled.length === 0) return skipped('there is no connection to check');
-      const problems = cutOffMachines(closer.network).flatMap((found) => {
-        const silent = found.silent.filter(isMeant);
-        return silent.length === 0 ? [] : [say({ ...found, silent }, spec)];
+      const problems = isolatedMachines(inspection.network).flatMap((found) => {
+        const unanswered = found.unanswered.filter(isMeant);
+        return unanswered.length === 0 ? [] : [say({ ...found, unanswered }, spec)];
       });
       const ready = new Set(readyNodes(spec, observed));
       const others = spec.machines.flatMap((machine) => (isNode(machine) && !ready.has(machine) ? machine.name : []));
-      return exceptOn(others, expectNone([...problems, ...notTried(dialled)], summarize(dialled)));
+      return skipIfUnchecked(others, expectNoProblems([...problems, ...notTried(dialled)], summarize(dialled)));
     },
   };
 }
 
 /** API servers dial kubelets for `kubectl logs` and `exec`. */
-export const kubeletsReached: Condition = reached(
+export const kubeletsReachable: Condition = reached(
   ['kubelet'],
   { id: 'kubelets', title: 'control planes reach every kubelet' },
-  ({ machine, silent }) => {
-    const others = othersOf(machine, silent).join(', ');
-    return silent.every(({ from }) => from === machine)
+  ({ machine, unanswered }) => {
+    const others = unreachablePeers(machine, unanswered).join(', ');
+    return unanswered.every(({ from }) => from === machine)
       ? `${machine} does not reach port 10250 of ${others}`
       : `port 10250 of ${machine} is unreachable from ${others}`;
   },
@@ -148,27 +152,27 @@ export const kubeletsReached: Condition = reached(
 );
 
 /** What Services and DNS need. */
-export const podsReached: Condition = reached(
+export const podsReachable: Condition = reached(
   ['pod', 'tunnel'],
   { id: 'pod-network', title: 'pods reach pods on other nodes' },
   (found, spec) => {
-    const { machine, other, silent } = found;
-    const others = othersOf(machine, silent).join(', ');
-    if (silent.every(({ answer }) => answer === 'pods-only'))
+    const { machine, other, unanswered } = found;
+    const others = unreachablePeers(machine, unanswered).join(', ');
+    if (unanswered.every(({ answer }) => answer === 'pods-only'))
       return `${machine} is cut off from pods on ${others} (only its pods are affected, not the machine itself)`;
     const what =
       other === undefined
         ? `${machine} is cut off from pods on ${others}`
         : `${machine} and ${other} do not reach each other's pods`;
-    if (silent.every(({ cause }) => cause === undefined)) return what;
-    const { why, command } = explain(spec, found);
+    if (unanswered.every(({ cause }) => cause === undefined)) return what;
+    const { why, command } = diagnoseConnectivity(spec, found);
     return `${what}: ${why}; next: ${command}`;
   },
   countPairs,
 );
 
 /** `10 pairs of nodes`, `612 of 4950 pairs of nodes, others each time`. */
-function countPairs(paths: readonly DialledPath[]): string {
+function countPairs(paths: readonly ProbedConnection[]): string {
   const tunnels = paths.filter(({ what }) => what === 'tunnel');
   if (tunnels.length === 0) return count(paths.length, 'connection');
   const nodes = new Set(tunnels.flatMap(({ from, to }) => [from, to])).size;

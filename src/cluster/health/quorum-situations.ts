@@ -1,17 +1,17 @@
 // Situations in which etcd has no leader, or more than one history.
 import { STAND_IN_DIR } from '../../node/paths.ts';
 import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { describeSide, isRefounded, splitOf, splitTitle } from '../etcd/split.ts';
+import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../etcd/split.ts';
 import type { Observed } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
-import { clusterView, type MemberView, standInHolder } from '../view.ts';
+import { clusterView, type MemberView, standInHost } from '../view.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** Suggests discarding a side only if that side provably has none of the cluster's data. */
 export const splitEtcd: SituationRule = (_spec, observed) => {
-  const sides = splitOf(observed);
+  const sides = splitSides(observed);
   if (sides === undefined) return [];
-  const empty = sides.find(isRefounded)?.machines;
+  const empty = sides.find(isRebootstrapped)?.machines;
   const does =
     empty === undefined
       ? 'stops the side that you name and moves its data aside; both sides may have writes that the other lacks, so compare them first'
@@ -21,7 +21,7 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
 };
 
 export const unfinishedRecovery: SituationRule = (spec, observed) => {
-  const name = standInHolder(observed);
+  const name = standInHost(observed);
   if (name === undefined) return [];
   // A machine that still has etcd data does not count as lost.
   const isLost = (machine: MachineSpec) => observed.machines[machine.name]?.facts?.hasEtcdData !== true;
@@ -49,18 +49,18 @@ export const lostQuorum: SituationRule = (spec, observed) => {
   const answering = survivors.map(({ name }) => name);
   const off = carriers.filter(({ name }) => observed.machines[name]?.state === 'stopped');
   const holding = carriers.filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
-  const silent = carriers.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
+  const unresponsive = carriers.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
   const found = carriers.map((machine) => `${machine.name}: ${stateOf(observed, machine, answering)}`);
   const names = (machines: readonly MachineSpec[]) => machines.map(({ name }) => name);
   if (spec.machines.every(({ name }) => observed.machines[name]?.state === 'stopped')) return [allOff(found)];
   // Machines that are off may hold the newest data.
   if (off.length > 0) return [someOff(names(off), found)];
-  if (holding.length + silent.length === 0) return [totalLoss(found)];
+  if (holding.length + unresponsive.length === 0) return [totalLoss(found)];
   // A member that has restarted responds to no client until it has a quorum.
   const [best] = [...answering, ...names(holding).filter((name) => runsEtcd(observed, name))];
   const lost = names(carriers).filter((name) => !names(holding).includes(name));
-  if (best !== undefined && holding.length < needed) return [forGood(best, lost, found, silent)];
-  if (holding.length < needed && silent.length > 0) return [unreachable(names(silent), found)];
+  if (best !== undefined && holding.length < needed) return [permanentQuorumLoss(best, lost, found, unresponsive)];
+  if (holding.length < needed && unresponsive.length > 0) return [unreachable(names(unresponsive), found)];
   return [
     {
       id: 'etcd-silent',
@@ -113,16 +113,16 @@ function allOff(found: readonly string[]): Situation {
   };
 }
 
-function forGood(
+function permanentQuorumLoss(
   survivor: string,
   lost: readonly string[],
   found: readonly string[],
-  silent: readonly MachineSpec[],
+  unresponsive: readonly MachineSpec[],
 ): Situation {
   const wait =
-    silent.length === 0
+    unresponsive.length === 0
       ? ''
-      : ` As long as ${silent.map(({ name }) => name).join(' or ')} may come back with its data, bring it back instead: then no recovery is needed.`;
+      : ` As long as ${unresponsive.map(({ name }) => name).join(' or ')} may come back with its data, bring it back instead: then no recovery is needed.`;
   return {
     id: 'quorum-lost-for-good',
     title: 'the quorum is lost, and the remaining members are not a majority',

@@ -1,9 +1,9 @@
 // Whether workloads can use the cluster: Services and DNS, from every node.
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import type { Observed } from '../observe/observed.ts';
-import { hasWorked, type NodeAccess, type ServiceAttempt } from '../observe/service-access.ts';
-import type { PolicyReach } from '../policies/reach.ts';
-import { type Condition, exceptOn, expectNone, someOf, unchecked } from './condition.ts';
+import { isAttemptSuccessful, type NodeAccess, type ServiceAttempt } from '../observe/service-access.ts';
+import type { PolicyCoverage } from '../policies/reach.ts';
+import { abbreviateNames, type Condition, expectNoProblems, skipIfUnchecked, unchecked } from './condition.ts';
 
 /** undecided: the node has no source (pod or machine) from which a failure would be conclusive. */
 type Verdict =
@@ -12,22 +12,22 @@ type Verdict =
   | { readonly state: 'failed'; readonly attempt?: ServiceAttempt; readonly isPodsOnly?: boolean };
 
 /** Pod results take priority: a machine that does not forward pod traffic can still reach Services itself. */
-function judge({ attempts }: NodeAccess, policies: PolicyReach | undefined): Verdict {
+function judge({ attempts }: NodeAccess, policies: PolicyCoverage | undefined): Verdict {
   if (attempts.length === 0) return { state: 'failed' };
   // A machine without a default route, or a pod whose network is being set up.
   const routed = attempts.filter(({ service }) => service !== 'no-route');
   const pods = routed.filter(({ origin }) => origin === 'pod');
   const deciding = pods.length > 0 && !policies?.areEnforced ? pods : routed;
-  const worked = deciding.find(hasWorked);
+  const worked = deciding.find(isAttemptSuccessful);
   if (worked !== undefined) return { state: 'ok', origin: worked.origin };
   const attempt = deciding.find(({ service }) => service === 'ok') ?? deciding[0];
   if (attempt === undefined) return { state: 'undecided' };
   if (policies?.mayGuardDns && attempt.service === 'ok' && attempt.dns === 'timeout') return { state: 'undecided' };
-  return { state: 'failed', attempt, isPodsOnly: routed.some(hasWorked) };
+  return { state: 'failed', attempt, isPodsOnly: routed.some(isAttemptSuccessful) };
 }
 
-function verdictsOf({ closer }: Observed): readonly (NodeAccess & { readonly verdict: Verdict })[] {
-  const { nodes = [], policies } = closer?.services ?? {};
+function verdictsOf({ inspection }: Observed): readonly (NodeAccess & { readonly verdict: Verdict })[] {
+  const { nodes = [], policies } = inspection?.services ?? {};
   return nodes.map((node) => ({ ...node, verdict: judge(node, policies) }));
 }
 
@@ -68,7 +68,7 @@ export function serviceProblems(spec: ClusterSpec, observed: Observed): readonly
     groups.set(what, group);
   }
   return [...groups].map(
-    ([what, { nodes, next }]) => `${someOf(nodes)}: ${what}${next ? `; ${next(nodes[0] ?? '')}` : ''}`,
+    ([what, { nodes, next }]) => `${abbreviateNames(nodes)}: ${what}${next ? `; ${next(nodes[0] ?? '')}` : ''}`,
   );
 }
 
@@ -83,14 +83,14 @@ export const servicesUsable: Condition = {
   id: 'service-access',
   title: 'every node reaches a Service and resolves a name',
   check: (spec, observed) => {
-    if (observed.closer?.services === undefined) return unchecked(observed, 'services');
+    if (observed.inspection?.services === undefined) return unchecked(observed, 'services');
     const verdicts = verdictsOf(observed);
     const decided = new Set(verdicts.flatMap(({ node, verdict }) => (verdict.state === 'undecided' ? [] : [node])));
     const others = spec.machines.flatMap((machine) =>
       isNode(machine) && !decided.has(machine.name) ? machine.name : [],
     );
     const fromPods = verdicts.filter(({ verdict }) => verdict.state === 'ok' && verdict.origin === 'pod').length;
-    const good = `${decided.size} of ${decided.size}, ${fromPods} from a pod's network`;
-    return exceptOn(others, expectNone(serviceProblems(spec, observed), good));
+    const okDetail = `${decided.size} of ${decided.size}, ${fromPods} from a pod's network`;
+    return skipIfUnchecked(others, expectNoProblems(serviceProblems(spec, observed), okDetail));
   },
 };

@@ -1,7 +1,7 @@
 // What has happened to a cluster, and the one command that fixes it.
 import { findByName } from '../../core/per-object.ts';
 import { scaled } from '../../core/time-factor.ts';
-import { idleUnitsOn } from '../../node/catalogue.ts';
+import { inactiveUnitsOn } from '../../node/catalogue.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { Observed } from '../observe/observed.ts';
@@ -10,12 +10,12 @@ import { changedAddresses } from './address.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import {
   brokenAddons,
-  closedProbes,
-  cutOffNodes,
   drift,
   expiredCertificates,
-  fullMachines,
-  idleComponents,
+  forbiddenHealthProbes,
+  inactiveComponents,
+  isolatedNodes,
+  machinesWithFullDisks,
   noPodNetwork,
   refusedPods,
 } from './workload-conditions.ts';
@@ -76,7 +76,7 @@ export function situationsOf(
   const apply = (rules: readonly SituationRule[]) => rules.flatMap((rule) => rule(spec, observed));
   const grave = apply([unfinishedRecovery, splitEtcd]);
   if (grave.length > 0) return grave.slice(0, 1);
-  const causes = [...apply([changedAddresses, expiredCertificates, fullMachines]), ...known];
+  const causes = [...apply([changedAddresses, expiredCertificates, machinesWithFullDisks]), ...known];
   if (leader === undefined) {
     const lost = lostQuorum(spec, observed);
     // Starting members does not help if a known cause keeps them down.
@@ -89,10 +89,10 @@ export function situationsOf(
     noSpace,
     lostPlanes,
     lostOthers,
-    closedProbes,
-    idleComponents,
+    forbiddenHealthProbes,
+    inactiveComponents,
     refusedPods,
-    cutOffNodes,
+    isolatedNodes,
     noPodNetwork,
     drift,
     brokenAddons,
@@ -114,7 +114,7 @@ const lostMembers: SituationRule = (spec, observed) =>
     const isEmpty = !facts.hasEtcdData && member.clientURLs.length > 0;
     if (!isCorrupt && !isEmpty && member.status !== undefined) return [];
     const isStopped =
-      idleUnitsOn(spec, machine, facts).length > 0 ||
+      inactiveUnitsOn(spec, machine, facts).length > 0 ||
       (machine.role === 'control-plane' && facts.files[ETCD_MANIFEST] === undefined);
     // `up` starts the member, with its existing data or for the first time.
     if (!isCorrupt && !isEmpty && (isStopped || !facts.hasEtcdData)) return [stoppedMember(machine.name)];

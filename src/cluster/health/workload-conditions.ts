@@ -7,25 +7,25 @@ import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
 import { daysLeftByPath } from '../../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
-import { wayPast } from '../kube/admission.ts';
+import { admissionWorkaround } from '../kube/admission.ts';
 import { CORDON_MARK } from '../kube/cordon.ts';
-import { markText, wrongMarks } from '../kube/nodes.ts';
-import { isShort, workloadKey } from '../kube/pod-trouble.ts';
+import { describeLabelTaintDrift, labelTaintDrift } from '../kube/nodes.ts';
+import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import type { KubeState } from '../kube/types.ts';
 import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.ts';
-import { joinedByHand } from '../observe/joined-by-hand.ts';
-import type { DialledPath } from '../observe/network.ts';
+import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
+import type { ProbedConnection } from '../observe/network.ts';
 import type { Observed } from '../observe/observed.ts';
 import { fullDisks } from './disks.ts';
-import { freeLeases, idleUnits, notInForce } from './health.ts';
+import { inactiveUnits, runtimeDrift, staleLeases } from './health.ts';
 import { missingObjects } from './objects.ts';
-import { cutOffMachines, explain } from './paths.ts';
+import { diagnoseConnectivity, isolatedMachines } from './paths.ts';
 import type { Situation } from './situations.ts';
 
 type Rule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
 
 /** CAs are replaced, not renewed. */
-const AUTHORITY = /(^|\/)(front-proxy-)?ca\.crt$/;
+const CA_FILE = /(^|\/)(front-proxy-)?ca\.crt$/;
 /** Files to name for each machine; the rest are counted. */
 const SHOWN = 3;
 
@@ -36,16 +36,16 @@ export const expiredCertificates: Rule = (_spec, { machines, takenAtMs }) => {
     return paths.length === 0 ? [] : [{ name, paths: paths.map(({ path }) => path) }];
   });
   if (expired.length === 0) return [];
-  const isAuthority = expired.some(({ paths }) => paths.some((path) => AUTHORITY.test(path)));
+  const isCa = expired.some(({ paths }) => paths.some((path) => CA_FILE.test(path)));
   return [
     {
       id: 'certificates-expired',
-      title: isAuthority ? 'a CA certificate has expired' : 'certificates have expired',
+      title: isCa ? 'a CA certificate has expired' : 'certificates have expired',
       found: expired.map(({ name, paths }) => `${name}: ${paths.slice(0, SHOWN).join(', ')}${more(paths.length)}`),
-      does: isAuthority
+      does: isCa
         ? 'replaces the CAs and every certificate that they issued'
         : 'renews the certificates one machine at a time, including those of kubelets',
-      command: isAuthority ? 'quorate certs rotate-ca' : 'quorate certs renew',
+      command: isCa ? 'quorate certs rotate-ca' : 'quorate certs renew',
     },
   ];
 };
@@ -54,7 +54,7 @@ function more(count: number): string {
   return count > SHOWN ? ` and ${count - SHOWN} more` : '';
 }
 
-export const fullMachines: Rule = (_spec, observed) =>
+export const machinesWithFullDisks: Rule = (_spec, observed) =>
   fullDisks(observed).map(({ machine, cause, found, directory }) => {
     const [about, exec] = [{ id: 'disk-nearly-full', found, machine } as const, `quorate machine exec ${machine} --`];
     if (cause === 'read-only') {
@@ -78,7 +78,7 @@ export const fullMachines: Rule = (_spec, observed) =>
  * Without the binding system:public-info-viewer, load balancers may not read /readyz. An API server recreates its
  * default bindings at startup (k8s.io/kubernetes pkg/registry/rbac/rest/storage_rbac.go).
  */
-export const closedProbes: Rule = (_spec, { apiServers }) => {
+export const forbiddenHealthProbes: Rule = (_spec, { apiServers }) => {
   const [first] = apiServers;
   if (first === undefined || apiServers.some(({ detail }) => detail !== 'HTTP 403')) return [];
   return [
@@ -93,8 +93,8 @@ export const closedProbes: Rule = (_spec, { apiServers }) => {
 };
 
 /** A component that crashes, or whose RBAC permissions were removed. */
-export const idleComponents: Rule = (_spec, observed) => {
-  const [first] = observed.kube === undefined ? [] : Object.entries(freeLeases(observed));
+export const inactiveComponents: Rule = (_spec, observed) => {
+  const [first] = observed.kube === undefined ? [] : Object.entries(staleLeases(observed));
   const server = observed.apiServers.find(({ ready }) => ready);
   if (first === undefined || server === undefined) return [];
   const [component, found] = first;
@@ -109,39 +109,39 @@ export const idleComponents: Rule = (_spec, observed) => {
   ];
 };
 
-export const refusedPods: Rule = (_spec, { closer }) => {
-  const { refusal } = closer ?? {};
+export const refusedPods: Rule = (_spec, { inspection }) => {
+  const { refusal } = inspection ?? {};
   if (!refusal) return [];
   const title = 'the API refuses new pods in kube-system';
-  return [{ id: 'pods-refused', title, found: [refusal.reason], ...wayPast(refusal) }];
+  return [{ id: 'pods-refused', title, found: [refusal.reason], ...admissionWorkaround(refusal) }];
 };
 
 /** Nodes behind a firewall, or whose pod network is broken. Their kubelets still report that all is well. */
-export const cutOffNodes: Rule = (spec, { closer }) =>
-  cutOffMachines(closer?.network ?? []).map((found) => {
-    const { machine, other, silent } = found;
-    const { does, command } = explain(spec, found);
+export const isolatedNodes: Rule = (spec, { inspection }) =>
+  isolatedMachines(inspection?.network ?? []).map((found) => {
+    const { machine, other, unanswered } = found;
+    const { does, command } = diagnoseConnectivity(spec, found);
     return {
       id: 'node-cut-off',
       title:
         other === undefined
           ? `${machine} is cut off from other nodes`
           : `${machine} and ${other} are cut off from each other`,
-      found: silent.map(pathWords),
+      found: unanswered.map(pathWords),
       machine,
       does,
       command,
     };
   });
 
-function pathWords({ from, to, what, answer }: DialledPath): string {
+function pathWords({ from, to, what, answer }: ProbedConnection): string {
   const target = what === 'kubelet' ? `port 10250 of ${to}` : `pods on ${to}`;
   return answer === 'pods-only' ? `pods on ${from} do not reach ${target}` : `${from} does not reach ${target}`;
 }
 
 /** Nodes that joined by hand, which firewalls and the pod network do not know yet. */
 function newGuests(spec: ClusterSpec, observed: Observed): readonly string[] {
-  const guests = joinedByHand(spec, observed);
+  const guests = manuallyJoinedNodes(spec, observed);
   const wanted = createHash('sha256').update(machineList(spec, guests)).digest('hex');
   const lists = controlPlanes(spec).flatMap(({ name }) => observed.machines[name]?.facts?.files[MACHINES_PATH] ?? []);
   if (lists.every(({ sha256 }) => sha256 === wanted)) return [];
@@ -161,8 +161,8 @@ export const drift: Rule = (spec, observed) => {
   const gone = nodes.filter(({ name }) => findByName(kube.nodes, name) === undefined);
   const marks = nodes.flatMap((machine) => {
     const node = findByName(kube.nodes, machine.name);
-    const wrong = node === undefined ? undefined : wrongMarks(machine, node);
-    return wrong === undefined ? [] : [`${machine.name}: ${markText(wrong)}`];
+    const wrong = node === undefined ? undefined : labelTaintDrift(machine, node);
+    return wrong === undefined ? [] : [`${machine.name}: ${describeLabelTaintDrift(wrong)}`];
   });
   const isOpened = nodes.some(({ role, takesWorkloads, name }) => {
     const node = findByName(kube.nodes, name);
@@ -177,10 +177,10 @@ export const drift: Rule = (spec, observed) => {
     ],
     [
       'services do not run',
-      idleUnits(spec, observed),
+      inactiveUnits(spec, observed),
       'enables and starts the services, and reports why any of them fails',
     ],
-    ['network rules or kernel settings are not applied', notInForce(spec, observed), 'loads them again'],
+    ['network rules or kernel settings are not applied', runtimeDrift(spec, observed), 'loads them again'],
     ['objects of the cluster were deleted', missingObjects(spec, observed), 'applies them again'],
     [
       'nodes do not have the labels or taints of their role',
@@ -220,7 +220,7 @@ export const noPodNetwork: Rule = (spec, { kube }) => {
 
 /** Add-ons whose pods do not run although all their objects exist. */
 export const brokenAddons: Rule = (spec, observed) => {
-  const { kube, closer } = observed;
+  const { kube, inspection } = observed;
   if (nodesWithoutNetwork(spec, kube?.nodes).length > 0) return [];
   if (kube === undefined || missingObjects(spec, observed).length > 0) return [];
   const cordoned = kube.nodes.filter(({ schedulable }) => !schedulable).map(({ name }) => name);
@@ -230,9 +230,11 @@ export const brokenAddons: Rule = (spec, observed) => {
   );
   const isExplained = ({ kind, ready, desired }: KubeState['workloads'][number]) =>
     kind === 'DaemonSet' && desired - ready <= down.length;
-  const short = kube.workloads.filter((workload) => isShort(workload) && !(down.length > 0 && isExplained(workload)));
+  const short = kube.workloads.filter(
+    (workload) => lacksReadyReplicas(workload) && !(down.length > 0 && isExplained(workload)),
+  );
   return short.flatMap((workload): Situation[] => {
-    const trouble = closer?.workloads?.[workloadKey(workload)];
+    const trouble = inspection?.workloads?.[workloadKey(workload)];
     if (trouble === undefined) return [];
     const { name, namespace, kind, ready, desired } = workload;
     const about = {

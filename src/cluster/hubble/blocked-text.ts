@@ -3,7 +3,7 @@
 export type FlowSide = 'ingress' | 'egress';
 
 /** A connection that is blocked on every attempt, with the details needed to find the cause. */
-export interface Blocked {
+export interface BlockedConnection {
   /** `shop/web`, a DNS name, an address, or `host`. */
   readonly from: string;
   readonly to: string;
@@ -22,12 +22,12 @@ export interface Blocked {
   readonly lastMs: number;
 }
 
-export function total({ perMinute }: Pick<Blocked, 'perMinute'>): number {
+export function totalBlocked({ perMinute }: Pick<BlockedConnection, 'perMinute'>): number {
   return perMinute.reduce((sum, number) => sum + number, 0);
 }
 
 /** `no rule of shop/web allows it`. For terminals and the page. */
-export function whyBlocked({ why, side, policies, reason, from, to }: Blocked): string {
+export function whyBlocked({ why, side, policies, reason, from, to }: BlockedConnection): string {
   const names = policies.join(', ');
   if (why === 'dropped') return reason || 'no reason is known';
   if (why === 'denied') return `denied by ${names}`;

@@ -1,9 +1,9 @@
 // Finds out from flows who was blocked, by which rule, and how often.
 
-import type { Blocked, FlowSide } from './blocked-text.ts';
-import { total } from './blocked-text.ts';
+import type { BlockedConnection, FlowSide } from './blocked-text.ts';
+import { totalBlocked } from './blocked-text.ts';
 import { type FlowEndpoint, type FlowPolicy, type FlowRecord, parseRecord } from './flow.ts';
-import type { ClosingPolicy } from './isolation.ts';
+import type { IsolatingPolicy } from './isolation.ts';
 
 /**
  * Filters of `hubble observe`. A policy drop gives two events: the verdict, which names the policy, and the drop, which
@@ -39,7 +39,7 @@ export const BLOCKED_FIELDS: readonly string[] = [
   ].join(','),
 ];
 
-export const MINUTES = 10;
+export const BLOCKED_WINDOW_MINUTES = 10;
 const MINUTE_MS = 60_000;
 /** A port scan would fill the memory, so the oldest rows are evicted. */
 const MAX_ROWS = 500;
@@ -75,17 +75,21 @@ export class BlockedConnections {
   }
 
   /** The most frequent ones first. */
-  list(nowMs: number, policies: readonly ClosingPolicy[] = []): readonly Blocked[] {
+  list(nowMs: number, policies: readonly IsolatingPolicy[] = []): readonly BlockedConnection[] {
     const newest = Math.floor(nowMs / MINUTE_MS);
-    for (const [key, row] of this.#rows) if (row.lastMs < nowMs - MINUTES * MINUTE_MS) this.#rows.delete(key);
+    for (const [key, row] of this.#rows)
+      if (row.lastMs < nowMs - BLOCKED_WINDOW_MINUTES * MINUTE_MS) this.#rows.delete(key);
     return [...this.#rows.values()]
-      .map(({ record, nodes, minutes, lastMs }): Blocked => {
+      .map(({ record, nodes, minutes, lastMs }): BlockedConnection => {
         const [from, to] = endsOf(record);
-        const perMinute = Array.from({ length: MINUTES }, (_, index) => minutes.get(newest - MINUTES + 1 + index) ?? 0);
+        const perMinute = Array.from(
+          { length: BLOCKED_WINDOW_MINUTES },
+          (_, index) => minutes.get(newest - BLOCKED_WINDOW_MINUTES + 1 + index) ?? 0,
+        );
         const cause = causeOf(record, policies);
         return { from, to, port: portOf(record), ...cause, nodes: [...nodes].sort(), perMinute, lastMs };
       })
-      .sort((a, b) => total(b) - total(a) || b.lastMs - a.lastMs);
+      .sort((a, b) => totalBlocked(b) - totalBlocked(a) || b.lastMs - a.lastMs);
   }
 }
 
@@ -114,8 +118,8 @@ const SIDES: Readonly<Record<string, FlowSide>> = { INGRESS: 'ingress', EGRESS: 
 
 function causeOf(
   { flow }: FlowRecord,
-  policies: readonly ClosingPolicy[],
-): Pick<Blocked, 'side' | 'why' | 'policies' | 'reason'> {
+  policies: readonly IsolatingPolicy[],
+): Pick<BlockedConnection, 'side' | 'why' | 'policies' | 'reason'> {
   if (flow?.Type === 'L7') return { why: 'dropped', policies: [], reason: 'denied by an HTTP or DNS rule' };
   const reason = flow?.drop_reason_desc ?? '';
   const side = SIDES[flow?.traffic_direction ?? ''];

@@ -29,7 +29,7 @@ export interface HubbleRun {
   readonly stdin?: Readable;
   readonly onStart?: () => void;
   /** Timeout in milliseconds. Absent: no timeout. */
-  readonly patienceMs?: number;
+  readonly responseTimeoutMs?: number;
 }
 
 export interface Hubble {

@@ -5,7 +5,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { listKind } from '../kube/list.ts';
 import type { FlowSide } from './blocked-text.ts';
 
-export interface ClosingPolicy {
+export interface IsolatingPolicy {
   /** `shop/web`; no namespace for a cluster-wide policy. */
   readonly name: string;
   readonly closes: readonly FlowSide[];
@@ -34,14 +34,14 @@ const KINDS = [
 ] as const;
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readClosingPolicies(kube: KubeClient): Promise<readonly ClosingPolicy[]> {
+export async function readIsolatingPolicies(kube: KubeClient): Promise<readonly IsolatingPolicy[]> {
   const lists = await Promise.all(KINDS.map((kind) => listKind<PolicyObject>(kube, kind)));
-  return lists.flat().flatMap(closingPolicies);
+  return lists.flat().flatMap(isolatingPolicies);
 }
 
-export function closingPolicies({ metadata, spec, specs = [] }: PolicyObject): readonly ClosingPolicy[] {
+export function isolatingPolicies({ metadata, spec, specs = [] }: PolicyObject): readonly IsolatingPolicy[] {
   const { name = '', namespace } = metadata ?? {};
-  const one = (closes: readonly FlowSide[], selector: V1LabelSelector = {}): ClosingPolicy => ({
+  const one = (closes: readonly FlowSide[], selector: V1LabelSelector = {}): IsolatingPolicy => ({
     name: namespace === undefined ? name : `${namespace}/${name}`,
     closes,
     selects: (of, labels) =>
@@ -61,7 +61,7 @@ export function closingPolicies({ metadata, spec, specs = [] }: PolicyObject): r
 }
 
 /** True if the namespace has its own policy, or a cluster-wide policy isolates its pods. */
-export function hasPolicy(policies: readonly ClosingPolicy[], namespace: string): boolean {
+export function hasPolicy(policies: readonly IsolatingPolicy[], namespace: string): boolean {
   return policies.some(
     ({ name, closes, selects }) => name.startsWith(`${namespace}/`) || (closes.length > 0 && selects(namespace, {})),
   );

@@ -7,7 +7,7 @@ import type { Agent, Hubble } from './hubble.ts';
 import { FlowMerger } from './merge.ts';
 
 /** Timeout for an agent's response, in milliseconds. */
-export const PATIENCE_MS = 15_000;
+export const AGENT_TIMEOUT_MS = 15_000;
 
 export interface FlowQuery {
   /** Flags of `hubble observe` that say which flows are wanted. */
@@ -35,13 +35,13 @@ export async function readFlows(
   // The merger drops up to half of the flows as duplicates.
   const count = limit === undefined ? [] : [`--${limit.end}=${2 * limit.flows}`];
   const words = ['observe', ...filters, ...count, '--output=json'];
-  const silent = await askAll(await hubble.agents(), (agent) =>
+  const silent = await queryAllAgents(await hubble.agents(), (agent) =>
     hubble.run(ctx, agent, words, {
-      onOutput: linesOf((line) => {
+      onOutput: lineSplitter((line) => {
         const flow = parseFlow(line);
         if (flow !== undefined) merger.add(flow);
       }),
-      patienceMs: PATIENCE_MS,
+      responseTimeoutMs: AGENT_TIMEOUT_MS,
     }),
   );
   throwIfAborted(ctx);
@@ -51,7 +51,7 @@ export async function readFlows(
 }
 
 /** Queries every agent. Returns the nodes that did not respond; throws if none did. */
-export async function askAll(
+export async function queryAllAgents(
   agents: readonly Agent[],
   ask: (agent: Agent) => Promise<void>,
 ): Promise<readonly UnreachableNode[]> {
@@ -74,7 +74,7 @@ export async function askAll(
 }
 
 /** Calls `onLine` for every whole line. */
-export function linesOf(onLine: (line: string) => void): (chunk: Buffer) => void {
+export function lineSplitter(onLine: (line: string) => void): (chunk: Buffer) => void {
   const decoder = new TextDecoder();
   let rest = '';
   return (chunk) => {
@@ -87,30 +87,32 @@ export function linesOf(onLine: (line: string) => void): (chunk: Buffer) => void
 /** Flows of different nodes may come half a second apart. */
 const SETTLE_MS = 500;
 /** Interval for finding new agents and reconnecting to lost ones. */
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 /** A replaced agent or API server is back within this time. */
-const SILENT_MS = 8_000;
+const UNRESPONSIVE_MS = 8_000;
 
-export interface Follower {
+export interface FlowHandlers {
   /** Receives flows in time order. */
   readonly onFlows: (flows: readonly Flow[]) => void;
   /** Called when the set of nodes with missing flows changes. A short break loses nothing, and is not reported. */
-  readonly onSilent: (silent: readonly UnreachableNode[]) => void;
+  readonly onUnreachable: (silent: readonly UnreachableNode[]) => void;
 }
 
 /**
  * Streams until `ctx` aborts. Survives agent and API server restarts, and catches up afterwards. Throws the errors of
  * readFlows if it cannot start.
  */
-export async function followFlows(ctx: Context, hubble: Hubble, query: FlowQuery, follower: Follower): Promise<void> {
+export async function followFlows(
+  ctx: Context,
+  hubble: Hubble,
+  query: FlowQuery,
+  follower: FlowHandlers,
+): Promise<void> {
   const agents = await hubble.agents();
   await checkFilters(ctx, hubble, query, agents);
   const following = new Following(ctx, hubble, query, follower);
   following.read(agents, 0);
-  const timers = [
-    setInterval(() => following.tell(), SETTLE_MS),
-    setInterval(() => void following.lookAgain(), LOOK_MS),
-  ];
+  const timers = [setInterval(() => following.tell(), SETTLE_MS), setInterval(() => void following.refresh(), POLL_MS)];
   await new Promise<void>((resolve) => {
     ctx.signal.addEventListener('abort', () => resolve(), { once: true });
     if (ctx.signal.aborted) resolve();
@@ -125,7 +127,7 @@ async function checkFilters(ctx: Context, hubble: Hubble, query: FlowQuery, agen
   if (agent === undefined) return;
   const words = ['observe', ...query.filters, ...limitOf(query), '--follow', '--output=json', '--print-raw-filters'];
   try {
-    await hubble.run(ctx, agent, words, { onOutput: () => {}, patienceMs: PATIENCE_MS });
+    await hubble.run(ctx, agent, words, { onOutput: () => {}, responseTimeoutMs: AGENT_TIMEOUT_MS });
   } catch (error) {
     if (hasCode(error, 'COMMAND_FAILED', 'ABORTED')) throw error;
   }
@@ -145,7 +147,7 @@ class Following {
   #ctx: Context;
   #hubble: Hubble;
   #query: FlowQuery;
-  #follower: Follower;
+  #follower: FlowHandlers;
   #merger = new FlowMerger();
   /** By pod. */
   #open = new Map<string, Connection>();
@@ -155,7 +157,7 @@ class Following {
   #failing = new Map<string, UnreachableNode & { readonly sinceMs: number }>();
   #told = '';
 
-  constructor(ctx: Context, hubble: Hubble, query: FlowQuery, follower: Follower) {
+  constructor(ctx: Context, hubble: Hubble, query: FlowQuery, follower: FlowHandlers) {
     this.#ctx = ctx;
     this.#hubble = hubble;
     this.#query = query;
@@ -176,11 +178,11 @@ class Following {
       if (agent.trouble !== undefined) this.#fail(agent.node, agent.trouble, sinceMs);
       else if (!this.#open.has(agent.pod)) void this.#follow(agent);
     }
-    this.#tellSilent();
+    this.#reportUnreachable();
   }
 
-  async lookAgain(): Promise<void> {
-    const steady = [...this.#open.values()].filter(({ sinceMs }) => Date.now() - (sinceMs ?? Number.NaN) >= LOOK_MS);
+  async refresh(): Promise<void> {
+    const steady = [...this.#open.values()].filter(({ sinceMs }) => Date.now() - (sinceMs ?? Number.NaN) >= POLL_MS);
     for (const { node } of steady) this.#failing.delete(node);
     // If no API server responds, the failing connections report the reason.
     this.read(await this.#hubble.agents().catch(() => []));
@@ -201,7 +203,7 @@ class Following {
     this.#open.set(pod, { node });
     const onStart = () => void this.#open.set(pod, { node, sinceMs: Date.now() });
     try {
-      await this.#hubble.run(this.#ctx, agent, words, { onOutput: linesOf(onLine), onStart });
+      await this.#hubble.run(this.#ctx, agent, words, { onOutput: lineSplitter(onLine), onStart });
       this.#fail(node, 'its agent has stopped');
     } catch (error) {
       this.#fail(node, reasonOf(error));
@@ -219,15 +221,15 @@ class Following {
     if (!this.#failing.has(node)) this.#failing.set(node, { node, reason, sinceMs });
   }
 
-  #tellSilent(): void {
+  #reportUnreachable(): void {
     const started = [...this.#open.values()].filter(({ sinceMs }) => sinceMs !== undefined).map(({ node }) => node);
     const silent = [...this.#failing.values()]
-      .filter(({ node, sinceMs }) => Date.now() - sinceMs >= SILENT_MS && !started.includes(node))
+      .filter(({ node, sinceMs }) => Date.now() - sinceMs >= UNRESPONSIVE_MS && !started.includes(node))
       .map(({ node, reason }) => ({ node, reason }));
     const text = JSON.stringify(silent);
     if (this.#ctx.signal.aborted || text === (this.#told || '[]')) return;
     this.#told = text;
-    this.#follower.onSilent(silent);
+    this.#follower.onUnreachable(silent);
   }
 }
 

@@ -2,9 +2,9 @@
 import type { Context } from '../../core/context.ts';
 import { parseRecord } from './flow.ts';
 import type { Hubble } from './hubble.ts';
-import { askAll, PATIENCE_MS } from './observe.ts';
+import { AGENT_TIMEOUT_MS, queryAllAgents } from './observe.ts';
 
-export interface NodeRecording {
+export interface HubbleNodeStatus {
   readonly node: string;
   /** Why the agent does not respond. If set, the fields below are absent. */
   readonly problem?: string;
@@ -27,19 +27,19 @@ interface ServerStatus {
 }
 
 /** One entry for each node. Throws the errors of readFlows. */
-export async function readRecordings(ctx: Context, hubble: Hubble): Promise<readonly NodeRecording[]> {
-  const found: NodeRecording[] = [];
-  const silent = await askAll(await hubble.agents(), async (agent) => {
+export async function readHubbleStatus(ctx: Context, hubble: Hubble): Promise<readonly HubbleNodeStatus[]> {
+  const found: HubbleNodeStatus[] = [];
+  const unreachable = await queryAllAgents(await hubble.agents(), async (agent) => {
     const chunks: Buffer[] = [];
     const onOutput = (chunk: Buffer) => void chunks.push(chunk);
-    await hubble.run(ctx, agent, ['status', '--output=json'], { onOutput, patienceMs: PATIENCE_MS });
+    await hubble.run(ctx, agent, ['status', '--output=json'], { onOutput, responseTimeoutMs: AGENT_TIMEOUT_MS });
     found.push({ node: agent.node, ...recordingOf(parseRecord(Buffer.concat(chunks).toString()) as ServerStatus) });
   });
-  const missing = silent.map(({ node, reason }) => ({ node, problem: reason }));
+  const missing = unreachable.map(({ node, reason }) => ({ node, problem: reason }));
   return [...found, ...missing].sort((a, b) => a.node.localeCompare(b.node));
 }
 
-function recordingOf(status: ServerStatus = {}): Omit<NodeRecording, 'node'> {
+function recordingOf(status: ServerStatus = {}): Omit<HubbleNodeStatus, 'node'> {
   const uptimeSeconds = Number(status.uptime_ns ?? 0) / 1e9;
   const mean = uptimeSeconds > 0 ? Number(status.seen_flows ?? 0) / uptimeSeconds : 0;
   return {

@@ -72,7 +72,7 @@ export async function grantAccess(
   const identity = { commonName: request.user, organizations, ttlMs };
   const pair = await newClientCertificate(ctx, kube, `quorate-access-${id}`, identity);
   const access = { id, ...request, expiresMs: inspectCertificate(pair.certificate).notAfter.getTime() };
-  const signer = authoritiesOf(kube).find((authority) => isIssuedBy(pair.certificate, authority));
+  const signer = trustedCas(kube).find((ca) => isIssuedBy(pair.certificate, ca));
   if (signer === undefined) {
     const text = 'the controller manager signed with a CA that the kubeconfigs of the cluster do not trust';
     throw new QuorateError('PKI_INVALID', text, { hint: 'run: quorate certs check' });
@@ -86,14 +86,14 @@ export async function listAccess(kube: KubeClient): Promise<AccessReport> {
   return { access: accessIn(bindings), standing: standingIn(bindings) };
 }
 
-export interface EndedAccess {
+export interface RevokedAccess {
   readonly ended: readonly Access[];
   /** Permissions that the revoked certificates keep until they expire, through bindings of their user or groups. */
   readonly remaining: readonly ActiveAccess[];
 }
 
 /** `who`: users, or ids for one certificate each. Throws ACCESS_NOT_FOUND, KUBE_FAILED, API_UNREACHABLE. */
-export async function revokeAccess(kube: KubeClient, who: readonly string[]): Promise<EndedAccess> {
+export async function revokeAccess(kube: KubeClient, who: readonly string[]): Promise<RevokedAccess> {
   const bindings = await readBindings(kube);
   const isMeant = ({ id, user }: Access, word: string) => word === id || word === user;
   const access = accessIn(bindings);
@@ -135,13 +135,13 @@ function requireKnown(what: string, names: readonly string[], known: readonly st
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   const meant = didYouMean(unknown, known);
-  const offered = known.filter((name) => !isInternal(name));
+  const offered = known.filter((name) => !isSystemName(name));
   const hint = meant === undefined ? `choose among: ${offered.join(', ')}` : `did you mean ${meant}?`;
   throw new QuorateError('USAGE', `the cluster has no ${what} "${unknown}"`, { hint });
 }
 
 /** True for users, groups and roles of Kubernetes' own components. */
-export function isInternal(name: string): boolean {
+export function isSystemName(name: string): boolean {
   return name.startsWith('system:');
 }
 
@@ -163,7 +163,7 @@ function bindingsOf(access: Access, signer: string): readonly KubeObject[] {
 }
 
 /** The CA certificates that API servers trust: two during a rotation. */
-function authoritiesOf(kube: KubeClient): readonly string[] {
+function trustedCas(kube: KubeClient): readonly string[] {
   return certificatesIn(Buffer.from(kube.config.getCurrentCluster()?.caData ?? '', 'base64').toString());
 }
 
@@ -188,7 +188,7 @@ async function readBindings(kube: KubeClient): Promise<readonly FoundBinding[]> 
     kube.request('list cluster role bindings', () => rbac.listClusterRoleBinding()),
     kube.request('list role bindings', () => rbac.listRoleBindingForAllNamespaces()),
   ]);
-  const trusted = authoritiesOf(kube).map(caHash);
+  const trusted = trustedCas(kube).map(caHash);
   return [...everywhere.items, ...inNamespaces.items].map((binding) => {
     const record = readRecord(binding.metadata?.annotations?.[RECORD_ANNOTATION]);
     if (record === undefined) return { binding, isOver: false };
@@ -224,7 +224,7 @@ function standingIn(bindings: readonly FoundBinding[]): readonly ActiveAccess[] 
     .filter(({ record }) => record === undefined)
     .flatMap(({ binding: { metadata, roleRef, subjects = [] } }) =>
       subjects.flatMap(({ kind, name }): ActiveAccess[] => {
-        if ((kind !== 'User' && kind !== 'Group') || isInternal(name)) return [];
+        if ((kind !== 'User' && kind !== 'Group') || isSystemName(name)) return [];
         const place = metadata?.namespace === undefined ? {} : { namespace: metadata.namespace };
         return [{ kind, name, role: roleRef.name, ...place, binding: metadata?.name ?? '' }];
       }),

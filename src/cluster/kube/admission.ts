@@ -14,11 +14,11 @@ export interface PodRefusal {
   /** In one line: `webhook pods.example.com does not answer: service "engine" not found`. */
   readonly reason: string;
   /** The object that refuses them, where it is known. */
-  readonly by?: Refuser;
+  readonly by?: AdmissionBlocker;
 }
 
 /** An object that rejects pods, as kubectl names it. */
-export interface Refuser {
+export interface AdmissionBlocker {
   /** `validatingwebhookconfiguration`, `resourcequota` … */
   readonly resource: string;
   readonly name: string;
@@ -26,7 +26,7 @@ export interface Refuser {
 }
 
 /** The command that lets the API admit pods again, and what it does. */
-export function wayPast({ by }: PodRefusal): { readonly command: string; readonly does: string } {
+export function admissionWorkaround({ by }: PodRefusal): { readonly command: string; readonly does: string } {
   if (by === undefined) {
     return {
       command: `quorate kubectl -n ${NAMESPACE} get events --field-selector type=Warning`,
@@ -40,16 +40,16 @@ export function wayPast({ by }: PodRefusal): { readonly command: string; readonl
   };
 }
 
-/** Why the API rejects new pods; undefined if it admits them or the result is unknown. Throws like tryPod. */
+/** Why the API rejects new pods; undefined if it admits them or the result is unknown. Throws like dryRunPod. */
 export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefined> {
-  return (await tryPod(kube)) ?? undefined;
+  return (await dryRunPod(kube)) ?? undefined;
 }
 
 /**
  * Creates a copy of a mirror pod in a dry run, as its kubelet. Returns the refusal; null if the pod is admitted;
  * undefined if a webhook does not support dry runs. Throws API_UNREACHABLE if reads fail too, ABORTED.
  */
-export async function tryPod(kube: KubeClient): Promise<PodRefusal | null | undefined> {
+export async function dryRunPod(kube: KubeClient): Promise<PodRefusal | null | undefined> {
   const core = kube.api(kube.library.CoreV1Api);
   const planes = await kube.request('list control plane pods', () =>
     core.listNamespacedPod({ namespace: NAMESPACE, labelSelector: 'tier=control-plane' }),
@@ -129,7 +129,7 @@ async function explain(kube: KubeClient, said: string): Promise<PodRefusal | nul
   return refusedBy(said, { resource: 'resourcequota', name: quota, namespace: NAMESPACE });
 }
 
-function refusedBy(reason: string, by: Refuser): PodRefusal {
+function refusedBy(reason: string, by: AdmissionBlocker): PodRefusal {
   return { reason, by };
 }
 
@@ -166,7 +166,7 @@ const UNITS: Readonly<Record<string, number>> = {
 };
 
 /** The webhook configuration that defines a webhook, which is the object that users can edit. */
-async function webhookObject(kube: KubeClient, webhook: string): Promise<{ readonly by?: Refuser }> {
+async function webhookObject(kube: KubeClient, webhook: string): Promise<{ readonly by?: AdmissionBlocker }> {
   const api = kube.api(kube.library.AdmissionregistrationV1Api);
   const [validating, mutating] = await kube.request('list webhooks', () =>
     Promise.all([api.listValidatingWebhookConfiguration(), api.listMutatingWebhookConfiguration()]),

@@ -1,12 +1,12 @@
 // Decides how API clients connect: directly, or over SSH if port 6443 is closed to this host, as from outside a VPC.
 import type { Context } from '../../core/context.ts';
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
-import { type Address, connects } from './connects.ts';
+import { type Address, probeTcp } from './connects.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** Where to connect for an address of the API. */
@@ -31,11 +31,11 @@ interface Known {
   readonly ways: Map<string, Promise<ApiRoute>>;
 }
 
-const knownOf = perObject<Fleet, Known>(() => ({ ways: new Map() }));
+const knownOf = memoizeByObject<Fleet, Known>(() => ({ ways: new Map() }));
 
 /** Returns the address itself, or an SSH tunnel if only the cluster's machines can reach it. */
 export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Address): Promise<ApiRoute> {
-  if (!(await isOutside(ctx, fleet))) return { host, port };
+  if (!(await needsTunnel(ctx, fleet))) return { host, port };
   const { ways } = knownOf(fleet);
   const key = `${host}:${port}`;
   const way = ways.get(key) ?? findWay(ctx, fleet, { host, port });
@@ -46,14 +46,14 @@ export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Add
 }
 
 /** True if API servers respond on their own machines but are unreachable from this host. Never throws. */
-export function isOutside(ctx: Context, fleet: Fleet): Promise<boolean> {
+export function needsTunnel(ctx: Context, fleet: Fleet): Promise<boolean> {
   // Machines that quorate creates are in a network of this host.
   if (fleet.provider !== undefined) return Promise.resolve(false);
   const known = knownOf(fleet);
   const forget = () => {
     known.isOutside = undefined;
   };
-  known.isOutside ??= look(ctx, fleet).then((found) => {
+  known.isOutside ??= probeDirectAccess(ctx, fleet).then((found) => {
     if (found === undefined) setTimeout(forget, ASK_AGAIN_MS).unref();
     return found ?? false;
   });
@@ -61,9 +61,9 @@ export function isOutside(ctx: Context, fleet: Fleet): Promise<boolean> {
 }
 
 /** Undefined if no API server answers at all. */
-async function look(ctx: Context, { controlPlanes }: Fleet): Promise<boolean | undefined> {
+async function probeDirectAccess(ctx: Context, { controlPlanes }: Fleet): Promise<boolean | undefined> {
   const places = controlPlanes.map(({ address }) => ({ host: address, port: API_SERVER_PORT }));
-  if (await anyWorks(ctx, DIRECT_MS, places, (own, place) => connects(place, own.signal))) return false;
+  if (await anyWorks(ctx, DIRECT_MS, places, (own, place) => probeTcp(place, own.signal))) return false;
   const isServed = await anyWorks(ctx, OVER_SSH_MS, controlPlanes, (own, machine) =>
     machine.exec(own, [
       'socat',
@@ -78,7 +78,7 @@ async function look(ctx: Context, { controlPlanes }: Fleet): Promise<boolean | u
 async function findWay(ctx: Context, fleet: Fleet, target: Address): Promise<ApiRoute> {
   const own = fleet.controlPlanes.filter(({ address }) => address === target.host);
   // A load balancer can be public although the machines are not.
-  const isPublic = () => anyWorks(ctx, DIRECT_MS, [target], ({ signal }, place) => connects(place, signal));
+  const isPublic = () => anyWorks(ctx, DIRECT_MS, [target], ({ signal }, place) => probeTcp(place, signal));
   if (own.length === 0 && (await isPublic())) return target;
   const { port, failure } = await openTunnel(ctx, own.length > 0 ? own : clientsOf(fleet), target);
   return { host: '127.0.0.1', port, servername: SERVER_NAME, failure };

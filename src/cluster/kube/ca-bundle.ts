@@ -1,13 +1,13 @@
 // The CA bundle that pods trust (ConfigMap kube-root-ca.crt in every namespace), and which pods predate a change to it.
 import type { V1OwnerReference, V1Pod } from '@kubernetes/client-node';
-import { trustDigest } from '../../pki/inspect.ts';
+import { caBundleDigest } from '../../pki/inspect.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
 import type { KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
 
 const CONFIG_MAP = 'kube-root-ca.crt';
 /** Pod template annotation: the CA bundle that the pods were last restarted for. It makes the restart idempotent. */
-export const TRUST_ANNOTATION = 'quorate/trusts';
+export const CA_BUNDLE_ANNOTATION = 'quorate/trusts';
 
 /** Kinds of workloads that can be restarted as a whole. */
 const KINDS = ['Deployment', 'DaemonSet', 'StatefulSet'] as const;
@@ -20,7 +20,7 @@ export interface Workload {
 }
 
 /** Namespaces that do not have this CA bundle (PEM) yet. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function namespacesBehind(kube: KubeClient, authority: string): Promise<readonly string[]> {
+export async function namespacesWithStaleCa(kube: KubeClient, caBundle: string): Promise<readonly string[]> {
   const core = kube.api(kube.library.CoreV1Api);
   const [namespaces, maps] = await Promise.all([
     kube.request('list namespaces', () => core.listNamespace()),
@@ -28,10 +28,10 @@ export async function namespacesBehind(kube: KubeClient, authority: string): Pro
       core.listConfigMapForAllNamespaces({ fieldSelector: `metadata.name=${CONFIG_MAP}` }),
     ),
   ]);
-  const wanted = trustDigest(authority);
+  const wanted = caBundleDigest(caBundle);
   const right = new Set(
     maps.items
-      .filter(({ data }) => trustDigest(data?.['ca.crt']) === wanted)
+      .filter(({ data }) => caBundleDigest(data?.['ca.crt']) === wanted)
       .map(({ metadata }) => metadata?.namespace ?? ''),
   );
   return namespaces.items
@@ -41,7 +41,7 @@ export async function namespacesBehind(kube: KubeClient, authority: string): Pro
 }
 
 /** Add-ons that have not been restarted for this CA bundle. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function addonsBehind(kube: KubeClient, authority: string): Promise<readonly Workload[]> {
+export async function addonsWithStaleCa(kube: KubeClient, caBundle: string): Promise<readonly Workload[]> {
   const apps = kube.api(kube.library.AppsV1Api);
   const selector = { labelSelector: MANAGED_SELECTOR };
   const [deployments, daemonSets] = await Promise.all([
@@ -53,12 +53,12 @@ export async function addonsBehind(kube: KubeClient, authority: string): Promise
     ...deployments.items.map((item) => ({ kind: 'Deployment' as const, item })),
   ];
   return found
-    .filter(({ item }) => item.spec?.template.metadata?.annotations?.[TRUST_ANNOTATION] !== mark(authority))
+    .filter(({ item }) => item.spec?.template.metadata?.annotations?.[CA_BUNDLE_ANNOTATION] !== mark(caBundle))
     .map(({ kind, item }) => ({ kind, namespace: item.metadata?.namespace ?? '', name: item.metadata?.name ?? '' }));
 }
 
 /** Users of the CA bundle that started before it changed: restartable workloads, and pods that are not restarted. */
-export interface BehindWorkloads {
+export interface StaleCaWorkloads {
   readonly workloads: readonly Workload[];
   /** `namespace/name`. */
   readonly pods: readonly string[];
@@ -68,7 +68,7 @@ export interface BehindWorkloads {
  * User workloads whose pods are older than the CA bundle in their namespace. A recent client-go reloads the bundle
  * (ClientsAllowCARotation, 1.36), but that cannot be detected from outside. Throws API_UNREACHABLE, KUBE_FAILED.
  */
-export async function workloadsBehind(kube: KubeClient): Promise<BehindWorkloads> {
+export async function workloadsWithStaleCa(kube: KubeClient): Promise<StaleCaWorkloads> {
   const core = kube.api(kube.library.CoreV1Api);
   const [pods, maps, own] = await Promise.all([
     kube.request('list pods', () => core.listPodForAllNamespaces()),
@@ -84,29 +84,29 @@ export async function workloadsBehind(kube: KubeClient): Promise<BehindWorkloads
     ]),
   );
   const old = pods.items.filter(
-    (pod) => readsAuthority(pod) && startedMs(pod) < (sinceMs.get(pod.metadata?.namespace ?? '') ?? 0),
+    (pod) => readsCaBundle(pod) && startedMs(pod) < (sinceMs.get(pod.metadata?.namespace ?? '') ?? 0),
   );
   const owned = old.flatMap((pod): Workload[] => {
     const owner = workloadOf(pod);
-    return owner === undefined || own.has(keyOf(owner)) ? [] : [owner];
+    return owner === undefined || own.has(describeWorkload(owner)) ? [] : [owner];
   });
   const alone = old.filter((pod) => workloadOf(pod) === undefined);
   return {
-    workloads: [...new Map(owned.map((workload) => [keyOf(workload), workload])).values()],
+    workloads: [...new Map(owned.map((workload) => [describeWorkload(workload), workload])).values()],
     pods: alone.map(({ metadata }) => `${metadata?.namespace}/${metadata?.name}`),
   };
 }
 
 async function addonNames(kube: KubeClient): Promise<ReadonlySet<string>> {
-  return new Set((await addonsBehind(kube, '')).map(keyOf));
+  return new Set((await addonsWithStaleCa(kube, '')).map(describeWorkload));
 }
 
 /** `DaemonSet kube-system/kube-proxy`. */
-export function keyOf({ kind, namespace, name }: Workload): string {
+export function describeWorkload({ kind, namespace, name }: Workload): string {
   return `${kind} ${namespace}/${name}`;
 }
 
-function readsAuthority({ metadata, spec, status }: V1Pod): boolean {
+function readsCaBundle({ metadata, spec, status }: V1Pod): boolean {
   if (metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined) return false;
   if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return false;
   const volumes = spec?.volumes ?? [];
@@ -135,8 +135,8 @@ function ofReplicaSet({ name }: V1OwnerReference, namespace: string, hash: strin
 }
 
 /** Starts a rolling restart, unless one was already done for this CA bundle. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function restartFor(kube: KubeClient, { kind, namespace, name }: Workload, authority: string) {
-  const annotations = { [TRUST_ANNOTATION]: mark(authority) };
+export async function restartForCaBundle(kube: KubeClient, { kind, namespace, name }: Workload, caBundle: string) {
+  const annotations = { [CA_BUNDLE_ANNOTATION]: mark(caBundle) };
   const object = {
     apiVersion: 'apps/v1',
     kind,
@@ -153,7 +153,7 @@ export async function restartFor(kube: KubeClient, { kind, namespace, name }: Wo
 export async function rolloutProblem(kube: KubeClient, workload: Workload): Promise<string | undefined> {
   const { kind, namespace, name } = workload;
   const read = { apiVersion: 'apps/v1', kind, metadata: { namespace, name } };
-  const { metadata, spec, status } = (await kube.request(`read ${keyOf(workload)}`, () =>
+  const { metadata, spec, status } = (await kube.request(`read ${describeWorkload(workload)}`, () =>
     kube.objects.read(read),
   )) as RolledOut;
   if ((status?.observedGeneration ?? 0) < (metadata?.generation ?? 0))
@@ -180,6 +180,6 @@ interface RolledOut {
   };
 }
 
-function mark(authority: string): string {
-  return trustDigest(authority).slice(0, 16);
+function mark(caBundle: string): string {
+  return caBundleDigest(caBundle).slice(0, 16);
 }

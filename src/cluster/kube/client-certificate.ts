@@ -8,7 +8,7 @@ import type { KubeClient } from './client.ts';
 
 const SIGNER = 'kubernetes.io/kube-apiserver-client';
 /** The API rejects a shorter TTL (pkg/apis/certificates/validation). */
-export const SHORTEST_TTL_MS = 10 * 60_000;
+export const MIN_TTL_MS = 10 * 60_000;
 /** From this TTL on, the signer subtracts the backdate from the expiry (authority/policies.go: Short, Backdate). */
 const LONG_TTL_MS = 8 * 3_600_000;
 const BACKDATE_MS = 5 * 60_000;

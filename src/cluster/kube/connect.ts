@@ -3,7 +3,7 @@ import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { daysLeftByPath, expiredWords } from '../../pki/inspect.ts';
+import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { apiRouteTo } from './api-route.ts';
 import { createKubeClient, type KubeClient } from './client.ts';
@@ -25,7 +25,7 @@ export async function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path = 
       const text = Buffer.from(content ?? '').toString();
       const days = text === '' ? 0 : clientDaysLeft(text);
       if (text !== '' && days >= 0) return text;
-      reasons.push(`${machine.name}: ${text === '' ? `has no ${path}` : `its ${path} ${expiredWords(days)}`}`);
+      reasons.push(`${machine.name}: ${text === '' ? `has no ${path}` : `its ${path} ${describeExpiry(days)}`}`);
     } catch (error) {
       reasons.push(`${machine.name}: ${messageOf(error)}`);
     }

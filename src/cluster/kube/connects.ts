@@ -6,7 +6,7 @@ export interface Address {
 }
 
 /** Returns once a TCP connection is made, and closes it. Rejects if there is none before the signal fires. */
-export function connects({ host, port }: Address, signal: AbortSignal): Promise<void> {
+export function probeTcp({ host, port }: Address, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = net.connect({ host, port, signal });
     socket.on('error', reject).on('connect', () => {

@@ -7,7 +7,7 @@ import type { Timeout } from '../../core/time-factor.ts';
 import { formatDuration, waitFor } from '../../core/wait.ts';
 import type { KubeClient } from './client.ts';
 import { cordonNode } from './cordon.ts';
-import { evictPod, fateOf, podName, podsOnNode } from './pods.ts';
+import { drainActionFor, evictPod, podName, podsOnNode } from './pods.ts';
 
 /** Default drain timeout. Leaves time for grace periods (30 s by default) and PodDisruptionBudgets. */
 export const DRAIN_DEADLINE_MS = 600_000;
@@ -72,7 +72,7 @@ export async function drainNode(
   const start = Date.now();
   try {
     await waitFor(ctx, { condition: `node ${node} is drained`, deadlineMs, intervalMs: pauseMs }, () =>
-      look(ctx, drain),
+      pollDrain(ctx, drain),
     );
   } catch (error) {
     // The timeout of the whole command has the same code. In both cases the user needs the list of pods.
@@ -86,7 +86,7 @@ export async function drainNode(
 async function prepare({ kube, node, force, only }: Drain): Promise<void> {
   const { spec } = await readNode(kube, node);
   const pods = (await podsOnNode(kube, node)).filter(only);
-  const unmanaged = pods.filter((pod) => fateOf(pod) === 'unmanaged').map(podName);
+  const unmanaged = pods.filter((pod) => drainActionFor(pod) === 'unmanaged').map(podName);
   if (unmanaged.length > 0 && !force) {
     throw new QuorateError(
       'DRAIN_BLOCKED',
@@ -115,9 +115,9 @@ async function canEnd(ctx: Context, { kube, node }: Drain): Promise<boolean> {
 }
 
 /** One poll: evicts what can be evicted. Returns true when done, or else what the drain is waiting for. */
-async function look(ctx: Context, drain: Drain): Promise<true | string> {
+async function pollDrain(ctx: Context, drain: Drain): Promise<true | string> {
   const { kube, node, skipWait, evicted, only } = drain;
-  const pods = (await podsOnNode(kube, node)).filter((pod) => fateOf(pod) !== 'skip' && only(pod));
+  const pods = (await podsOnNode(kube, node)).filter((pod) => drainActionFor(pod) !== 'skip' && only(pod));
   const held = new Map<string, string>();
   let refused = 0;
   await mapLimit(pods, PARALLEL, async (pod) => {
@@ -134,7 +134,7 @@ async function look(ctx: Context, drain: Drain): Promise<true | string> {
 
 /** Requests one eviction, and returns the reason if refused. A pod without a controller may have appeared since. */
 async function evict({ kube, force }: Drain, pod: V1Pod): Promise<string | undefined> {
-  if (fateOf(pod) === 'unmanaged' && !force) return 'it has no controller';
+  if (drainActionFor(pod) === 'unmanaged' && !force) return 'it has no controller';
   return evictPod(kube, pod);
 }
 

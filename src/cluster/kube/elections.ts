@@ -8,7 +8,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
 };
 
 /** Undefined for any other Lease. */
-export function programOfLease(name = ''): string | undefined {
+export function componentOfLease(name = ''): string | undefined {
   return PROGRAMS[name];
 }
 

@@ -18,10 +18,10 @@ export interface ExecStreams {
   /** The program has been started. */
   readonly onStart?: () => void;
   /** Timeout for the whole run, in milliseconds. Absent: no timeout. */
-  readonly patienceMs?: number;
+  readonly responseTimeoutMs?: number;
 }
 
-export interface ExecEnd {
+export interface ExecExit {
   readonly exitCode: number;
   readonly stderr: string;
 }
@@ -35,7 +35,7 @@ interface Socket {
 }
 
 /** The kubelet does not kill a program when the client disconnects. This wrapper kills it when stdin closes. */
-export const WHILE_CONNECTED = `exec 3<&0
+export const KILL_ON_DISCONNECT = `exec 3<&0
 "$@" </dev/null & program=$!
 { read -r _ <&3; kill $program; } >/dev/null 2>&1 & reader=$!
 wait $program; code=$?
@@ -56,16 +56,16 @@ export function execInPod(
   kube: KubeClient,
   { namespace, pod, container }: ContainerName,
   argv: readonly string[],
-  { onOutput, stdin, onStart, patienceMs }: ExecStreams,
-): Promise<ExecEnd> {
+  { onOutput, stdin, onStart, responseTimeoutMs }: ExecStreams,
+): Promise<ExecExit> {
   return kube.request(`run ${argv[0]} in pod ${namespace}/${pod}`, async () => {
     const errors: Buffer[] = [];
-    const command = stdin === undefined ? ['sh', '-c', WHILE_CONNECTED, 'quorate', ...argv] : [...argv];
-    const limit = patienceMs === undefined ? undefined : scaledTimeout(patienceMs);
+    const command = stdin === undefined ? ['sh', '-c', KILL_ON_DISCONNECT, 'quorate', ...argv] : [...argv];
+    const limit = responseTimeoutMs === undefined ? undefined : scaledTimeout(responseTimeoutMs);
     const signal = limit === undefined ? ctx.signal : AbortSignal.any([ctx.signal, limit.signal]);
     try {
       const status = await new Promise<V1Status>((resolve, reject) => {
-        signal.addEventListener('abort', () => reject(tooLate(patienceMs)), { once: true });
+        signal.addEventListener('abort', () => reject(tooLate(responseTimeoutMs)), { once: true });
         new kube.library.Exec(kube.config)
           .exec(
             namespace,
@@ -129,8 +129,8 @@ function guard(socket: Socket, signal: AbortSignal, onBroken: (error: Error) => 
 }
 
 /** Has an HTTP status so that the client is not marked as broken: the API server did respond. */
-function tooLate(patienceMs = 0): Error {
-  const message = `no answer within ${scaled(patienceMs) / 1000} s`;
+function tooLate(responseTimeoutMs = 0): Error {
+  const message = `no answer within ${scaled(responseTimeoutMs) / 1000} s`;
   return Object.assign(new Error(message), { code: 504, body: { message } });
 }
 

@@ -1,4 +1,4 @@
-import { isSameTaint, nodeLabels, nodeTaints, unwantedMarks } from '../../node/node-labels.ts';
+import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/node-labels.ts';
 import type { MachineSpec, Taint } from '../../spec/types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import type { ObservedNode } from './types.ts';
@@ -8,7 +8,7 @@ const CONFLICT = 409;
 const ATTEMPTS = 10;
 
 /** What is to change on a node. */
-export interface NodeMarks {
+export interface NodePatch {
   /** null removes a label. */
   readonly labels?: Readonly<Record<string, string | null>>;
   /** Taints to set; one of the same key and effect is replaced. */
@@ -20,7 +20,7 @@ export interface NodeMarks {
 }
 
 /** Changes labels and taints of a node; what others have set stays. Throws KUBE_FAILED or API_UNREACHABLE. */
-export async function patchNode(kube: KubeClient, name: string, marks: NodeMarks): Promise<void> {
+export async function patchNode(kube: KubeClient, name: string, marks: NodePatch): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await patchOnce(kube, name, marks);
@@ -30,7 +30,7 @@ export async function patchNode(kube: KubeClient, name: string, marks: NodeMarks
   }
 }
 
-async function patchOnce(kube: KubeClient, name: string, marks: NodeMarks): Promise<void> {
+async function patchOnce(kube: KubeClient, name: string, marks: NodePatch): Promise<void> {
   const { library } = kube;
   const { labels = {}, taints = [], withoutTaints = [] } = marks;
   // A strategic merge keys taints by key alone and would drop one of two effects, so the list is merged here. The
@@ -51,7 +51,7 @@ async function patchOnce(kube: KubeClient, name: string, marks: NodeMarks): Prom
 }
 
 /** What differs from a node's role and from cluster.yaml, as `kubectl label` and `kubectl taint` write it. */
-export interface WrongMarks {
+export interface LabelTaintDrift {
   readonly missing: readonly string[];
   readonly unwanted: readonly string[];
 }
@@ -59,8 +59,8 @@ export interface WrongMarks {
 /**
  * Undefined if labels and taints are correct. Those set by others are kept, unless they contradict the machine's role.
  */
-export function wrongMarks(machine: MachineSpec, node: ObservedNode): WrongMarks | undefined {
-  const { labels, taints } = unwantedMarks(machine);
+export function labelTaintDrift(machine: MachineSpec, node: ObservedNode): LabelTaintDrift | undefined {
+  const { labels, taints } = unwantedLabelsAndTaints(machine);
   const missing = [
     ...Object.entries(nodeLabels(machine)).flatMap(([key, value]) => (node.labels[key] === value ? [] : [key])),
     ...(machine.providerID !== undefined && node.providerID === undefined ? ['providerID'] : []),
@@ -79,7 +79,7 @@ export function wrongMarks(machine: MachineSpec, node: ObservedNode): WrongMarks
 }
 
 /** `missing: a, b; unwanted: c` */
-export function markText({ missing, unwanted }: WrongMarks): string {
+export function describeLabelTaintDrift({ missing, unwanted }: LabelTaintDrift): string {
   const part = (title: string, marks: readonly string[]) =>
     marks.length === 0 ? [] : [`${title}: ${marks.join(', ')}`];
   return [...part('missing', missing), ...part('unwanted', unwanted)].join('; ');

@@ -17,7 +17,7 @@ const GONE = 410;
  * objects may be missing or repeated (kubernetes.io, "Retrieving large results sets in chunks"). `connect` is called
  * before each page. Throws API_UNREACHABLE, KUBE_FAILED.
  */
-export async function* pagesOf<T>(
+export async function* paginate<T>(
   connect: () => Promise<KubeClient>,
   ask: AskPage<T>,
 ): AsyncGenerator<{ readonly kube: KubeClient; readonly items: readonly T[] }> {

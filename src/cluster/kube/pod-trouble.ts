@@ -9,7 +9,7 @@ import type { KubeState } from './types.ts';
 type Workload = KubeState['workloads'][number];
 
 /** A workload with missing or unready pods. */
-export interface WorkloadTrouble {
+export interface WorkloadProblem {
   /** One line. */
   readonly reason: string;
   /** The workload's objects that were edited since quorate applied them, such as `configmap/coredns`. */
@@ -23,7 +23,7 @@ const LOG_LINES = 20;
 const TELLING = /\b(fatal|error|forbidden|failed|refused|denied)\b/i;
 
 /** True if a replica is missing or not ready. */
-export function isShort({ ready, desired }: Workload): boolean {
+export function lacksReadyReplicas({ ready, desired }: Workload): boolean {
   return ready < desired || desired === 0;
 }
 
@@ -33,12 +33,12 @@ export function workloadKey({ kind, namespace, name }: Pick<Workload, 'kind' | '
 }
 
 /** Why each workload lacks ready pods, by workloadKey. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function workloadTroubles(
+export async function workloadProblems(
   kube: KubeClient,
   workloads: readonly Workload[],
-): Promise<Readonly<Record<string, WorkloadTrouble>>> {
+): Promise<Readonly<Record<string, WorkloadProblem>>> {
   const entries = await Promise.all(
-    workloads.filter(isShort).map(async (workload): Promise<[string, WorkloadTrouble]> => {
+    workloads.filter(lacksReadyReplicas).map(async (workload): Promise<[string, WorkloadProblem]> => {
       const object = await readObject(kube, workload);
       const [reason, edited] = await Promise.all([
         workloadReason(kube, workload, object),
@@ -89,14 +89,14 @@ async function workloadReason(kube: KubeClient, workload: Workload, object: Work
     }),
   );
   const [pod] = pods.items.filter((candidate) => !isReady(candidate)).sort((a, b) => restartsOf(b) - restartsOf(a));
-  if (pod !== undefined) return podReason(kube, pod);
+  if (pod !== undefined) return podNotReadyReason(kube, pod);
   // Pod creation may be failing. A Deployment reports that in a condition, a DaemonSet only in events.
   const failure = object.status?.conditions?.find(({ type, status }) => type === 'ReplicaFailure' && status === 'True');
   return failure?.message ?? (await lastWarning(kube, namespace, name)) ?? 'its pods have not been created yet';
 }
 
 /** Why a pod is not ready, in one line. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function podReason(kube: KubeClient, pod: V1Pod): Promise<string> {
+export async function podNotReadyReason(kube: KubeClient, pod: V1Pod): Promise<string> {
   const { status, metadata } = pod;
   const unscheduled = status?.conditions?.find(({ type, status: is }) => type === 'PodScheduled' && is === 'False');
   if (unscheduled !== undefined) return `unschedulable: ${unscheduled.message ?? 'the scheduler gave no reason'}`;

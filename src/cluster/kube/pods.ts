@@ -7,10 +7,10 @@ export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
 const NOT_FOUND = 404;
 
 /** `skip`: stays on the node. `unmanaged`: would not be recreated, so evicting it needs the owner's consent. */
-export type PodFate = 'skip' | 'evict' | 'unmanaged';
+export type DrainAction = 'skip' | 'evict' | 'unmanaged';
 
 /** Decides about one pod: mirror pods, finished ones and those of DaemonSets stay. */
-export function fateOf({ metadata, status }: V1Pod): PodFate {
+export function drainActionFor({ metadata, status }: V1Pod): DrainAction {
   if (metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined) return 'skip';
   if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return 'skip';
   const controller = metadata?.ownerReferences?.find((owner) => owner.controller);
@@ -20,7 +20,7 @@ export function fateOf({ metadata, status }: V1Pod): PodFate {
 }
 
 /** True if a DaemonSet controls the pod. */
-export function isOfDaemonSet({ metadata }: V1Pod): boolean {
+export function isDaemonSetPod({ metadata }: V1Pod): boolean {
   return metadata?.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') ?? false;
 }
 
@@ -35,7 +35,7 @@ export function isReady({ status }: V1Pod): boolean {
 }
 
 /** True for a pod that runs with an address of its node's subnet. */
-export function hasAddress({ spec, status }: V1Pod): boolean {
+export function hasPodNetworkIp({ spec, status }: V1Pod): boolean {
   const hasEnded = status?.phase === 'Succeeded' || status?.phase === 'Failed';
   return spec?.hostNetwork !== true && status?.podIP !== undefined && !hasEnded;
 }

@@ -4,7 +4,7 @@ import { POD_DIGEST_ANNOTATION } from '../../node/static-pod.ts';
 import { MANAGED_SELECTOR, readAddons } from './addons.ts';
 import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
-import { machineOfHolder, programOfLease } from './elections.ts';
+import { componentOfLease, machineOfHolder } from './elections.ts';
 import { isReady, MIRROR_ANNOTATION } from './pods.ts';
 import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from './types.ts';
 
@@ -69,7 +69,7 @@ export async function readLeases(kube: KubeClient): Promise<KubeState['leases']>
   );
   return Object.fromEntries(
     leases.items.flatMap(({ metadata, spec }) => {
-      const program = programOfLease(metadata?.name);
+      const program = componentOfLease(metadata?.name);
       if (program === undefined) return [];
       const renewedMs = new Date(spec?.renewTime ?? 0).getTime();
       const holder = machineOfHolder(spec?.holderIdentity);

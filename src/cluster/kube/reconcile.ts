@@ -51,7 +51,7 @@ function identityOf({ metadata, status }: V1Pod, node: string): PodIdentity {
 }
 
 /** Force-deletes the pods of a lost node, so that they are recreated at once. Throws KUBE_FAILED, API_UNREACHABLE. */
-export async function forgetPodsOf(kube: KubeClient, node: string): Promise<void> {
+export async function forceDeletePodsOn(kube: KubeClient, node: string): Promise<void> {
   const core = kube.api(kube.library.CoreV1Api);
   for (const { metadata } of await podsOnNode(kube, node)) {
     const { name = '', namespace = '' } = metadata ?? {};

@@ -4,7 +4,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { httpStatus, type KubeClient } from './client.ts';
-import { pagesOf } from './pages.ts';
+import { paginate } from './pages.ts';
 
 /** A Secret can be as large as a mebibyte, and a page is one JSON text in memory. */
 const PAGE = 50;
@@ -18,7 +18,7 @@ const NOT_FOUND = 404;
 /** Returns the number of Secrets. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED. */
 export async function rewriteSecrets(ctx: Context, connect: () => Promise<KubeClient>): Promise<number> {
   let count = 0;
-  const pages = pagesOf<V1Secret>(connect, (kube, after) =>
+  const pages = paginate<V1Secret>(connect, (kube, after) =>
     kube.request('list Secrets', () =>
       kube.api(kube.library.CoreV1Api).listSecretForAllNamespaces({
         limit: PAGE,

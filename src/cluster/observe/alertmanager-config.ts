@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../core/errors.ts';
 import { expandHome } from '../../core/paths.ts';
-import { decodeText, requireReadable } from '../../core/user-text.ts';
-import { hiddenEdge, withoutComments, yamlProblem } from '../../core/yaml-characters.ts';
+import { decodeText, requireValidText } from '../../core/user-text.ts';
+import { findInvisiblePadding, withoutComments, yamlProblem } from '../../core/yaml-characters.ts';
 
 /** The file as it is passed on to Alertmanager. */
 export interface AlertmanagerFile {
@@ -20,9 +20,9 @@ export async function readAlertmanagerFile(path: string): Promise<AlertmanagerFi
   const { text } = decodeText(await readFile(expandHome(path)));
   const sha256 = createHash('sha256').update(text).digest('hex');
   try {
-    const readable = requireReadable(text, withoutComments);
+    const readable = requireValidText(text, withoutComments);
     const isEmpty = withoutComments(readable).trim() === '';
-    const problem = isEmpty ? 'it is empty' : (yamlProblem(readable) ?? hiddenEdge(readable));
+    const problem = isEmpty ? 'it is empty' : (yamlProblem(readable) ?? findInvisiblePadding(readable));
     return { text: readable, sha256, problem };
   } catch (error) {
     return { text, sha256, problem: messageOf(error) };

@@ -5,9 +5,9 @@ import type { BackupState, MachineFacts, RehearsalState } from '../../node/facts
 import { RECIPIENTS_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 
-export type SeenMachines = Readonly<Record<string, { readonly facts?: MachineFacts } | undefined>>;
+export type MachineObservations = Readonly<Record<string, { readonly facts?: MachineFacts } | undefined>>;
 
-export interface MadeBackup {
+export interface SuccessfulBackup {
   readonly machine: string;
   /** When its snapshot was taken, ISO 8601. */
   readonly takenAt: string;
@@ -26,7 +26,7 @@ export interface FailedBackup {
 /** Unreachable machines are left out. */
 export interface ClusterBackups {
   /** The newest backup of any control plane. */
-  readonly newest?: MadeBackup;
+  readonly newest?: SuccessfulBackup;
   readonly failures: readonly FailedBackup[];
   /** Control planes with a backup in progress. */
   readonly running: readonly string[];
@@ -38,7 +38,7 @@ export interface ClusterBackups {
 /** The unit and its state file are read at different moments, and the file is written after the unit starts. */
 const RACE_MS = 30_000;
 
-export function clusterBackups(spec: ClusterSpec, machines: SeenMachines, nowMs: number): ClusterBackups {
+export function clusterBackups(spec: ClusterSpec, machines: MachineObservations, nowMs: number): ClusterBackups {
   const seen = controlPlanes(spec).flatMap(({ name }) => {
     const facts = machines[name]?.facts;
     return facts === undefined ? [] : [{ name, facts }];
@@ -69,7 +69,7 @@ function latest<T>(items: readonly T[], momentOf: (item: T) => string): T | unde
   return [...items].sort((a, b) => Date.parse(momentOf(b)) - Date.parse(momentOf(a)))[0];
 }
 
-function madeBy(machine: string, state: BackupState | undefined): MadeBackup[] {
+function madeBy(machine: string, state: BackupState | undefined): SuccessfulBackup[] {
   if (state?.lastSuccess === undefined || state.archive === undefined) return [];
   return [{ machine, takenAt: state.lastSuccess, archive: state.archive, sizeBytes: state.sizeBytes ?? 0 }];
 }

@@ -120,13 +120,13 @@ export async function readCa({ caFile: path }: S3Spec): Promise<string | undefin
 /** Digests of both files, to compare with the copies on control planes. Files that cannot be read do not throw. */
 export async function observeBucketFiles(
   s3: S3Spec | undefined,
-): Promise<Pick<Observed, 'backupCredentials' | 'backupAuthority'>> {
+): Promise<Pick<Observed, 'backupCredentials' | 'backupCa'>> {
   if (s3 === undefined) return {};
   const credentials = await digestOf(() => readCredentials(s3));
-  const authority = await digestOf(() => readCa(s3));
+  const caBundle = await digestOf(() => readCa(s3));
   return {
     ...(credentials === undefined ? {} : { backupCredentials: credentials }),
-    ...(authority === undefined ? {} : { backupAuthority: authority }),
+    ...(caBundle === undefined ? {} : { backupCa: caBundle }),
   };
 }
 

@@ -3,7 +3,7 @@
 import { renderScript } from '../../node/script.ts';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import type { KubeClient } from '../kube/client.ts';
-import type { ChecksFrom, TunnelRecords } from './tunnels.ts';
+import type { TunnelCheckFactory, TunnelRecords } from './tunnels.ts';
 
 /** The parts of a CiliumNode that are read (pkg/k8s/apis/cilium.io/v2/types.go). */
 interface CiliumNode {
@@ -24,7 +24,7 @@ const ASK_AGENT =
   shuf -n ${SUSPECTS_EACH}`);
 
 /** Throws the errors of KubeClient.request. */
-export async function ciliumChecks(kube: KubeClient): Promise<ChecksFrom> {
+export async function ciliumChecks(kube: KubeClient): Promise<TunnelCheckFactory> {
   const custom = kube.api(kube.library.CustomObjectsApi);
   const about = { group: 'cilium.io', version: 'v2', plural: 'ciliumnodes' };
   const { items } = (await kube.request('list CiliumNodes', () => custom.listClusterCustomObject(about))) as {

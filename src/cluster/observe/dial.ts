@@ -7,7 +7,7 @@ import { renderScript } from '../../node/script.ts';
 import dialScript from '../../node/scripts/dial.sh';
 import { KUBELET_PORT } from '../../spec/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import type { DialledPath } from './network.ts';
+import type { ProbedConnection } from './network.ts';
 import type { TunnelCheck, TunnelRecords } from './tunnels.ts';
 
 /** A pod that listens on a port which every pod may reach; one that is not ready may refuse the connection. */
@@ -18,7 +18,7 @@ export interface DnsPod {
 }
 
 /** The connections that one node probes. */
-export interface Errand {
+export interface DialRequest {
   readonly from: string;
   readonly kubelets: readonly MachineSpec[];
   readonly pods: readonly DnsPod[];
@@ -27,9 +27,9 @@ export interface Errand {
   readonly peers?: readonly string[];
 }
 
-export interface Answers {
+export interface DialResults {
   readonly from: string;
-  readonly paths: readonly DialledPath[];
+  readonly paths: readonly ProbedConnection[];
   /** Nodes that this node's network agent reports as unreachable. */
   readonly suspects: readonly string[];
 }
@@ -38,12 +38,14 @@ export const DIAL_SCRIPT = renderScript(dialScript);
 const DNS_PORT = 53;
 
 /** Returns a result for every connection in the errand, `unchecked` if it was not probed. Throws ABORTED. */
-export async function dial(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers> {
+export async function dial(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<DialResults> {
   const { from, kubelets, pods, peers = [] } = errand;
   const answers = await run(ctx, fleet, errand);
   const tried = new Set(answers.paths.map(({ what, to }) => `${what} ${to}`));
-  const unchecked = (what: DialledPath['what'], names: readonly string[]) =>
-    names.flatMap((to): DialledPath[] => (tried.has(`${what} ${to}`) ? [] : [{ from, to, what, answer: 'unchecked' }]));
+  const unchecked = (what: ProbedConnection['what'], names: readonly string[]) =>
+    names.flatMap((to): ProbedConnection[] =>
+      tried.has(`${what} ${to}`) ? [] : [{ from, to, what, answer: 'unchecked' }],
+    );
   const paths = [
     ...answers.paths,
     ...unchecked(
@@ -59,7 +61,7 @@ export async function dial(ctx: Context, fleet: Fleet, errand: Errand): Promise<
   return { ...answers, paths };
 }
 
-async function run(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers> {
+async function run(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<DialResults> {
   const { from, kubelets, pods, tunnels } = errand;
   const nothing = { from, paths: [], suspects: [] };
   const { targets = [], command } = tunnels ?? {};
@@ -90,18 +92,18 @@ async function run(ctx: Context, fleet: Fleet, errand: Errand): Promise<Answers>
 const urlOf = ({ address }: MachineSpec): string => `http://${address}:${KUBELET_PORT}/`;
 const addressOf = ({ ip }: DnsPod): string => `${ip}/${DNS_PORT}`;
 
-function kubeletPaths({ from, kubelets }: Errand, records: TunnelRecords): readonly DialledPath[] {
-  return kubelets.flatMap((machine): DialledPath[] => {
+function kubeletPaths({ from, kubelets }: DialRequest, records: TunnelRecords): readonly ProbedConnection[] {
+  return kubelets.flatMap((machine): ProbedConnection[] => {
     const [, , seconds] = records.find(([kind, url]) => kind === 'kubelet' && url === urlOf(machine)) ?? [];
     if (seconds === undefined) return [];
     return [{ from, to: machine.name, what: 'kubelet', answer: Number(seconds) > 0 ? 'reached' : 'silent' }];
   });
 }
 
-function podPaths({ from, pods }: Errand, records: TunnelRecords): readonly DialledPath[] {
+function podPaths({ from, pods }: DialRequest, records: TunnelRecords): readonly ProbedConnection[] {
   const has = (...words: readonly string[]) => records.some((record) => words.every((word, i) => record[i] === word));
   const place = has('from', 'pod') ? 'pod' : 'machine';
-  return pods.map((pod): DialledPath => {
+  return pods.map((pod): ProbedConnection => {
     const answered = (where: string) =>
       has('reached', where, addressOf(pod)) || (!pod.isReady && has('refused', where, addressOf(pod)));
     const answer = answered(place) ? 'reached' : answered('machine') ? 'pods-only' : 'silent';

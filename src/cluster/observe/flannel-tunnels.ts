@@ -6,8 +6,8 @@ import { renderScript } from '../../node/script.ts';
 import askByArp from '../../node/scripts/ask-by-arp.pl';
 import tunnelsScript from '../../node/scripts/flannel-tunnels.sh';
 import type { KubeClient } from '../kube/client.ts';
-import type { DialledPath } from './network.ts';
-import type { ChecksFrom, TunnelRecords } from './tunnels.ts';
+import type { ProbedConnection } from './network.ts';
+import type { TunnelCheckFactory, TunnelRecords } from './tunnels.ts';
 
 /** A node's tunnel endpoint, which every other node has to know. */
 interface TunnelEnd {
@@ -28,7 +28,7 @@ const SCRIPT = renderScript(tunnelsScript, { ASK_BY_ARP: askByArp });
  * Compares the entries of every pair with one command per node. All nodes should have identical entries, so a node
  * prints them only if their digest is wrong. Throws the errors of KubeClient.request.
  */
-export async function flannelChecks(kube: KubeClient): Promise<ChecksFrom> {
+export async function flannelChecks(kube: KubeClient): Promise<TunnelCheckFactory> {
   const nodes = await kube.request('list nodes', () => kube.api(kube.library.CoreV1Api).listNode());
   const ends = nodes.items.flatMap(tunnelEnd);
   const digest = digestOf(ends);
@@ -72,8 +72,8 @@ function readAnswers(
   own: TunnelEnd,
   ends: readonly TunnelEnd[],
   asked: readonly TunnelEnd[],
-): readonly DialledPath[] {
-  const path = (end: TunnelEnd, about: Pick<DialledPath, 'answer' | 'cause' | 'at'>): DialledPath => ({
+): readonly ProbedConnection[] {
+  const path = (end: TunnelEnd, about: Pick<ProbedConnection, 'answer' | 'cause' | 'at'>): ProbedConnection => ({
     ...{ from: own.node, to: end.node, what: 'tunnel' },
     ...about,
   });
@@ -84,7 +84,7 @@ function readAnswers(
   const missing = ends.filter((end) => end !== own && (isMissing(own) || isMissing(end)));
   const answers = asked
     .filter((end) => !missing.includes(end))
-    .flatMap((end): DialledPath[] => {
+    .flatMap((end): ProbedConnection[] => {
       const [, , answer] = records.find(([kind, ip]) => kind === 'tunnel' && ip === deviceAddress(end)) ?? [];
       if (answer === undefined) return [];
       if (answer === 'reached') return [path(end, { answer })];

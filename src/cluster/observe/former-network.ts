@@ -1,28 +1,28 @@
 // Finds the previous pod network while the nodes migrate to the one in cluster.yaml.
-import { perObject } from '../../core/per-object.ts';
-import { AGENTS } from '../../node/cni.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
+import { CNI_DAEMON_SETS } from '../../node/cni.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { SECOND_VXLAN_PORT } from '../../spec/ports.ts';
-import type { CiliumSettings, ClusterSpec, OwnNetwork } from '../../spec/types.ts';
+import type { CiliumSettings, ClusterSpec, ManagedPodNetwork } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
 import type { Observed } from './observed.ts';
 
 /** The spec with `networking.former` as the API shows it. Unchanged while the API is unreachable. */
-export function withFormerNetwork(spec: ClusterSpec, { kube }: Pick<Observed, 'kube'>): ClusterSpec {
+export function withPreviousNetwork(spec: ClusterSpec, { kube }: Pick<Observed, 'kube'>): ClusterSpec {
   return kube === undefined ? spec : inCluster(kube)(spec);
 }
 
 /** Cluster views are cached per spec object, so the same input must return the same object. */
-const inCluster = perObject((kube: ObservedKube) => perObject((spec: ClusterSpec) => find(spec, kube)));
+const inCluster = memoizeByObject((kube: ObservedKube) => memoizeByObject((spec: ClusterSpec) => find(spec, kube)));
 
-const OTHER: Readonly<Record<OwnNetwork, OwnNetwork>> = { flannel: 'cilium', cilium: 'flannel' };
+const OTHER: Readonly<Record<ManagedPodNetwork, ManagedPodNetwork>> = { flannel: 'cilium', cilium: 'flannel' };
 
 function find(spec: ClusterSpec, kube: ObservedKube): ClusterSpec {
   const { former: known, cilium: planned, ...networking } = spec.networking;
   if (networking.cni === 'none') return spec;
   const other = OTHER[networking.cni];
-  const former = kube.addons[addonKey(AGENTS[other])] === undefined ? undefined : other;
+  const former = kube.addons[addonKey(CNI_DAEMON_SETS[other])] === undefined ? undefined : other;
   const hasCilium = networking.cni === 'cilium' || former === 'cilium';
   const cilium = hasCilium ? onItsPort(planned ?? DEFAULTS.cilium, kube, former) : undefined;
   if (former === known && cilium?.tunnelPort === planned?.tunnelPort && hasCilium === (planned !== undefined))
@@ -41,7 +41,7 @@ function find(spec: ClusterSpec, kube: ObservedKube): ClusterSpec {
 function onItsPort(
   { tunnelPort: _planned, ...settings }: CiliumSettings,
   { record }: ObservedKube,
-  former: OwnNetwork | undefined,
+  former: ManagedPodNetwork | undefined,
 ): CiliumSettings {
   const hadFlannel = former !== undefined || (record !== undefined && (record.cni ?? 'flannel') === 'flannel');
   const tunnelPort = record?.cni === 'cilium' ? record.cilium?.tunnelPort : hadFlannel ? SECOND_VXLAN_PORT : undefined;
@@ -49,7 +49,7 @@ function onItsPort(
 }
 
 /** The spec after the last node has migrated. */
-export const withoutFormerNetwork = perObject((spec: ClusterSpec): ClusterSpec => {
+export const withoutPreviousNetwork = memoizeByObject((spec: ClusterSpec): ClusterSpec => {
   const { former, cilium, ...networking } = spec.networking;
   if (former === undefined) return spec;
   return { ...spec, networking: { ...networking, ...(former === 'cilium' || !cilium ? {} : { cilium }) } };

@@ -6,25 +6,25 @@ import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
-import { type PodRefusal, tryPod } from '../kube/admission.ts';
+import { dryRunPod, type PodRefusal } from '../kube/admission.ts';
 import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
-import { type WorkloadTrouble, workloadTroubles } from '../kube/pod-trouble.ts';
-import { readUnenforced } from '../policies/unenforced.ts';
-import { type DialledPath, inspectNetwork } from './network.ts';
+import { type WorkloadProblem, workloadProblems } from '../kube/pod-trouble.ts';
+import { readUnenforcedPolicies } from '../policies/unenforced.ts';
+import { inspectNetwork, type ProbedConnection } from './network.ts';
 import { observe } from './observe.ts';
 import type { Observed } from './observed.ts';
-import { type ServiceAccess, useServicesOnNodes } from './service-access.ts';
+import { probeServicesFromNodes, type ServiceAccess } from './service-access.ts';
 
 /** A field is absent if its check could not run. */
 export interface ClusterInspection {
   /** By workloadKey: why an add-on lacks ready pods. */
-  readonly workloads?: Readonly<Record<string, WorkloadTrouble>>;
+  readonly workloads?: Readonly<Record<string, WorkloadProblem>>;
   /** Why the API rejects new pods in kube-system; null if it admits them. */
   readonly refusal?: PodRefusal | null;
   /** Connections between nodes. */
-  readonly network?: readonly DialledPath[];
+  readonly network?: readonly ProbedConnection[];
   /** NetworkPolicies that have no effect: how many, by namespace. */
   readonly unenforcedPolicies?: Readonly<Record<string, number>>;
   readonly services?: ServiceAccess;
@@ -74,23 +74,23 @@ export async function inspectCluster(
     return connection;
   };
   const read: { readonly [Part in InspectionPart]: () => Promise<ClusterInspection[Part]> } = {
-    workloads: async () => workloadTroubles(await connect(), seen.workloads),
-    refusal: async () => tryPod(await connect()),
+    workloads: async () => workloadProblems(await connect(), seen.workloads),
+    refusal: async () => dryRunPod(await connect()),
     network: async () => inspectNetwork(ctx, fleet, observed, await connect()),
-    services: () => useServicesOnNodes(ctx, fleet, observed, connect),
+    services: () => probeServicesFromNodes(ctx, fleet, observed, connect),
     unavailableApis: async () => readUnavailableApis(await connect()),
-    unenforcedPolicies: async () => readUnenforced(await connect(), fleet.spec),
+    unenforcedPolicies: async () => readUnenforcedPolicies(await connect(), fleet.spec),
   };
-  let closer: ClusterInspection = observed.closer ?? {};
+  let inspection: ClusterInspection = observed.inspection ?? {};
   const add = async (part: InspectionPart) => {
     try {
       const found = await read[part]();
-      if (found !== undefined) closer = { ...closer, [part]: found };
+      if (found !== undefined) inspection = { ...inspection, [part]: found };
     } catch (error) {
       if (!hasCode(error, 'API_UNREACHABLE', 'KUBE_FAILED')) throw error;
-      closer = { ...closer, errors: { ...closer.errors, [part]: firstLine(messageOf(error)) } };
+      inspection = { ...inspection, errors: { ...inspection.errors, [part]: firstLine(messageOf(error)) } };
     }
   };
   await Promise.all(parts.map(add));
-  return { ...observed, closer };
+  return { ...observed, inspection };
 }

@@ -1,6 +1,6 @@
 // Diagnostic facts that plans do not use: what a host reaches, what uses its ports, how fast its disk is. Collected on
 // request, in the same round trip as the other facts.
-import look from '../../node/scripts/look.pl';
+import inspectScript from '../../node/scripts/look.pl';
 import tryBpf from '../../node/scripts/try-bpf.pl';
 
 /** What to find out on one machine. */
@@ -20,8 +20,8 @@ export interface InspectionRequest {
 }
 
 /** silent: no answer. unreachable: the kernel reported an error. unresolved: the name has no address. */
-const SILENCES = ['silent', 'unreachable', 'refused', 'unresolved'] as const;
-export type ConnectFailure = (typeof SILENCES)[number];
+const CONNECT_FAILURES = ['silent', 'unreachable', 'refused', 'unresolved'] as const;
+export type ConnectFailure = (typeof CONNECT_FAILURES)[number];
 
 /** A part that could not be read is absent or empty. */
 export interface HostInspection {
@@ -34,7 +34,7 @@ export interface HostInspection {
   /** What listens, by port: a program and its process id if known. */
   readonly listeners: Readonly<Record<string, string>>;
   /** Targets that did not accept a connection. */
-  readonly silences: Readonly<Record<string, ConnectFailure>>;
+  readonly connectFailures: Readonly<Record<string, ConnectFailure>>;
   /** How long synchronous writes take, milliseconds. */
   readonly disk?: { readonly writes: number; readonly p50Ms: number; readonly p99Ms: number };
   /** What the machine lacks and quorate cannot install: systemd, apt-get, kernel modules. */
@@ -51,7 +51,7 @@ export function inspectionEnvironment({
   modules = [],
 }: InspectionRequest): Readonly<Record<string, string>> {
   return {
-    LOOK: tryBpf + look,
+    LOOK: tryBpf + inspectScript,
     LOOK_ONLY_NEW: onlyNew ? 'yes' : '',
     LOOK_PORTS: ports.join(' '),
     LOOK_TARGETS: targets.join(' '),
@@ -72,8 +72,11 @@ export function parseInspection(text: string): HostInspection | undefined {
     firewalls: [...new Set(of('firewall').map(([name = '']) => name))],
     dropping: of('drop').map(([hook, table = '']) => ({ hook: hook === 'forward' ? 'forward' : 'input', table })),
     listeners: Object.fromEntries(of('port').map(([port = '', owner = '']) => [port, owner])),
-    silences: Object.fromEntries(
-      of('dial').map(([target = '', how]) => [target, SILENCES.find((known) => known === how) ?? 'unreachable']),
+    connectFailures: Object.fromEntries(
+      of('dial').map(([target = '', how]) => [
+        target,
+        CONNECT_FAILURES.find((known) => known === how) ?? 'unreachable',
+      ]),
     ),
     ...(disk === undefined
       ? {}

@@ -1,5 +1,5 @@
 // Nodes that people joined with `kubeadm join`. quorate has no access to their machines.
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import { parseIPv4 } from '../../spec/cidr.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Observed } from './observed.ts';
@@ -8,14 +8,16 @@ import type { Observed } from './observed.ts';
  * Nodes that are in neither cluster.yaml nor the cluster record, as workers. Kubelets report their own addresses, so a
  * node that claims an address of the cluster is ignored.
  */
-export function joinedByHand(spec: ClusterSpec, observed: Membership): readonly MachineSpec[] {
+export function manuallyJoinedNodes(spec: ClusterSpec, observed: Membership): readonly MachineSpec[] {
   return guestsOf(observed)(spec);
 }
 
 type Membership = Pick<Observed, 'kube' | 'leaving'>;
 
 /** Cached, because every machine's files depend on these nodes. */
-const guestsOf = perObject((observed: Membership) => perObject((spec: ClusterSpec) => findGuests(spec, observed)));
+const guestsOf = memoizeByObject((observed: Membership) =>
+  memoizeByObject((spec: ClusterSpec) => findGuests(spec, observed)),
+);
 
 function findGuests(spec: ClusterSpec, { kube, leaving }: Membership): readonly MachineSpec[] {
   if (kube?.record === undefined) return [];

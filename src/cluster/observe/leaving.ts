@@ -21,7 +21,7 @@ export function leavingMachines(spec: ClusterSpec, observed: Observed): readonly
 }
 
 /** The leaving machines that may be removed now. Without the record, an unnamed member may not be quorate's. */
-export function retiring({ leaving, kube }: Pick<Observed, 'leaving' | 'kube'>): readonly MachineSpec[] {
+export function removableMachines({ leaving, kube }: Pick<Observed, 'leaving' | 'kube'>): readonly MachineSpec[] {
   if (kube === undefined) return [];
   const recorded = kube.record?.machines.map(({ name }) => name);
   return recorded === undefined ? leaving : leaving.filter(({ name }) => recorded.includes(name));

@@ -63,7 +63,7 @@ export async function readMachineFacts(ctx: Context, machine: Machine): Promise<
 }
 
 /** What to find out besides the usual facts. */
-export interface MoreFacts {
+export interface ExtraFactsRequest {
   readonly request?: InspectionRequest | undefined;
   readonly backupDirectory?: string | undefined;
   readonly nextBoot?: boolean | undefined;
@@ -73,8 +73,8 @@ export interface MoreFacts {
 export async function inspectMachine(
   ctx: Context,
   machine: Machine,
-  { request, backupDirectory, nextBoot }: MoreFacts = {},
-): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'look' | 'boot'>> {
+  { request, backupDirectory, nextBoot }: ExtraFactsRequest = {},
+): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'inspection' | 'boot'>> {
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
   const env = {
@@ -88,22 +88,22 @@ export async function inspectMachine(
     throw new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${machine.name}: the output is truncated`);
   // Uses the whole interval, not the command's own duration: the SSH login can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
-  const look = request === undefined ? undefined : parseInspection(stdout);
+  const inspection = request === undefined ? undefined : parseInspection(stdout);
   return {
     facts,
-    ...(look === undefined ? {} : { look }),
+    ...(inspection === undefined ? {} : { inspection }),
     ...(nextBoot ? { boot: parseNextBoot(stdout) ?? null } : {}),
   };
 }
 
 /** The interval in which the machine read its clock, in epoch milliseconds by this host's clock. */
-export interface ReadingTime {
+export interface ClockReadInterval {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 /** Parses the script's records. */
-export function parseMachineFacts(text: string, address: string, at: ReadingTime): MachineFacts {
+export function parseMachineFacts(text: string, address: string, at: ClockReadInterval): MachineFacts {
   const records = recordsByKind(text);
   const of = (kind: string) => records.get(kind) ?? [];
   const lines = (kind: string) => of(kind).flatMap(([line]) => (line ? [line] : []));
@@ -130,7 +130,7 @@ export function parseMachineFacts(text: string, address: string, at: ReadingTime
     files: parseFiles(of('stat'), of('sum')),
     units: parseUnits(of('unit').map(([line = '']) => line)),
     certificates: { ...certificateFiles(of('certificate')), ...decoded(of('pem')) },
-    authorities: decoded(of('authority')),
+    embeddedCas: decoded(of('authority')),
     images: lines('image'),
     pinnedImages: lines('pinned'),
     ...parseBinaries(of('binaries')[0]?.[0] ?? '', lines('deleted')),
@@ -221,7 +221,7 @@ function recordsByKind(text: string): ReadonlyMap<string, string[][]> {
 }
 
 /** Only a difference beyond the duration of the reading is certain to be skew. */
-function skewOf(firstMs: number, lastMs: number, { fromMs, toMs }: ReadingTime): number {
+function skewOf(firstMs: number, lastMs: number, { fromMs, toMs }: ClockReadInterval): number {
   if (firstMs < fromMs) return Math.round(firstMs - fromMs);
   return lastMs > toMs ? Math.round(lastMs - toMs) : 0;
 }

@@ -7,19 +7,19 @@ import { podNetworkOf } from '../../node/cni.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isReady } from '../kube/pods.ts';
-import { type DnsPod, dial, type Errand } from './dial.ts';
+import { type DialRequest, type DnsPod, dial } from './dial.ts';
 import type { Observed } from './observed.ts';
-import { choosePairs } from './pairs.ts';
+import { chooseProbePairs } from './pairs.ts';
 import { tunnelChecks } from './tunnels.ts';
 
 /**
  * Why a node cannot reach another node's pods. agent: the pod network's agent is not running on `at`. entry: the kernel
  * of `from` has no entry for those pods. size: only small packets get through. blocked: no packets do.
  */
-export type TunnelCause = 'agent' | 'entry' | 'size' | 'blocked';
+export type TunnelFailureCause = 'agent' | 'entry' | 'size' | 'blocked';
 
 /** One connection that was tried. */
-export interface DialledPath {
+export interface ProbedConnection {
   /** Machine names. */
   readonly from: string;
   readonly to: string;
@@ -28,12 +28,12 @@ export interface DialledPath {
   /** pods-only: only the pods are blocked; the machine itself gets through. unchecked: `from` could not probe. */
   readonly answer: 'reached' | 'silent' | 'pods-only' | 'unchecked';
   /** Set for a tunnel that does not respond. */
-  readonly cause?: TunnelCause;
+  readonly cause?: TunnelFailureCause;
   /** The machine where the cause is, if known. */
   readonly at?: string;
 }
 
-export const MACHINES_AT_ONCE = 64;
+export const PROBE_CONCURRENCY = 64;
 /** Pods that each node probes. With only one, it would be unclear which end is cut off. */
 const PODS_EACH = 2;
 
@@ -47,7 +47,7 @@ export async function inspectNetwork(
   fleet: Fleet,
   observed: Observed,
   kube: KubeClient,
-): Promise<readonly DialledPath[]> {
+): Promise<readonly ProbedConnection[]> {
   const { spec } = fleet;
   const nodes = readyNodes(spec, observed);
   const names = new Set(nodes.map(({ name }) => name));
@@ -57,12 +57,12 @@ export async function inspectNetwork(
     tunnelChecks(spec, kube),
   ]);
   const planes = new Set(controlPlanes(spec).map(({ name }) => name));
-  const pairs = choosePairs([...names]);
+  const pairs = chooseProbePairs([...names]);
   const tunnelsTo = (from: string, peers: readonly string[]) =>
     checksFrom && { peers, tunnels: checksFrom(from, peers) };
-  const send = (errands: readonly Errand[]) =>
-    mapLimit(errands, MACHINES_AT_ONCE, (errand) => dial(ctx, fleet, errand));
-  const looks = await send(
+  const send = (errands: readonly DialRequest[]) =>
+    mapLimit(errands, PROBE_CONCURRENCY, (errand) => dial(ctx, fleet, errand));
+  const probed = await send(
     [...names].map((from) => ({
       from,
       kubelets: planes.has(from) ? nodes : [],
@@ -71,11 +71,11 @@ export async function inspectNetwork(
     })),
   );
   const isTried = (a: string, b: string) => pairs.get(a)?.includes(b) || pairs.get(b)?.includes(a);
-  const suspicions = looks.flatMap(({ from, suspects }) => {
+  const suspicions = probed.flatMap(({ from, suspects }) => {
     const others = suspects.filter((name) => name !== from && names.has(name) && !isTried(from, name));
     return others.length === 0 ? [] : [{ from, kubelets: [], pods: [], ...tunnelsTo(from, others) }];
   });
-  const paths = [...looks, ...(await send(suspicions))].flatMap((look) => look.paths);
+  const paths = [...probed, ...(await send(suspicions))].flatMap((result) => result.paths);
   return blameAgents(
     fleet,
     kube,
@@ -110,10 +110,10 @@ async function readDnsPods(kube: KubeClient): Promise<readonly DnsPod[]> {
 async function blameAgents(
   { spec }: Fleet,
   kube: KubeClient,
-  paths: readonly DialledPath[],
-): Promise<readonly DialledPath[]> {
+  paths: readonly ProbedConnection[],
+): Promise<readonly ProbedConnection[]> {
   const { agent } = podNetworkOf(spec);
-  const isItsWork = ({ cause }: DialledPath) =>
+  const isItsWork = ({ cause }: ProbedConnection) =>
     cause === 'entry' || (cause === 'blocked' && spec.networking.cni === 'cilium');
   if (agent === undefined || !paths.some(isItsWork)) return paths;
   const pods = await kube.request('list the pods of the pod network', () =>

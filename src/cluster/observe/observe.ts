@@ -2,21 +2,21 @@
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
-import { isPackedHere } from '../../artifacts/oci.ts';
+import { isLocallyBuilt } from '../../artifacts/oci.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, toQuorateError } from '../../core/errors.ts';
 import type { ErrorData } from '../../core/events.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
-import { type Fleet, withLeaving } from '../../machines/fleet.ts';
-import { bareHost } from '../../machines/foreign.ts';
+import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
+import { withoutForeignFacts } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { API_SERVER_MANIFEST, CLUSTER_PATH, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
+import { API_SERVER_MANIFEST, BOOTSTRAPPED_MARKER_PATH, CLUSTER_PATH, WRITTEN_COPIES_DIR } from '../../node/paths.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
-import { withSplit } from '../etcd/split.ts';
+import { detectSplitBrain } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type ApiProbe, probeApiServer } from '../kube/probe.ts';
@@ -46,7 +46,7 @@ export interface ObserveOptions {
   /** Default: all. Phases name only the parts they need, because observing is slow while a cluster starts. */
   readonly parts?: readonly ObservedPart[];
   /** What to find out on machines besides their facts, by name. */
-  readonly looks?: Readonly<Record<string, InspectionRequest>>;
+  readonly inspections?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
   readonly nextBoot?: boolean;
 }
@@ -111,7 +111,7 @@ function whyNoServer(machine: ObservedMachine | undefined): string {
   if (facts === undefined) return `the machine is ${state}`;
   const missing = [API_SERVER_MANIFEST, CA_PATH].find((path) => facts.files[path] === undefined);
   if (missing === undefined) return 'not checked';
-  const hasServed = [API_SERVER_MANIFEST, WRITTEN_DIR + API_SERVER_MANIFEST, FORMED_PATH].some(
+  const hasServed = [API_SERVER_MANIFEST, WRITTEN_COPIES_DIR + API_SERVER_MANIFEST, BOOTSTRAPPED_MARKER_PATH].some(
     (path) => facts.files[path],
   );
   return hasServed ? `${missing} is missing` : 'not installed yet';
@@ -120,7 +120,7 @@ function whyNoServer(machine: ObservedMachine | undefined): string {
 async function observeArtifacts(fleet: Fleet): Promise<Pick<Observed, 'missingArtifacts' | 'cachedEnvoy'>> {
   const listed = await listArtifacts(requiredArtifacts(fleet.spec));
   const cilium = listed.find(({ artifact }) => artifact.name === 'cilium');
-  const isPacked = cilium?.path === undefined ? undefined : await isPackedHere(cilium.path);
+  const isPacked = cilium?.path === undefined ? undefined : await isLocallyBuilt(cilium.path);
   return {
     missingArtifacts: listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact.name),
     ...(isPacked === undefined ? {} : { cachedEnvoy: !isPacked }),
@@ -146,9 +146,9 @@ async function observeAlertmanagerFile(path: string | undefined): Promise<Observ
 async function observeMachines(
   ctx: Context,
   fleet: Fleet,
-  { looks = {}, nextBoot }: ObserveOptions,
+  { inspections = {}, nextBoot }: ObserveOptions,
 ): Promise<Record<string, ObservedMachine>> {
-  const statuses = (await fleet.provider?.status(ctx, withLeaving(fleet.spec, fleet.leaving))) ?? [];
+  const statuses = (await fleet.provider?.status(ctx, withLeavingMachines(fleet.spec, fleet.leaving))) ?? [];
   const states = new Map(statuses.map(({ name, state }) => [name, state]));
   const seen = await mapLimit(
     fleet.machines,
@@ -158,12 +158,12 @@ async function observeMachines(
       if (state !== 'running') return { name, state };
       try {
         const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
-        const more = { request: looks[name], backupDirectory, nextBoot };
-        const { facts: seen, ...look } = await inspectMachine(ctx, fleet.machine(name), more);
+        const more = { request: inspections[name], backupDirectory, nextBoot };
+        const { facts: seen, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
         const facts = ownFacts(fleet, name, seen);
         // A local machine sees all memory of this host, and may use less.
         const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);
-        return { name, state, facts: { ...facts, memoryBytes }, ...look };
+        return { name, state, facts: { ...facts, memoryBytes }, ...inspection };
       } catch (error) {
         throwIfAborted(ctx);
         return { name, state: 'unreachable', error: asData(error) };
@@ -184,7 +184,7 @@ function ownFacts(fleet: Fleet, name: string, facts: MachineFacts): MachineFacts
     fleet.wipeForeign.includes(name) && facts.cluster !== undefined && facts.cluster !== fleet.spec.name;
   const marked = isGivenUp ? [{ name: `cluster ${facts.cluster}`, place: CLUSTER_PATH }] : undefined;
   const foreign = facts.foreign ?? marked;
-  return foreign === undefined ? facts : { ...bareHost(facts), foreign };
+  return foreign === undefined ? facts : { ...withoutForeignFacts(facts), foreign };
 }
 
 async function observeEtcd(
@@ -192,7 +192,7 @@ async function observeEtcd(
   fleet: Fleet,
   machines: Record<string, ObservedMachine>,
 ): Promise<ObservedEtcd | undefined> {
-  const holders = etcdMachines(withLeaving(fleet.spec, fleet.leaving)).flatMap(({ name }) => {
+  const holders = etcdMachines(withLeavingMachines(fleet.spec, fleet.leaving)).flatMap(({ name }) => {
     const facts = machines[name]?.facts;
     return facts?.hasEtcdData ? [{ machine: fleet.machine(name), facts }] : [];
   });
@@ -200,7 +200,7 @@ async function observeEtcd(
   const carriers = holders.map(({ machine }) => machine);
   const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
   for (let attempt = 1; ; attempt++) {
-    const etcd = await unlessAborted(readEtcd(ctx, carriers).then((first) => withSplit(ctx, first, holders)));
+    const etcd = await unlessAborted(readEtcd(ctx, carriers).then((first) => detectSplitBrain(ctx, first, holders)));
     // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.
     if (etcd !== undefined || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
     await sleep(ETCD_PAUSE_MS, ctx);

@@ -16,7 +16,7 @@ export interface ObservedMachine {
   readonly state: PowerState;
   /** Present when it runs and answers. */
   readonly facts?: MachineFacts;
-  readonly look?: HostInspection;
+  readonly inspection?: HostInspection;
   /** The boot configuration. null: it was requested, but could not be read. */
   readonly boot?: NextBoot | null;
   /** Why there are no facts. */
@@ -46,7 +46,7 @@ export interface Observed {
   /** The operator's credentials for the bucket, if there is one. */
   readonly backupCredentials?: OperatorFile;
   /** The bucket's private CA, if cluster.yaml names one. */
-  readonly backupAuthority?: OperatorFile;
+  readonly backupCa?: OperatorFile;
   /** Registry credentials and CA certificates. Secrets are in a Map, so that JSON output never includes them. */
   readonly registryAccess?: RegistryAccess | FileProblem;
   /** The operator's alertmanager.yml; absent when it cannot be read. `problem`: why Alertmanager rejects it. */
@@ -64,11 +64,11 @@ export interface Observed {
   readonly kubeError?: ErrorData;
   /** Machines that hold the virtual IP. More than one is a fault. */
   readonly vipHolders: readonly string[];
-  readonly closer?: ClusterInspection;
+  readonly inspection?: ClusterInspection;
 }
 
 /** The empty observation. */
-export const NOTHING_SEEN: Observed = {
+export const EMPTY_OBSERVATION: Observed = {
   takenAtMs: 0,
   machines: {},
   leaving: [],

@@ -7,7 +7,7 @@ const ALL_PAIRS_UP_TO = 16;
  * The peers that each node probes. No pair is probed from both ends. In larger clusters the nodes form a random ring,
  * and each probes the nodes 1, 2, 4, 8 … places ahead: n log n connections, different on every run.
  */
-export function choosePairs(
+export function chooseProbePairs(
   names: readonly string[],
   random: () => number = Math.random,
 ): ReadonlyMap<string, readonly string[]> {

@@ -14,7 +14,7 @@ export interface KubeconfigFacts {
   /** URL. */
   readonly server: string;
   /** The CA that the kubeconfig trusts, as PEM. */
-  readonly authority: string;
+  readonly caBundle: string;
 }
 
 /** The certificates that a machine serves and uses. */
@@ -29,7 +29,7 @@ export interface ServingFacts {
 const SERVING_SCRIPT = renderScript(serving);
 
 /** Parses what the script prints. */
-export function parseServing(text: string): ServingFacts {
+export function parseServingFacts(text: string): ServingFacts {
   const records = text.split('\n').map((line) => line.split('\t'));
   const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
   const programs: Record<string, 'fresh' | 'stale'> = {};
@@ -43,19 +43,19 @@ export function parseServing(text: string): ServingFacts {
     kubeconfigs: of('conf').map(([path = '', server = '', data = '']) => ({
       path,
       server,
-      authority: fromBase64(data),
+      caBundle: fromBase64(data),
     })),
     programs,
   };
 }
 
 /** Reads the serving facts in one command. Throws MACHINE_UNREACHABLE and the errors of Machine.exec. */
-export async function readServing(
+export async function readServingFacts(
   ctx: Context,
   machine: Machine,
   ports: readonly ServingPort[],
 ): Promise<ServingFacts> {
   const targets = ports.map(({ target }) => target);
   const argv = ['sh', '-c', SERVING_SCRIPT, 'serving', ...targets];
-  return parseServing((await machine.exec(ctx, argv, { timeoutMs: 30_000 })).stdout);
+  return parseServingFacts((await machine.exec(ctx, argv, { timeoutMs: 30_000 })).stdout);
 }

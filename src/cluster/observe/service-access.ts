@@ -8,8 +8,8 @@ import { renderScript } from '../../node/script.ts';
 import useServices from '../../node/scripts/use-services.pl';
 import useServicesScript from '../../node/scripts/use-services.sh';
 import type { KubeClient } from '../kube/client.ts';
-import { type PolicyReach, readPolicyReach } from '../policies/reach.ts';
-import { MACHINES_AT_ONCE, readyNodes } from './network.ts';
+import { type PolicyCoverage, readPolicyCoverage } from '../policies/reach.ts';
+import { PROBE_CONCURRENCY, readyNodes } from './network.ts';
 import type { Observed } from './observed.ts';
 
 export const SERVICES_SCRIPT: string = renderScript(useServicesScript, { USE_SERVICES: useServices });
@@ -33,22 +33,22 @@ export interface NodeAccess {
 export interface ServiceAccess {
   readonly nodes: readonly NodeAccess[];
   /** Read only when an attempt has failed. */
-  readonly policies?: PolicyReach;
+  readonly policies?: PolicyCoverage;
 }
 
-export const hasWorked = ({ service, dns }: ServiceAttempt): boolean => service === 'ok' && dns === 'ok';
+export const isAttemptSuccessful = ({ service, dns }: ServiceAttempt): boolean => service === 'ok' && dns === 'ok';
 
 /** On nodes that are Ready and reachable. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED. */
-export async function useServicesOnNodes(
+export async function probeServicesFromNodes(
   ctx: Context,
   fleet: Fleet,
   observed: Observed,
   connect: () => Promise<KubeClient>,
 ): Promise<ServiceAccess> {
   const { spec } = fleet;
-  const nodes = await mapLimit(readyNodes(spec, observed), MACHINES_AT_ONCE, ({ name }) => useOn(ctx, fleet, name));
-  if (nodes.every(({ attempts }) => attempts.every(hasWorked))) return { nodes };
-  return { nodes, policies: await readPolicyReach(await connect(), spec) };
+  const nodes = await mapLimit(readyNodes(spec, observed), PROBE_CONCURRENCY, ({ name }) => useOn(ctx, fleet, name));
+  if (nodes.every(({ attempts }) => attempts.every(isAttemptSuccessful))) return { nodes };
+  return { nodes, policies: await readPolicyCoverage(await connect(), spec) };
 }
 
 async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAccess> {

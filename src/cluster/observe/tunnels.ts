@@ -3,7 +3,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { ciliumChecks } from './cilium-tunnels.ts';
 import { flannelChecks } from './flannel-tunnels.ts';
-import type { DialledPath } from './network.ts';
+import type { ProbedConnection } from './network.ts';
 
 /** Lines that scripts printed, as fields. */
 export type TunnelRecords = readonly (readonly string[])[];
@@ -15,15 +15,18 @@ export interface TunnelCheck {
   /** An additional command to run. */
   readonly command?: readonly string[];
   /** Reads the output of dial.sh and of `command`. */
-  read(records: TunnelRecords): readonly DialledPath[];
+  read(records: TunnelRecords): readonly ProbedConnection[];
   /** Other nodes that may be unreachable, and need a probe. */
   suspects?(records: TunnelRecords): readonly string[];
 }
 
-export type ChecksFrom = (node: string, others: readonly string[]) => TunnelCheck;
+export type TunnelCheckFactory = (node: string, others: readonly string[]) => TunnelCheck;
 
 /** undefined: quorate does not know the pod network. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function tunnelChecks({ networking }: ClusterSpec, kube: KubeClient): Promise<ChecksFrom | undefined> {
+export async function tunnelChecks(
+  { networking }: ClusterSpec,
+  kube: KubeClient,
+): Promise<TunnelCheckFactory | undefined> {
   switch (networking.cni) {
     case 'flannel':
       return flannelChecks(kube);

@@ -20,8 +20,8 @@ const SHOWN = 3;
 const NOT_ENFORCED = { id: 'policies-not-enforced', more: 'docs/guides/network-policies.md' } as const;
 
 /** Notes about a running cluster. */
-export function notesOf({ closer }: Observed): readonly Note[] {
-  const unenforced = Object.entries(closer?.unenforcedPolicies ?? {}).sort(([a], [b]) => a.localeCompare(b));
+export function policyNotes({ inspection }: Observed): readonly Note[] {
+  const unenforced = Object.entries(inspection?.unenforcedPolicies ?? {}).sort(([a], [b]) => a.localeCompare(b));
   if (unenforced.length === 0) return [];
   const total = unenforced.reduce((sum, [, number]) => sum + number, 0);
   const names = unenforced.slice(0, SHOWN).map(([namespace]) => namespace);
@@ -31,16 +31,16 @@ export function notesOf({ closer }: Observed): readonly Note[] {
 }
 
 /** Notes about a cluster.yaml whose cluster does not exist yet. */
-export function notesOfSpec(spec: ClusterSpec): readonly Note[] {
+export function specPolicyNotes(spec: ClusterSpec): readonly Note[] {
   const isOpen = spec.networking.cni === 'flannel';
   return [
     ...(isOpen ? [{ ...NOT_ENFORCED, text: 'flannel does not enforce NetworkPolicies' }] : []),
-    ...undecided(spec),
+    ...unsetPodRestrictions(spec),
   ];
 }
 
 /** Pod restrictions that can break a workload, and that cluster.yaml does not set. `quorate init` writes them. */
-export function undecided(spec: ClusterSpec): readonly Note[] {
+export function unsetPodRestrictions(spec: ClusterSpec): readonly Note[] {
   const { kubelet, apiServer, security } = spec;
   const tokens = security?.longLivedTokens ?? apiServer?.extraArgs?.['service-account-extend-token-expiration'];
   const missing = [

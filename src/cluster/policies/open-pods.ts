@@ -1,13 +1,13 @@
 // The running pods that lose connections when the cluster starts to deny by default.
 import type { V1Pod } from '@kubernetes/client-node';
-import { openNamespaces } from '../../node/addons/cilium/default-deny.ts';
+import { exemptNamespaces } from '../../node/addons/cilium/default-deny.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { type ClosingPolicy, readClosingPolicies } from '../hubble/isolation.ts';
+import { type IsolatingPolicy, readIsolatingPolicies } from '../hubble/isolation.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { listKind } from '../kube/list.ts';
-import { hasAddress } from '../kube/pods.ts';
+import { hasPodNetworkIp } from '../kube/pods.ts';
 
-export interface OpenPods {
+export interface UnisolatedPods {
   readonly namespace: string;
   /** What no policy covers: `ingress`, `egress`, or `ingress and egress`. */
   readonly side: string;
@@ -15,19 +15,19 @@ export interface OpenPods {
 }
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readOpenPods(kube: KubeClient, spec: ClusterSpec): Promise<readonly OpenPods[]> {
-  const [pods, policies] = await Promise.all([listKind<V1Pod>(kube, ['v1', 'Pod']), readClosingPolicies(kube)]);
-  return openPods(spec, pods, policies);
+export async function readUnisolatedPods(kube: KubeClient, spec: ClusterSpec): Promise<readonly UnisolatedPods[]> {
+  const [pods, policies] = await Promise.all([listKind<V1Pod>(kube, ['v1', 'Pod']), readIsolatingPolicies(kube)]);
+  return unisolatedPods(spec, pods, policies);
 }
 
-export function openPods(
+export function unisolatedPods(
   spec: ClusterSpec,
   pods: readonly V1Pod[],
-  policies: readonly ClosingPolicy[],
-): readonly OpenPods[] {
-  const exempt = openNamespaces(spec);
-  const groups = new Map<string, OpenPods>();
-  for (const { metadata: { namespace = '', name = '', labels = {} } = {} } of pods.filter(hasAddress)) {
+  policies: readonly IsolatingPolicy[],
+): readonly UnisolatedPods[] {
+  const exempt = exemptNamespaces(spec);
+  const groups = new Map<string, UnisolatedPods>();
+  for (const { metadata: { namespace = '', name = '', labels = {} } = {} } of pods.filter(hasPodNetworkIp)) {
     const closed = policies.flatMap(({ closes, selects }) => (selects(namespace, labels) ? closes : []));
     const side = (['ingress', 'egress'] as const).filter((each) => !closed.includes(each)).join(' and ');
     if (side === '' || exempt.includes(namespace)) continue;

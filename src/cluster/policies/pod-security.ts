@@ -60,7 +60,7 @@ async function tryLevel(kube: KubeClient, name: string, level: string): Promise<
   const middleware: typeof headers = headers.map(({ pre, post }) => ({
     pre,
     post: (response) => {
-      warnings.push(...warningsIn(response.headers.warning));
+      warnings.push(...parseWarningHeader(response.headers.warning));
       return post(response);
     },
   }));
@@ -83,6 +83,6 @@ async function tryLevel(kube: KubeClient, name: string, level: string): Promise<
 }
 
 /** `299 - "text", 299 - "text"` (RFC 7234, 5.5). */
-export function warningsIn(header = ''): readonly string[] {
+export function parseWarningHeader(header = ''): readonly string[] {
   return [...header.matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g)].map(([, text = '']) => text.replace(/\\(.)/g, '$1'));
 }

@@ -5,7 +5,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { hasEnforcer } from './unenforced.ts';
 
-export interface PolicyReach {
+export interface PolicyCoverage {
   /** Policies are enforced, so any pod might be restricted. */
   readonly areEnforced: boolean;
   /** A policy might block traffic to CoreDNS that does not come from a pod. */
@@ -15,7 +15,7 @@ export interface PolicyReach {
 const namespace = 'kube-system';
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readPolicyReach(kube: KubeClient, spec: ClusterSpec): Promise<PolicyReach> {
+export async function readPolicyCoverage(kube: KubeClient, spec: ClusterSpec): Promise<PolicyCoverage> {
   const { cni } = spec.networking;
   if (cni === 'flannel' && !(await hasEnforcer(kube))) return { areEnforced: false, mayGuardDns: false };
   const custom = kube.api(kube.library.CustomObjectsApi);

@@ -4,7 +4,14 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 
 /** DaemonSets that enforce policies beside flannel, by their upstream names. */
-export const ENFORCERS = ['kube-network-policies', 'kube-router', 'canal', 'calico-node', 'antrea-agent', 'cilium'];
+export const POLICY_ENFORCERS = [
+  'kube-network-policies',
+  'kube-router',
+  'canal',
+  'calico-node',
+  'antrea-agent',
+  'cilium',
+];
 
 /** API servers answer from memory, without asking etcd. */
 const FROM_MEMORY = { resourceVersion: '0' };
@@ -13,7 +20,7 @@ const FROM_MEMORY = { resourceVersion: '0' };
  * How many NetworkPolicies each namespace has if nothing enforces them. Empty with `cni: none`, because the owner's
  * network may enforce them. Throws API_UNREACHABLE, KUBE_FAILED.
  */
-export async function readUnenforced(
+export async function readUnenforcedPolicies(
   kube: KubeClient,
   { networking }: ClusterSpec,
 ): Promise<Readonly<Record<string, number>>> {
@@ -30,7 +37,7 @@ export async function hasEnforcer(kube: KubeClient): Promise<boolean> {
   const daemons = await kube.request('list DaemonSets', () =>
     kube.api(kube.library.AppsV1Api).listDaemonSetForAllNamespaces(FROM_MEMORY),
   );
-  return daemons.items.some(({ metadata }) => ENFORCERS.includes(metadata?.name ?? ''));
+  return daemons.items.some(({ metadata }) => POLICY_ENFORCERS.includes(metadata?.name ?? ''));
 }
 
 function countByNamespace(objects: readonly { readonly metadata?: V1ObjectMeta }[]): Record<string, number> {

@@ -1,7 +1,7 @@
 // Formats numbers for display. The dashboard's page uses this file too, so it imports nothing.
 
 /** A running clock: 7s, 1m02s, 1h05m. Its width rarely changes, so redrawn lines stay still. */
-export function clock(ms: number): string {
+export function formatElapsed(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 60) return `${seconds}s`;
   const minutes = Math.floor(seconds / 60);

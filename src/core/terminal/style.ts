@@ -12,7 +12,7 @@ export function makeStyle(isEnabled: boolean): Style {
   return Object.fromEntries(STYLES.map((name) => [name, paint(name)])) as Style;
 }
 
-export interface ColourQuestion {
+export interface ColourOptions {
   readonly isTTY: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** false: `--no-color` was given. */
@@ -20,7 +20,7 @@ export interface ColourQuestion {
 }
 
 /** `--no-color` wins, then a non-empty NO_COLOR (no-color.org), then FORCE_COLOR, then the terminal. */
-export function wantsColour({ isTTY, env, flag }: ColourQuestion): boolean {
+export function wantsColour({ isTTY, env, flag }: ColourOptions): boolean {
   if (flag === false || env.NO_COLOR) return false;
   if (env.FORCE_COLOR !== undefined && env.FORCE_COLOR !== '') return env.FORCE_COLOR !== '0';
   return isTTY && env.TERM !== 'dumb';

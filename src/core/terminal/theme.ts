@@ -1,5 +1,5 @@
 // Colours, glyphs and width of human-readable output, chosen once for each stream.
-import { type ColourQuestion, makeStyle, type Style, wantsColour } from './style.ts';
+import { type ColourOptions, makeStyle, type Style, wantsColour } from './style.ts';
 
 /** ASCII if the locale is not UTF-8. */
 interface Glyphs {
@@ -67,7 +67,7 @@ export function isUnicodeLocale(env: Readonly<Record<string, string | undefined>
   return /utf-?8/i.test(locale);
 }
 
-export function makeTheme(question: ColourQuestion & { readonly columns?: number | undefined }): Theme {
+export function makeTheme(question: ColourOptions & { readonly columns?: number | undefined }): Theme {
   return {
     style: makeStyle(wantsColour(question)),
     glyphs: isUnicodeLocale(question.env) ? UNICODE : ASCII,

@@ -4,10 +4,10 @@ import { situationsOf } from '../../cluster/health/situations.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { statusReport } from '../../cluster/status.ts';
 import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
-import type { Alert, Picture } from './picture.ts';
+import type { Alert, ClusterState } from './picture.ts';
 
 /** `alerts`: absent when they are unknown. */
-export function composePicture(spec: ClusterSpec, observed: Observed, alerts?: readonly Alert[]): Picture {
+export function buildClusterState(spec: ClusterSpec, observed: Observed, alerts?: readonly Alert[]): ClusterState {
   return {
     takenAtMs: observed.takenAtMs,
     status: statusReport(spec, observed),
@@ -29,6 +29,6 @@ const RESTLESS = [
 ] as const satisfies readonly string[];
 
 /** A fingerprint of the picture that changes only when something has happened, not merely as time passes. */
-export function essence(picture: Picture): string {
+export function stateFingerprint(picture: ClusterState): string {
   return JSON.stringify(picture, (key, value) => ((RESTLESS as readonly string[]).includes(key) ? undefined : value));
 }

@@ -1,8 +1,13 @@
 // Blocked connections of a cluster with Cilium. They are read only while a page shows them.
-import { BLOCKED_FIELDS, BLOCKED_FILTERS, BlockedConnections, MINUTES } from '../../cluster/hubble/blocked.ts';
-import type { Blocked } from '../../cluster/hubble/blocked-text.ts';
+import {
+  BLOCKED_FIELDS,
+  BLOCKED_FILTERS,
+  BLOCKED_WINDOW_MINUTES,
+  BlockedConnections,
+} from '../../cluster/hubble/blocked.ts';
+import type { BlockedConnection } from '../../cluster/hubble/blocked-text.ts';
 import { type Hubble, openHubble, requireHubble } from '../../cluster/hubble/hubble.ts';
-import { type ClosingPolicy, readClosingPolicies } from '../../cluster/hubble/isolation.ts';
+import { type IsolatingPolicy, readIsolatingPolicies } from '../../cluster/hubble/isolation.ts';
 import { followFlows, type UnreachableNode } from '../../cluster/hubble/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
@@ -14,7 +19,7 @@ export interface Connections {
   readonly isReady: boolean;
   /** Why nothing can be read. */
   readonly problem?: string;
-  readonly blocked: readonly Blocked[];
+  readonly blocked: readonly BlockedConnection[];
   /** How many more connections are not listed. */
   readonly others: number;
   readonly silent: readonly UnreachableNode[];
@@ -22,7 +27,7 @@ export interface Connections {
 
 export interface ConnectionWatch {
   /** The current connections. Each call keeps the reader running for another 30 s. */
-  look(): Connections;
+  latest(): Connections;
   close(): void;
 }
 
@@ -54,11 +59,11 @@ export function connectionWatch(ctx: Context, hubble: Hubble): ConnectionWatch {
     reading = undefined;
   };
   return {
-    look: () => {
+    latest: () => {
       if (reading === undefined || reading.hasEnded) reading = new Reading(ctx, hubble, reading?.problem);
       clearTimeout(idle);
       idle = setTimeout(close, IDLE_MS).unref();
-      return reading.look();
+      return reading.latest();
     },
     close,
   };
@@ -69,7 +74,7 @@ class Reading {
   problem: string | undefined;
   #connections = new BlockedConnections();
   #silent: readonly UnreachableNode[] = [];
-  #policies: readonly ClosingPolicy[] = [];
+  #policies: readonly IsolatingPolicy[] = [];
   #controller = new AbortController();
   #startMs = Date.now();
 
@@ -77,9 +82,9 @@ class Reading {
   constructor(ctx: Context, hubble: Hubble, problem: string | undefined) {
     this.problem = problem;
     const own = { ...ctx, signal: AbortSignal.any([ctx.signal, this.#controller.signal]) };
-    const filters = [...BLOCKED_FILTERS, ...BLOCKED_FIELDS, `--since=${MINUTES}m`];
+    const filters = [...BLOCKED_FILTERS, ...BLOCKED_FIELDS, `--since=${BLOCKED_WINDOW_MINUTES}m`];
     const readPolicies = () => {
-      const reading = hubble.client().then(readClosingPolicies);
+      const reading = hubble.client().then(readIsolatingPolicies);
       reading.then(
         (policies) => {
           this.#policies = policies;
@@ -98,7 +103,7 @@ class Reading {
         onFlows: (flows) => {
           for (const { line } of flows) this.#connections.add(line);
         },
-        onSilent: (silent) => {
+        onUnreachable: (silent) => {
           this.#silent = silent;
         },
       },
@@ -112,7 +117,7 @@ class Reading {
       });
   }
 
-  look(): Connections {
+  latest(): Connections {
     const now = Date.now();
     const all = this.#connections.list(now, this.#policies);
     const isReady = all.length > 0 || now - this.#startMs > READY_MS;

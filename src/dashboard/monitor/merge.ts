@@ -14,7 +14,7 @@ const FORGET_KUBE_MS = 10_000;
 const ELECTION_MS = 5_000;
 
 /** Results of the cheap probes. Where one is absent, the full inspection applies. */
-export interface InspectionRequests {
+export interface LatestSamples {
   /** Milliseconds since the epoch. */
   readonly nowMs: number;
   /** As the driver reports it; empty for machines that quorate did not create. */
@@ -24,33 +24,33 @@ export interface InspectionRequests {
   readonly leaderSeenMs: number;
 }
 
-export function merge(spec: ClusterSpec, whole: Observed, looks: InspectionRequests): Observed {
+export function mergeSamples(spec: ClusterSpec, whole: Observed, samples: LatestSamples): Observed {
   const { kube: _before, ...rest } = whole;
-  const machines = mapValues(whole.machines, (machine) => machineNow(machine, looks));
-  const now = { ...rest, takenAtMs: looks.nowMs, machines };
-  const kube = kubeNow(whole, looks);
-  const { endpoint } = looks.api;
+  const machines = mapValues(whole.machines, (machine) => machineNow(machine, samples));
+  const now = { ...rest, takenAtMs: samples.nowMs, machines };
+  const kube = kubeNow(whole, samples);
+  const { endpoint } = samples.api;
   return {
     ...now,
-    ...(whole.etcd === undefined ? {} : { etcd: etcdNow(spec, whole.etcd, now, looks) }),
+    ...(whole.etcd === undefined ? {} : { etcd: etcdNow(spec, whole.etcd, now, samples) }),
     ...(endpoint === undefined ? {} : { endpoint }),
-    apiServers: apiServersNow(spec, now, looks),
-    vipHolders: vipHoldersNow(spec, now, looks),
+    apiServers: apiServersNow(spec, now, samples),
+    vipHolders: vipHoldersNow(spec, now, samples),
     ...(kube === undefined ? {} : { kube }),
   };
 }
 
-function sampleOf({ machines }: InspectionRequests, name: string): MachineSample | undefined {
+function sampleOf({ machines }: LatestSamples, name: string): MachineSample | undefined {
   const seen = machines[name];
   return seen === 'silent' ? undefined : seen;
 }
 
-function machineNow(machine: ObservedMachine, looks: InspectionRequests): ObservedMachine {
+function machineNow(machine: ObservedMachine, samples: LatestSamples): ObservedMachine {
   const { name, facts } = machine;
-  const power = looks.power[name];
+  const power = samples.power[name];
   if (power !== undefined && power !== 'running') return { name, state: power };
-  if (looks.machines[name] === 'silent') return { name, state: 'unreachable' };
-  const sample = sampleOf(looks, name);
+  if (samples.machines[name] === 'silent') return { name, state: 'unreachable' };
+  const sample = sampleOf(samples, name);
   // The machine's facts come with the next full inspection.
   if (facts === undefined) return power === 'running' || sample !== undefined ? { name, state: 'running' } : machine;
   return sample?.backends === undefined ? machine : { ...machine, facts: { ...facts, backends: sample.backends } };
@@ -59,11 +59,11 @@ function machineNow(machine: ObservedMachine, looks: InspectionRequests): Observ
 function vipHoldersNow(
   spec: ClusterSpec,
   { machines, vipHolders }: Observed,
-  looks: InspectionRequests,
+  samples: LatestSamples,
 ): readonly string[] {
   return loadBalancers(spec).flatMap(({ name }) => {
     if (machines[name]?.state !== 'running') return [];
-    return (sampleOf(looks, name)?.holdsVip ?? vipHolders.includes(name)) ? [name] : [];
+    return (sampleOf(samples, name)?.holdsVip ?? vipHolders.includes(name)) ? [name] : [];
   });
 }
 
@@ -71,9 +71,9 @@ function vipHoldersNow(
 function apiServersNow(
   spec: ClusterSpec,
   { machines, apiServers }: Observed,
-  looks: InspectionRequests,
+  samples: LatestSamples,
 ): Observed['apiServers'] {
-  const balancers = loadBalancers(spec).map(({ name }) => sampleOf(looks, name)?.backends ?? {});
+  const balancers = loadBalancers(spec).map(({ name }) => sampleOf(samples, name)?.backends ?? {});
   return apiServers.map((server) => {
     const { machine } = server;
     const state = machines[machine]?.state ?? 'unknown';
@@ -86,21 +86,21 @@ function apiServersNow(
   });
 }
 
-function kubeNow({ kube, takenAtMs }: Observed, { api, nowMs }: InspectionRequests): Observed['kube'] {
+function kubeNow({ kube, takenAtMs }: Observed, { api, nowMs }: LatestSamples): Observed['kube'] {
   if (kube === undefined || nowMs - Math.max(api.answeredAtMs, takenAtMs) > FORGET_KUBE_MS) return undefined;
   const looked = new Map(api.nodes?.map((node) => [node.name, node]));
   const nodes = kube.nodes.map((node) => ({ ...node, ...looked.get(node.name) }));
   return { ...kube, nodes, leases: { ...kube.leases, ...api.leases } };
 }
 
-function etcdNow(spec: ClusterSpec, etcd: ObservedEtcd, observed: Observed, looks: InspectionRequests): ObservedEtcd {
+function etcdNow(spec: ClusterSpec, etcd: ObservedEtcd, observed: Observed, samples: LatestSamples): ObservedEtcd {
   const seen = etcd.members.map((member) => {
     const machine = machineOf(spec, member);
     const isThere = machine === undefined || observed.machines[machine.name]?.state === 'running';
-    const sample = machine === undefined ? undefined : sampleOf(looks, machine.name)?.member;
+    const sample = machine === undefined ? undefined : sampleOf(samples, machine.name)?.member;
     return { member, sample: isThere ? sample : ('down' as const) };
   });
-  const leader = leaderNow(clusterView(spec, { etcd }), seen, looks);
+  const leader = leaderNow(clusterView(spec, { etcd }), seen, samples);
   return { ...etcd, members: seen.map(({ member, sample }) => memberNow(member, sample, leader)) };
 }
 
@@ -123,7 +123,7 @@ interface Leader {
 function leaderNow(
   whole: ClusterView,
   seen: readonly Seen[],
-  { nowMs, leaderSeenMs }: InspectionRequests,
+  { nowMs, leaderSeenMs }: LatestSamples,
 ): Leader | undefined {
   const answering = seen.flatMap(({ member, sample }) => (typeof sample === 'object' ? [{ member, sample }] : []));
   if (answering.length === 0) return undefined;
@@ -161,7 +161,7 @@ function machineOf(spec: ClusterSpec, member: ObservedMember): MachineSpec | und
   return spec.machines.find(({ address }) => isMemberAt(member, address));
 }
 
-export function seesLeader({ machines }: Pick<InspectionRequests, 'machines'>): boolean {
+export function hasEtcdLeader({ machines }: Pick<LatestSamples, 'machines'>): boolean {
   return Object.values(machines).some(
     (seen) => seen !== 'silent' && typeof seen.member === 'object' && seen.member.isLeader,
   );

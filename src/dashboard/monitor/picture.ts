@@ -5,7 +5,7 @@ import type { Situation } from '../../cluster/health/situations.ts';
 import type { StatusReport } from '../../cluster/status.ts';
 
 /** The cluster as last seen. Times are milliseconds since the epoch. */
-export interface Picture {
+export interface ClusterState {
   readonly takenAtMs: number;
   /** When `status.quorum.survives` last changed; absent if it has not changed since the watcher started. */
   readonly survivesSinceMs?: number;
@@ -59,7 +59,7 @@ export interface Activity {
 
 /** An event on the stream: the whole picture after any change, new points, or new activity. */
 export type Update =
-  | { readonly type: 'picture'; readonly data: Picture }
+  | { readonly type: 'picture'; readonly data: ClusterState }
   | { readonly type: 'points'; readonly data: readonly Point[] }
   | { readonly type: 'activity'; readonly data: Activity }
   | { readonly type: 'runs'; readonly data: readonly RunSummary[] };

@@ -1,17 +1,17 @@
 // Recorded states instead of a cluster: for tests, screenshots, and previews of the page.
-import type { Activity, Picture, Point, Update } from './picture.ts';
-import { makeListeners, type PictureSource } from './source.ts';
+import type { Activity, ClusterState, Point, Update } from './picture.ts';
+import { type ClusterStateSource, makeListeners } from './source.ts';
 
 /** What is replayed. */
 export interface Recording {
   /** At least one; the first is there from the beginning. */
-  readonly pictures: readonly [Picture, ...Picture[]];
+  readonly pictures: readonly [ClusterState, ...ClusterState[]];
   readonly points?: readonly Point[];
   readonly activity?: readonly Activity[];
 }
 
 /** A source that its caller controls. */
-export interface Replay extends PictureSource {
+export interface Replay extends ClusterStateSource {
   /** Shows the next picture, and wraps around after the last. */
   next(): void;
   /** Emits any other update: points, activity, runs, or a picture that was not recorded. */

@@ -3,18 +3,18 @@ import type { MachineSample, MemberSample } from './links/sample.ts';
 import type { Point, SeriesId } from './picture.ts';
 
 /** How far back curves go, milliseconds. */
-export const SERIES_MS = 15 * 60_000;
+export const SERIES_RETENTION_MS = 15 * 60_000;
 
 /** Adds points and drops those that are too old. */
 export function appendPoints(series: readonly Point[], points: readonly Point[], nowMs: number): readonly Point[] {
-  const oldest = nowMs - SERIES_MS;
+  const oldest = nowMs - SERIES_RETENTION_MS;
   // Points are in order, so usually at most one round is dropped.
   const from = series.findIndex(({ t }) => t >= oldest);
   return [...(from < 0 ? [] : series.slice(from)), ...points];
 }
 
 /** One round of probes: the samples of the etcd machines, and the last read through the endpoint. */
-export interface Round {
+export interface SampleRound {
   readonly t: number;
   /** By machine; undefined if the machine or its member does not respond. */
   readonly members: Readonly<Record<string, MemberSample | undefined>>;
@@ -23,13 +23,13 @@ export interface Round {
 }
 
 /** The member in a sample, if the member responded. */
-export function memberIn(sample: MachineSample | 'silent' | undefined): MemberSample | undefined {
+export function memberSampleOf(sample: MachineSample | 'silent' | undefined): MemberSample | undefined {
   const member = sample === 'silent' ? undefined : sample?.member;
   return member === 'down' ? undefined : member;
 }
 
 /** The points of a round. Means are computed against the previous round. */
-export function pointsOf(round: Round, before: Round | undefined): readonly Point[] {
+export function pointsOf(round: SampleRound, before: SampleRound | undefined): readonly Point[] {
   const values = (series: SeriesId, read: (member: MemberSample, name: string) => number | undefined): Point => ({
     t: round.t,
     series,

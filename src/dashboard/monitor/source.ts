@@ -1,8 +1,8 @@
 // Where pictures come from: a live cluster, or a recording.
-import type { Activity, Picture, Point, Update } from './picture.ts';
+import type { Activity, ClusterState, Point, Update } from './picture.ts';
 
-export interface PictureSource {
-  current(): Picture;
+export interface ClusterStateSource {
+  current(): ClusterState;
   /** The last quarter of an hour, the oldest first. */
   series(): readonly Point[];
   /** The oldest first. */
@@ -12,7 +12,7 @@ export interface PictureSource {
 }
 
 export interface Listeners {
-  readonly subscribe: PictureSource['subscribe'];
+  readonly subscribe: ClusterStateSource['subscribe'];
   tell(update: Update): void;
 }
 

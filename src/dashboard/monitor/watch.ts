@@ -6,15 +6,15 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
-import { composePicture, essence } from './compose.ts';
+import { buildClusterState, stateFingerprint } from './compose.ts';
 import { watchAlerts } from './links/alerts.ts';
 import { watchApi } from './links/api.ts';
 import { watchMachines } from './links/machines.ts';
-import { type InspectionRequests, merge, seesLeader } from './merge.ts';
-import type { Picture, Point } from './picture.ts';
+import { hasEtcdLeader, type LatestSamples, mergeSamples } from './merge.ts';
+import type { ClusterState, Point } from './picture.ts';
 import { followRuns, type RunFollower } from './runs/follow.ts';
-import { appendPoints, memberIn, pointsOf, type Round } from './series.ts';
-import { makeListeners, type PictureSource } from './source.ts';
+import { appendPoints, memberSampleOf, pointsOf, type SampleRound } from './series.ts';
+import { type ClusterStateSource, makeListeners } from './source.ts';
 
 /** Heartbeat interval for machines, milliseconds. The other intervals are counted in heartbeats. */
 const BEAT_MS = 1_000;
@@ -31,7 +31,7 @@ const WHOLE_MS = 60_000;
 const WHOLE_AFTER_CHANGE_MS = 10_000;
 
 /** Runs until it is closed or its context aborts. */
-export interface Watch extends PictureSource {
+export interface Watch extends ClusterStateSource {
   close(): void;
 }
 
@@ -55,7 +55,7 @@ export async function watchCluster(ctx: Context, fleet: Fleet): Promise<Watch> {
 
 class Watcher {
   readonly listeners = makeListeners();
-  picture: Picture;
+  picture: ClusterState;
   series: readonly Point[] = [];
   runs: RunFollower | undefined;
   #ctx: Context;
@@ -65,11 +65,11 @@ class Watcher {
   #alerts: ReturnType<typeof watchAlerts>;
   #whole: Observed;
   #wholeAtMs = Date.now();
-  #isLooking = false;
+  #isObserving = false;
   #leaderSeenMs = Date.now();
   #survivesSinceMs: number | undefined;
   #essence: string;
-  #round: Round | undefined;
+  #round: SampleRound | undefined;
   #beat = 0;
   #timer: NodeJS.Timeout | undefined;
   #showing: NodeJS.Timeout | undefined;
@@ -83,8 +83,8 @@ class Watcher {
     this.#machines = watchMachines(ctx, fleet, () => this.#showSoon());
     this.#api = watchApi(ctx, fleet);
     this.#alerts = watchAlerts(ctx, fleet);
-    this.picture = composePicture(fleet.spec, whole);
-    this.#essence = essence(this.picture);
+    this.picture = buildClusterState(fleet.spec, whole);
+    this.#essence = stateFingerprint(this.picture);
   }
 
   begin(): void {
@@ -109,25 +109,25 @@ class Watcher {
     await this.#machines.ask(isDue(SAMPLE_BEATS));
     this.#show(isDue(REFRESH_BEATS));
     const sinceMs = Date.now() - this.#wholeAtMs;
-    if (sinceMs > (this.#isStale ? WHOLE_AFTER_CHANGE_MS : WHOLE_MS)) void this.#lookAgain();
+    if (sinceMs > (this.#isStale ? WHOLE_AFTER_CHANGE_MS : WHOLE_MS)) void this.#refresh();
   }
 
-  #looks(): InspectionRequests {
+  #samples(): LatestSamples {
     const nowMs = Date.now();
-    const looks = { nowMs, ...this.#machines.look(), api: this.#api.look() };
-    if (seesLeader(looks)) this.#leaderSeenMs = nowMs;
-    return { ...looks, leaderSeenMs: this.#leaderSeenMs };
+    const samples = { nowMs, ...this.#machines.latest(), api: this.#api.latest() };
+    if (hasEtcdLeader(samples)) this.#leaderSeenMs = nowMs;
+    return { ...samples, leaderSeenMs: this.#leaderSeenMs };
   }
 
   /** Notifies listeners when something has changed, or always with `isRefresh`. */
   #show(isRefresh = false): void {
     if (this.#ctx.signal.aborted) return;
     const { spec } = this.#fleet;
-    const picture = composePicture(spec, merge(spec, this.#whole, this.#looks()), this.#alerts.look());
+    const picture = buildClusterState(spec, mergeSamples(spec, this.#whole, this.#samples()), this.#alerts.latest());
     if (picture.status.quorum.survives !== this.picture.status.quorum.survives) this.#survivesSinceMs = Date.now();
     const since = this.#survivesSinceMs;
     this.picture = { ...picture, ...(since === undefined ? {} : { survivesSinceMs: since }) };
-    const now = essence(this.picture);
+    const now = stateFingerprint(this.picture);
     const isNew = now !== this.#essence;
     this.#essence = now;
     if (isNew || isRefresh) this.listeners.tell({ type: 'picture', data: this.picture });
@@ -143,30 +143,30 @@ class Watcher {
   }
 
   #addPoints(): void {
-    const { machines } = this.#machines.look();
-    const members = etcdMachines(this.#fleet.spec).map(({ name }) => [name, memberIn(machines[name])] as const);
-    const { latencyMs } = this.#api.look();
-    const round: Round = { t: Date.now(), members: Object.fromEntries(members), latencyMs };
+    const { machines } = this.#machines.latest();
+    const members = etcdMachines(this.#fleet.spec).map(({ name }) => [name, memberSampleOf(machines[name])] as const);
+    const { latencyMs } = this.#api.latest();
+    const round: SampleRound = { t: Date.now(), members: Object.fromEntries(members), latencyMs };
     const points = pointsOf(round, this.#round);
     this.#round = round;
     this.series = appendPoints(this.series, points, round.t);
     this.listeners.tell({ type: 'points', data: points });
   }
 
-  async #lookAgain(): Promise<void> {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+  async #refresh(): Promise<void> {
+    if (this.#isObserving) return;
+    this.#isObserving = true;
     this.#isStale = false;
     try {
       const seen = await inspect(this.#ctx, this.#fleet);
       // When no member answers, the earlier list still applies.
       const { etcd } = this.#whole;
       this.#whole = { ...(etcd === undefined ? {} : { etcd }), ...seen };
-      if (this.#api.look().endpoint?.ready !== true) await this.#api.renew();
+      if (this.#api.latest().endpoint?.ready !== true) await this.#api.renew();
     } catch {
       // The next inspection tries again.
     } finally {
-      this.#isLooking = false;
+      this.#isObserving = false;
       this.#wholeAtMs = Date.now();
     }
     // Changes that the inspection itself found do not trigger another inspection.

@@ -16,7 +16,7 @@ export function makeKeys(): AccessKeys {
 }
 
 /** Constant-time comparison. */
-export function isSame(given: string, expected: string): boolean {
+export function constantTimeEqual(given: string, expected: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(given), digest(expected));
 }
@@ -28,7 +28,7 @@ const cookieName = (instance: string) => `quorate-${instance}`;
  * Refuses other host names, which prevents DNS rebinding. Any port is accepted, because an SSH tunnel may use another
  * one.
  */
-export const knownHost: MiddlewareHandler = async (c, next) => {
+export const requireKnownHost: MiddlewareHandler = async (c, next) => {
   const name = hostName(c.req.header('host') ?? '');
   if (name === 'localhost' || isIP(name) !== 0) return next();
   return c.text('Unknown host name. Use the address that quorate dashboard printed.\n', 421);
@@ -43,14 +43,14 @@ function hostName(host: string): string {
 }
 
 /** Needs the session cookie, or the token in the address of the page, which it exchanges for the cookie. */
-export function signedIn({ token, session }: AccessKeys, instance: string): MiddlewareHandler {
+export function requireSession({ token, session }: AccessKeys, instance: string): MiddlewareHandler {
   return async (c, next) => {
     const given = c.req.query('token');
-    if (c.req.method === 'GET' && c.req.path === '/' && given !== undefined && isSame(given, token)) {
+    if (c.req.method === 'GET' && c.req.path === '/' && given !== undefined && constantTimeEqual(given, token)) {
       setCookie(c, cookieName(instance), session, { httpOnly: true, sameSite: 'Strict', path: '/' });
       return c.redirect('/', 303);
     }
-    if (isSame(getCookie(c, cookieName(instance)) ?? '', session)) return next();
+    if (constantTimeEqual(getCookie(c, cookieName(instance)) ?? '', session)) return next();
     // After a link on another site, browsers withhold a strict cookie once. Our own page then reloads.
     if (c.req.path === '/' && c.req.header('sec-fetch-site') === 'cross-site')
       return c.html('<!doctype html><title>quorate</title><p>One moment.', 200, { refresh: '0; url=/' });
@@ -59,7 +59,7 @@ export function signedIn({ token, session }: AccessKeys, instance: string): Midd
 }
 
 /** Requests that change something have to come from our own page. */
-export const sameOrigin: MiddlewareHandler = async (c, next) => {
+export const requireSameOrigin: MiddlewareHandler = async (c, next) => {
   if (c.req.method === 'GET' || c.req.method === 'HEAD') return next();
   const site = c.req.header('sec-fetch-site');
   const isOurs =
@@ -81,7 +81,7 @@ const PAGE_POLICY = [
 ].join('; ');
 
 /** A report contains its own script and styles. The sandbox lets them run, but not connect to anything. */
-export const REPORT_POLICY = [
+export const REPORT_CSP = [
   'sandbox allow-scripts',
   "default-src 'none'",
   "script-src 'unsafe-inline'",

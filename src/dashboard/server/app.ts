@@ -4,18 +4,25 @@ import { compress } from 'hono/compress';
 import type { StatusCode } from 'hono/utils/http-status';
 import { QuorateError, toQuorateError } from '../../core/errors.ts';
 import type { ConnectionWatch } from '../monitor/connections.ts';
-import type { PictureSource } from '../monitor/source.ts';
-import { type AccessKeys, knownHost, REPORT_POLICY, sameOrigin, secureHeaders, signedIn } from './access.ts';
-import { type Asset, codingFor } from './assets.ts';
+import type { ClusterStateSource } from '../monitor/source.ts';
+import {
+  type AccessKeys,
+  REPORT_CSP,
+  requireKnownHost,
+  requireSameOrigin,
+  requireSession,
+  secureHeaders,
+} from './access.ts';
+import { type Asset, negotiateEncoding } from './assets.ts';
 import { streamUpdates } from './event-stream.ts';
-import type { DrillRequest, DrillsDocument, Records } from './records.ts';
+import type { DrillRequest, DrillsDocument, RecordStore } from './records.ts';
 
-export interface DashboardParts {
+export interface DashboardDependencies {
   readonly cluster: string;
-  readonly source: PictureSource;
-  readonly records: Records;
+  readonly source: ClusterStateSource;
+  readonly records: RecordStore;
   /** Absent for clusters that record no connections. */
-  readonly connections?: Pick<ConnectionWatch, 'look'>;
+  readonly connections?: Pick<ConnectionWatch, 'latest'>;
   readonly assets: ReadonlyMap<string, Asset>;
   readonly keys: AccessKeys;
   /** Different for each dashboard on this host: its port. */
@@ -24,16 +31,16 @@ export interface DashboardParts {
 
 const COMPRESSED = ['/api/picture', '/api/series', '/api/connections', '/api/runs', '/api/runs/*', '/api/drills'];
 
-export function dashboardApp(parts: DashboardParts): Hono {
+export function dashboardApp(parts: DashboardDependencies): Hono {
   const { source, records, connections, assets, keys, instance } = parts;
   const app = new Hono();
-  app.use(secureHeaders, knownHost, signedIn(keys, instance), sameOrigin);
+  app.use(secureHeaders, requireKnownHost, requireSession(keys, instance), requireSameOrigin);
   // Not the event stream: compression would delay it.
   for (const path of COMPRESSED) app.use(path, compress());
   app.get('/', (c) => sendAsset(c, assets.get('index.html')));
   app.get('/api/picture', (c) => c.json(source.current()));
   app.get('/api/series', (c) => c.json(source.series()));
-  app.get('/api/connections', (c) => c.json(connections?.look() ?? null));
+  app.get('/api/connections', (c) => c.json(connections?.latest() ?? null));
   app.get('/api/events', (c) => streamUpdates(c, source));
   app.get('/api/runs', async (c) => c.json(await records.runs()));
   app.get('/api/runs/:id', async (c) => c.json(await records.run(c.req.param('id'))));
@@ -44,14 +51,14 @@ export function dashboardApp(parts: DashboardParts): Hono {
   return app;
 }
 
-function addDrills(app: Hono, { cluster, records }: DashboardParts): void {
+function addDrills(app: Hono, { cluster, records }: DashboardDependencies): void {
   const { startDrill } = records;
   app.get('/api/drills', async (c) => {
     const document: DrillsDocument = { cluster, ...(await records.drills()), mayStart: startDrill !== undefined };
     return c.json(document);
   });
   app.get('/api/drills/:run/report.html', async (c) =>
-    c.html(await records.drillReport(c.req.param('run')), 200, { 'content-security-policy': REPORT_POLICY }),
+    c.html(await records.drillReport(c.req.param('run')), 200, { 'content-security-policy': REPORT_CSP }),
   );
   app.post('/api/drills', async (c) => {
     if (startDrill === undefined) return c.text('This dashboard is read-only. Start it with --allow-drills.\n', 403);
@@ -74,7 +81,7 @@ function sendAsset(c: Context, asset: Asset | undefined): Response | Promise<Res
   // no-cache: the browser asks each time whether its copy is still current.
   const headers = { etag: asset.etag, 'cache-control': 'no-cache', vary: 'accept-encoding' };
   if (c.req.header('if-none-match') === asset.etag) return c.body(null, 304, headers);
-  const coding = codingFor(c.req.header('accept-encoding') ?? '');
+  const coding = negotiateEncoding(c.req.header('accept-encoding') ?? '');
   const encoded: Record<string, string> = coding === 'identity' ? {} : { 'content-encoding': coding };
   return c.body(asset.bodies[coding], 200, { ...headers, ...encoded, 'content-type': asset.type });
 }

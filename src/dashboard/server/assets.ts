@@ -42,7 +42,7 @@ function own(content: Uint8Array): Uint8Array<ArrayBuffer> {
 }
 
 /** The smallest encoding that `Accept-Encoding` allows. */
-export function codingFor(accepted: string): 'br' | 'gzip' | 'identity' {
+export function negotiateEncoding(accepted: string): 'br' | 'gzip' | 'identity' {
   const codings = accepted.split(',').map((coding) => coding.trim());
   const takes = (name: string) => codings.some((coding) => coding === name || coding.startsWith(`${name};`));
   if (takes('br')) return 'br';

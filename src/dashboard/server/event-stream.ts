@@ -1,8 +1,8 @@
 // Server-sent events: the current picture first, then all updates.
 import type { Context } from 'hono';
 import { streamSSE } from 'hono/streaming';
-import type { Activity, Picture, Point, Update } from '../monitor/picture.ts';
-import type { PictureSource } from '../monitor/source.ts';
+import type { Activity, ClusterState, Point, Update } from '../monitor/picture.ts';
+import type { ClusterStateSource } from '../monitor/source.ts';
 
 /** After this idle time a keep-alive comment is sent, so that both sides notice a dead connection. */
 const HEARTBEAT_MS = 10_000;
@@ -11,7 +11,7 @@ const HEARTBEAT_MS = 10_000;
  * Each event is an Update as JSON. After a lost connection, the browser names the last activity that it saw
  * (`last-event-id` or `?after=`), and gets the later ones.
  */
-export function streamUpdates(c: Context, source: PictureSource): Response {
+export function streamUpdates(c: Context, source: ClusterStateSource): Response {
   return streamSSE(c, async (stream) => {
     const outbox = new Outbox();
     const seenMs = Number(c.req.header('last-event-id') ?? c.req.query('after') ?? 0) || 0;
@@ -41,7 +41,7 @@ const MAX_ACTIVITIES = 500;
 
 /** Updates that one browser has not been sent yet. A slow browser gets only the newest picture. */
 export class Outbox {
-  #picture: Picture | undefined;
+  #picture: ClusterState | undefined;
   #points: readonly Point[] = [];
   #activities: readonly Activity[] = [];
   #runs: Extract<Update, { type: 'runs' }> | undefined;

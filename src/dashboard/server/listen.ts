@@ -5,7 +5,7 @@ import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { serve } from '@hono/node-server';
 import { QuorateError } from '../../core/errors.ts';
 import { makeKeys } from './access.ts';
-import { type DashboardParts, dashboardApp } from './app.ts';
+import { type DashboardDependencies, dashboardApp } from './app.ts';
 
 /** Not a port of Kubernetes, etcd or Prometheus; `quor` on a phone keypad. */
 export const DASHBOARD_PORT = 7867;
@@ -31,10 +31,10 @@ export interface Dashboard {
 
 /** Throws DASHBOARD_EXPOSED, DASHBOARD_PORT_TAKEN. */
 export async function startDashboard(
-  parts: Omit<DashboardParts, 'keys' | 'instance'>,
+  parts: Omit<DashboardDependencies, 'keys' | 'instance'>,
   options: ListenOptions = {},
 ): Promise<Dashboard> {
-  refuseReachable(options, parts.records.startDrill !== undefined);
+  refuseExposedAddress(options, parts.records.startDrill !== undefined);
   const { address = LOOPBACK, port } = options;
   const keys = makeKeys();
   const listen = (wanted: number) => listenOn(parts, keys, address, wanted);
@@ -43,7 +43,7 @@ export async function startDashboard(
     throw cannotListen(address, port ?? DASHBOARD_PORT, error);
   });
   const urlOf = (host: string) => `http://${host}:${portOf(server)}/?token=${keys.token}`;
-  const [first, ...others] = openableHosts(address);
+  const [first, ...others] = urlHosts(address);
   return {
     url: urlOf(first),
     urls: [first, ...others].map(urlOf),
@@ -57,8 +57,8 @@ export async function startDashboard(
 }
 
 function listenOn(
-  parts: Omit<DashboardParts, 'keys' | 'instance'>,
-  keys: DashboardParts['keys'],
+  parts: Omit<DashboardDependencies, 'keys' | 'instance'>,
+  keys: DashboardDependencies['keys'],
   hostname: string,
   port: number,
 ): Promise<Server> {
@@ -97,7 +97,7 @@ const EVERYWHERE = ['0.0.0.0', '::'];
  * The dashboard uses plain HTTP, so other hosts may reach it only if that is wanted, and never if it can start
  * drills: its token could be intercepted. Throws DASHBOARD_EXPOSED, and USAGE for a host name.
  */
-export function refuseReachable(
+export function refuseExposedAddress(
   { address = LOOPBACK, mayBeReached = false }: ListenOptions,
   mayStartDrills: boolean,
 ): void {
@@ -115,7 +115,7 @@ export function refuseReachable(
 }
 
 /** The hosts for the dashboard's URLs: the bind address, or all addresses of this host. */
-export function openableHosts(address: string): readonly [string, ...string[]] {
+export function urlHosts(address: string): readonly [string, ...string[]] {
   const inUrl = (host: string) => (isIP(host) === 6 ? `[${host}]` : host);
   const [first = LOOPBACK, ...others] = EVERYWHERE.includes(address) ? ownAddresses(isIP(address)) : [address];
   return [inUrl(first), ...others.map(inUrl)];

@@ -6,12 +6,12 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { runtimeDir } from '../../core/paths.ts';
-import { openScratch } from '../../core/scratch.ts';
+import { createScratchDir } from '../../core/scratch.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { watchConnections } from '../monitor/connections.ts';
 import type { Watch } from '../monitor/watch.ts';
 import { readAssets } from './assets.ts';
-import { type ListenOptions, refuseReachable, startDashboard } from './listen.ts';
+import { type ListenOptions, refuseExposedAddress, startDashboard } from './listen.ts';
 import { type DrillCommand, drillStarter } from './start-drill.ts';
 import { storedRecords } from './stored-records.ts';
 
@@ -36,7 +36,7 @@ export async function openDashboard(
   watch: () => Promise<Watch>,
   { listen, drillCommand }: DashboardOptions,
 ): Promise<OpenDashboard> {
-  refuseReachable(listen, drillCommand !== undefined);
+  refuseExposedAddress(listen, drillCommand !== undefined);
   const assets = await readAssets();
   const source = await watch();
   const startDrill = drillCommand === undefined ? undefined : drillStarter(spec, drillCommand);
@@ -63,7 +63,7 @@ export async function openDashboard(
 
 /** Everybody on a host can read command lines, so the browser gets a file that only this user can read. */
 async function openBrowser(ctx: Context, url: string): Promise<void> {
-  const scratch = await openScratch(join(runtimeDir(), 'dashboard'), 'open');
+  const scratch = await createScratchDir(join(runtimeDir(), 'dashboard'), 'open');
   const path = join(scratch.path, 'dashboard.html');
   await writeFile(path, `<!doctype html><meta http-equiv="refresh" content="0; url=${url}">\n`, { mode: 0o600 });
   try {

@@ -39,7 +39,7 @@ export interface DrillRequest {
   readonly confirm: string;
 }
 
-export interface Records {
+export interface RecordStore {
   runs(): Promise<readonly RunSummary[]>;
   /** Throws RUN_NOT_FOUND. */
   run(id: string): Promise<RunReport>;

@@ -1,7 +1,7 @@
 // Drills started by the page run in a process of their own, so they heal the cluster even if the dashboard is closed.
 
 import { listRuns } from '../../change/engine/runs.ts';
-import { type Detached, startDetached } from '../../core/detached.ts';
+import { type DetachedProcess, startDetached } from '../../core/detached.ts';
 import { ERRORS, type ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
@@ -15,7 +15,7 @@ const PAUSE_MS = 200;
 
 /** Allows one drill at a time. */
 export function drillStarter(spec: ClusterSpec, argv: DrillCommand): (scenario: string) => Promise<void> {
-  let running: Detached | undefined;
+  let running: DetachedProcess | undefined;
   return async (scenario) => {
     refuseUnfit(spec, scenario);
     if (running !== undefined || (await newestRunning(spec)) !== undefined)

@@ -10,11 +10,11 @@ import { renderDrillHtml } from '../../drills/report/html/page.tsx';
 import { reportDrills } from '../../drills/reports.ts';
 import { findRun, RUN_FILES, runIds } from '../../drills/storage/store.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { DrillEntry, DrillRun, Records } from './records.ts';
+import type { DrillEntry, DrillRun, RecordStore } from './records.ts';
 
 const LISTED_RUNS = 30;
 
-export function storedRecords(ctx: Context, spec: ClusterSpec, startDrill?: Records['startDrill']): Records {
+export function storedRecords(ctx: Context, spec: ClusterSpec, startDrill?: RecordStore['startDrill']): RecordStore {
   const cluster = spec.name;
   /** Runs that have ended do not change. */
   const ended = new Map<string, DrillRun>();

@@ -1,11 +1,11 @@
-import { CurvesSection } from './curves/section.tsx';
+import { ChartsSection } from './curves/section.tsx';
 import { ActivityLog } from './parts/activity.tsx';
-import { Attention } from './parts/attention.tsx';
-import { Care } from './parts/care.tsx';
+import { ProblemsSection } from './parts/attention.tsx';
+import { MaintenanceSection } from './parts/care.tsx';
 import { BlockedConnections } from './parts/connections.tsx';
 import { Drills } from './parts/drills.tsx';
 import { Header } from './parts/header.tsx';
-import { Hero } from './parts/hero.tsx';
+import { HealthBanner } from './parts/hero.tsx';
 import { useLive } from './parts/hooks.ts';
 import { Runs } from './parts/runs.tsx';
 import { Topology } from './topology/section.tsx';
@@ -30,13 +30,13 @@ export function App() {
           <p class="waiting">{link === 'ended' ? '' : 'Checking the cluster…'}</p>
         ) : (
           <>
-            <Hero picture={picture} />
+            <HealthBanner picture={picture} />
             <ActivityLog activity={activity} />
             <Topology picture={picture} />
-            <Attention picture={picture} />
-            <CurvesSection points={points} activity={activity} />
+            <ProblemsSection picture={picture} />
+            <ChartsSection points={points} activity={activity} />
             <BlockedConnections />
-            <Care status={picture.status} />
+            <MaintenanceSection status={picture.status} />
             {runs !== undefined && (
               <>
                 <Runs runs={runs} />

@@ -2,20 +2,20 @@
 
 import type { RunSummary } from '../../change/engine/run-report.ts';
 import type { Point, Update } from '../monitor/picture.ts';
-import { type LinkState, type Live, NOTHING, withUpdate } from './model/live.ts';
+import { type ConnectionState, INITIAL_STATE, type LiveState, withUpdate } from './model/live.ts';
 
 const RETRY_MS = 2000;
 /** Updates come every few seconds. After this long without an update, the connection may be dead. */
-const SILENT_MS = 30_000;
+const UNRESPONSIVE_MS = 30_000;
 
 /** Throws an Error with the server's message. */
 export async function get<T>(path: string): Promise<T> {
   const answer = await fetch(path, { headers: { accept: 'application/json' } });
-  if (!answer.ok) throw new Error(await refusal(answer));
+  if (!answer.ok) throw new Error(await readErrorMessage(answer));
   return (await answer.json()) as T;
 }
 
-export async function refusal(answer: Response): Promise<string> {
+export async function readErrorMessage(answer: Response): Promise<string> {
   const text = await answer.text().catch(() => '');
   try {
     const { error } = JSON.parse(text) as { error: { message: string; hint?: string } };
@@ -29,23 +29,23 @@ export async function refusal(answer: Response): Promise<string> {
  * Calls `onChange` at most once a frame. Reconnects until the server no longer knows this page's session. Returns a
  * function that disconnects.
  */
-export function connect(onChange: (live: Live) => void): () => void {
-  let live = NOTHING;
+export function connect(onChange: (live: LiveState) => void): () => void {
+  let live = INITIAL_STATE;
   let frame = 0;
   let stream: EventSource | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
-  const change = (next: Live) => {
+  const change = (next: LiveState) => {
     live = next;
     frame ||= requestAnimationFrame(() => {
       frame = 0;
       onChange(live);
     });
   };
-  const setLink = (link: LinkState) => change({ ...live, link });
+  const setLink = (link: ConnectionState) => change({ ...live, link });
   const hear = ({ data }: MessageEvent<string>) => {
     change({ ...withUpdate(live, JSON.parse(data) as Update), link: 'live', heardAtMs: Date.now() });
-    watch(SILENT_MS);
+    watch(UNRESPONSIVE_MS);
   };
   const open = () => {
     stream?.close();
@@ -54,7 +54,7 @@ export function connect(onChange: (live: Live) => void): () => void {
     stream.onmessage = hear;
     stream.onerror = () => void lose();
     void catchUp(change, () => live);
-    watch(SILENT_MS);
+    watch(UNRESPONSIVE_MS);
   };
   const watch = (ms: number) => {
     clearTimeout(timer);
@@ -78,7 +78,7 @@ export function connect(onChange: (live: Live) => void): () => void {
 }
 
 /** Curves and runs from before this page was opened. */
-async function catchUp(change: (live: Live) => void, current: () => Live): Promise<void> {
+async function catchUp(change: (live: LiveState) => void, current: () => LiveState): Promise<void> {
   const [points, runs] = await Promise.allSettled([get<Point[]>('api/series'), get<RunSummary[]>('api/runs')]);
   if (points.status === 'fulfilled') change(withUpdate(current(), { type: 'points', data: points.value }));
   const known = runs.status === 'fulfilled' ? runs.value : current().runs;

@@ -1,5 +1,5 @@
 import { GO_VERSION, toolchainUrls } from '../../artifacts/build/index.ts';
-import { contains } from '../../artifacts/bundle/open.ts';
+import { bundleContains } from '../../artifacts/bundle/open.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { upstreamUrls } from '../../artifacts/pull.ts';
@@ -7,9 +7,9 @@ import type { Artifact } from '../../artifacts/types.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import { controlPlanes, machinesOf } from '../../spec/types.ts';
-import { quorum, tolerance } from '../../spec/voters.ts';
+import { failureTolerance, quorum } from '../../spec/voters.ts';
 import type { Host } from './host.ts';
-import { failed, type HostCheck, lacking, ok, warning } from './types.ts';
+import { failed, type HostCheck, missingToolsFinding, ok, warning } from './types.ts';
 
 /** Needed for builds from source, beside Go. */
 const BUILD_PACKAGES = ['gcc', 'libc6-dev', 'libseccomp-dev', 'pkg-config'];
@@ -22,7 +22,7 @@ export const sourcesCheck: HostCheck = {
     const uncached = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
     if (uncached.length === 0) return ok('all are in the cache');
     const opened = await bundle?.(ctx);
-    const missing = uncached.filter((artifact) => opened === undefined || !contains(opened, artifact));
+    const missing = uncached.filter((artifact) => opened === undefined || !bundleContains(opened, artifact));
     if (missing.length === 0) return ok('all are in the cache or in the bundle');
     const wanted = `${count(missing.length, 'artifact')} not in the cache`;
     // A private registry may need credentials and a CA certificate, which only a real pull uses.
@@ -33,7 +33,7 @@ export const sourcesCheck: HostCheck = {
     if (problems.length === 0) return ok(`${wanted}; upstream's releases and registries are reachable`);
     const evidence = `${wanted}, and some cannot be downloaded (${problems[0]})`;
     if ((await host.which('gcc')) === undefined) {
-      return lacking('failed', `${evidence}; there is no C compiler to build them`, BUILD_PACKAGES);
+      return missingToolsFinding('failed', `${evidence}; there is no C compiler to build them`, BUILD_PACKAGES);
     }
     const go = await host.go(ctx);
     if (go !== undefined) return ok(`${evidence}; Go ${go} will build them from source`);
@@ -58,7 +58,7 @@ export const votersCheck: HostCheck = {
   title: 'the cluster survives the loss of a control plane',
   run: async (_ctx, { spec }) => {
     const voters = spec.etcd.topology === 'external' ? machinesOf(spec, 'etcd').length : controlPlanes(spec).length;
-    const evidence = `${count(voters, 'voter')}: quorum ${quorum(voters)}, ${tolerance(voters)} may fail`;
+    const evidence = `${count(voters, 'voter')}: quorum ${quorum(voters)}, ${failureTolerance(voters)} may fail`;
     if (voters % 2 === 0)
       return failed(evidence, `use ${voters + 1} voters: an even number tolerates no more failures than ${voters - 1}`);
     if (voters === 1) return warning(`${evidence}: any failure stops the cluster`, 'quorate init --control-planes 3');

@@ -1,7 +1,7 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Host } from './host.ts';
-import { carriesMachines } from './networks.ts';
+import { hostsClusterMachines } from './networks.ts';
 import { type HostCheck, ok, skipped, unchecked, warning } from './types.ts';
 
 /** A service that interferes with the network of a cluster. */
@@ -43,7 +43,7 @@ export const networkServicesCheck: HostCheck = {
   id: 'network-services',
   title: "no service interferes with the cluster's network",
   run: async (ctx, { host, spec }) => {
-    if (!(await carriesMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
+    if (!(await hostsClusterMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
     const active: Conflict[] = [];
     for (const conflict of CONFLICTS) {
       const isSettled = conflict.settledBy !== undefined && (await host.read(conflict.settledBy)) !== undefined;

@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { stateDir } from '../../core/paths.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { nearestExisting } from './host.ts';
+import { nearestExistingPath } from './host.ts';
 import { type HostCheck, type HostFinding, ok, unchecked, warning } from './types.ts';
 
 // etcd's own test (etcd.io FAQ, "How to test disk": fio --rw=write --ioengine=sync --fdatasync=1 --bs=2300
@@ -30,7 +30,7 @@ export async function measureSync(ctx: Pick<Context, 'signal'>, directory: strin
   const scratch = join(directory, `.quorate-fsync-${process.pid}`);
   await mkdir(scratch, { recursive: true });
   try {
-    return summarise(await timeWrites(ctx, join(scratch, 'probe')));
+    return summariseLatency(await timeWrites(ctx, join(scratch, 'probe')));
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
@@ -55,13 +55,13 @@ async function timeWrites(ctx: Pick<Context, 'signal'>, path: string): Promise<n
   return times;
 }
 
-export function summarise(times: readonly number[]): SyncLatency {
+export function summariseLatency(times: readonly number[]): SyncLatency {
   const sorted = [...times].sort((a, b) => a - b);
   const at = (share: number) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
   return { writes: sorted.length, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: sorted.at(-1) ?? 0 };
 }
 
-export function judgeLatency(latency: SyncLatency, directory: string): HostFinding {
+export function evaluateLatency(latency: SyncLatency, directory: string): HostFinding {
   const { writes, p50Ms, p99Ms, maxMs } = latency;
   const evidence = `fdatasync of ${writes} writes in ${directory}: median ${p50Ms.toFixed(1)} ms, 99th percentile ${p99Ms.toFixed(1)} ms, worst ${maxMs.toFixed(1)} ms`;
   if (writes < MIN_WRITES) return warning(`${evidence}; the disk is very slow`, FIX);
@@ -80,9 +80,9 @@ export const diskLatencyCheck: HostCheck = {
   title: 'the disk is fast enough for etcd',
   onlyLocal: true,
   run: async (ctx) => {
-    const directory = await nearestExisting(stateDir());
+    const directory = await nearestExistingPath(stateDir());
     try {
-      return judgeLatency(await measureSync(ctx, directory), stateDir());
+      return evaluateLatency(await measureSync(ctx, directory), stateDir());
     } catch (error) {
       throwIfAborted(ctx);
       return unchecked(`could not be measured: ${messageOf(error)}`);

@@ -11,7 +11,7 @@ import { exists, findProgram } from '../../core/file.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 
-export interface Ran {
+export interface HostCommandResult {
   /** 127 if there is no such program. */
   readonly exitCode: number;
   readonly stdout: string;
@@ -24,7 +24,7 @@ export interface Host {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Undefined if the file cannot be read. */
   read(path: string): Promise<string | undefined>;
-  run(ctx: Context, argv: readonly string[], timeoutMs?: number): Promise<Ran>;
+  run(ctx: Context, argv: readonly string[], timeoutMs?: number): Promise<HostCommandResult>;
   /** The path of a program, from PATH or the sbin directories. */
   which(program: string): Promise<string | undefined>;
   /** True if a TCP connection is accepted or refused within a second. */
@@ -49,7 +49,7 @@ export function thisHost(): Host {
     reach: (ctx, url) => reach(ctx, network, url),
     go: async (ctx) => (await findGo(ctx))?.version,
     freeBytes: async (path) => {
-      const { bavail, bsize } = await statfs(await nearestExisting(path));
+      const { bavail, bsize } = await statfs(await nearestExistingPath(path));
       return bavail * bsize;
     },
   };
@@ -58,7 +58,7 @@ export function thisHost(): Host {
 const NOT_FOUND = 127;
 const CONNECT_TIMEOUT_MS = 1000;
 
-async function runQuietly(ctx: Context, argv: readonly string[], timeoutMs = 10_000): Promise<Ran> {
+async function runQuietly(ctx: Context, argv: readonly string[], timeoutMs = 10_000): Promise<HostCommandResult> {
   try {
     return await runCommand(ctx, argv, { allowFailure: true, timeoutMs, env: { LC_ALL: 'C' } });
   } catch (error) {
@@ -94,7 +94,7 @@ function answers({ signal }: Context, address: string, port: number): Promise<bo
 }
 
 /** The path itself, or the nearest parent that exists. */
-export async function nearestExisting(path: string): Promise<string> {
+export async function nearestExistingPath(path: string): Promise<string> {
   let at = path;
   while (at !== dirname(at) && !(await exists(at))) at = dirname(at);
   return at;

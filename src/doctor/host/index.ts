@@ -21,10 +21,10 @@ import {
   sshToolsCheck,
   systemCheck,
 } from './system.ts';
-import { type HostCheck, type HostFinding, type HostQuestion, isLocal, skipped, unchecked } from './types.ts';
+import { type HostCheck, type HostCheckInput, type HostFinding, isLocal, skipped, unchecked } from './types.ts';
 
 export { type Host, thisHost } from './host.ts';
-export { type HostCheck, type HostFinding, type HostQuestion, type HostState, installCommand } from './types.ts';
+export { type HostCheck, type HostCheckInput, type HostFinding, type HostState, installCommand } from './types.ts';
 
 /** In the order in which `doctor` shows them. */
 export const HOST_CHECKS: readonly HostCheck[] = [
@@ -68,11 +68,11 @@ export interface HostResult extends HostFinding {
 }
 
 /** A check that throws is unchecked, with the reason. */
-export async function runHostCheck(ctx: Context, check: HostCheck, question: HostQuestion): Promise<HostResult> {
+export async function runHostCheck(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostResult> {
   return { id: check.id, title: check.title, ...(await answer(ctx, check, question)) };
 }
 
-async function answer(ctx: Context, check: HostCheck, question: HostQuestion): Promise<HostFinding> {
+async function answer(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostFinding> {
   if (check.onlyLocal && !isLocal(question.spec)) return skipped('only for local machines');
   try {
     return await check.run(ctx, question);

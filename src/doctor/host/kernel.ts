@@ -147,7 +147,7 @@ export const sysctlCheck: HostCheck = {
 
 /** HAProxy derives maxconn from the hard limit. */
 const NOFILE_MIN = 4096;
-const NOFILE_GOOD = 16_384;
+const RECOMMENDED_NOFILE = 16_384;
 
 /** A load balancer needs two file descriptors for each connection. */
 export const nofileCheck: HostCheck = {
@@ -162,7 +162,7 @@ export const nofileCheck: HostCheck = {
     const evidence = `hard limit ${hard}`;
     const fix = 'raise it where quorate is started: ulimit -Hn 524288   # or LimitNOFILE= in its unit';
     if (value < NOFILE_MIN) return failed(evidence, fix);
-    if (value < NOFILE_GOOD) return warning(`${evidence}; load balancers will accept fewer connections`, fix);
+    if (value < RECOMMENDED_NOFILE) return warning(`${evidence}; load balancers will accept fewer connections`, fix);
     return ok(evidence);
   },
 };

@@ -74,7 +74,7 @@ export const defaultRouteCheck: HostCheck = {
     if (!routes) return unchecked('`ip` is not installed');
     const defaults = routes.filter(({ destination }) => destination === 'default');
     const fixed = `every machine has a fixed address`;
-    if (defaults.length === 0 && (await carriesMachines(ctx, host, spec))) {
+    if (defaults.length === 0 && (await hostsClusterMachines(ctx, host, spec))) {
       return warning(
         `${fixed}; this host has no default route, so pods cannot reach other networks`,
         'ip route add default via ROUTER',
@@ -178,7 +178,7 @@ export const portCheck: HostCheck = {
 };
 
 /** True if machines of the cluster run on this host, or are this host. */
-export async function carriesMachines(ctx: Context, host: Host, spec: ClusterSpec): Promise<boolean> {
+export async function hostsClusterMachines(ctx: Context, host: Host, spec: ClusterSpec): Promise<boolean> {
   return isLocal(spec) || (await isOneOfTheMachines(ctx, host, spec));
 }
 

@@ -1,7 +1,7 @@
 import { cacheDir, stateDir } from '../../core/paths.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { carriesMachines } from './networks.ts';
+import { hostsClusterMachines } from './networks.ts';
 import { failed, type HostCheck, ok, skipped, unchecked, warning } from './types.ts';
 
 const GIB = 1024 ** 3;
@@ -17,7 +17,7 @@ const HOST_RESERVE_BYTES = 0.5 * GIB;
 const CILIUM_BYTES = 0.2 * GIB;
 
 /** For an idle cluster, in bytes. */
-export function memoryNeed(spec: ClusterSpec): number {
+export function requiredMemory(spec: ClusterSpec): number {
   const agents = spec.networking.cni === 'cilium' ? spec.machines.filter(isNode).length * CILIUM_BYTES : 0;
   if (spec.machines.length === 1) return SINGLE_BYTES + HOST_RESERVE_BYTES + agents;
   return spec.machines.reduce(
@@ -34,7 +34,7 @@ export const memoryCheck: HostCheck = {
     const info = (await host.read('/proc/meminfo')) ?? '';
     const field = (name: string) =>
       Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(info)?.[1] ?? Number.NaN) * 1024;
-    const [total, available, need] = [field('MemTotal'), field('MemAvailable'), memoryNeed(spec)];
+    const [total, available, need] = [field('MemTotal'), field('MemAvailable'), requiredMemory(spec)];
     if (Number.isNaN(total + available)) return unchecked('/proc/meminfo has no value');
     const evidence = `${bytes(available)} available of ${bytes(total)}; ${bytes(need)} needed for ${count(spec.machines.length, 'machine')}`;
     if (total < need) return failed(evidence, fewerMachines(spec) ?? 'use a host with more memory');
@@ -88,7 +88,7 @@ function compareSpace(free: number, need: number, path: string, variable: string
 }
 
 /** A control plane's own pods request 950m, and CoreDNS 100m. */
-export const NO_ROOM_FOR_DNS = 'without a worker, CoreDNS finds no node with enough CPU';
+export const INSUFFICIENT_CPU_FOR_DNS = 'without a worker, CoreDNS finds no node with enough CPU';
 export const hasNoWorkers = ({ machines }: ClusterSpec): boolean => !machines.some(({ role }) => role === 'worker');
 
 /** Three API servers that start together use every core. */
@@ -100,7 +100,8 @@ export const cpuCheck: HostCheck = {
     const cores = (await host.read('/proc/cpuinfo'))?.match(/^processor\s*:/gm)?.length ?? 0;
     if (cores === 0) return unchecked('/proc/cpuinfo has no value');
     const evidence = `${count(cores, 'core')} for ${count(spec.machines.length, 'machine')}`;
-    if (cores < 2 && hasNoWorkers(spec)) return failed(`${evidence}: ${NO_ROOM_FOR_DNS}`, 'use a host with two cores');
+    if (cores < 2 && hasNoWorkers(spec))
+      return failed(`${evidence}: ${INSUFFICIENT_CPU_FOR_DNS}`, 'use a host with two cores');
     return cores >= 2
       ? ok(evidence)
       : warning(evidence, 'use a host with at least two cores; otherwise leader leases expire under load');
@@ -112,7 +113,7 @@ export const swapCheck: HostCheck = {
   id: 'swap',
   title: 'swap is off',
   run: async (ctx, { host, spec }) => {
-    if (!(await carriesMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
+    if (!(await hostsClusterMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
     const table = await host.read('/proc/swaps');
     if (table === undefined) return unchecked('/proc/swaps cannot be read');
     const lines = table.trim().split('\n').slice(1);

@@ -1,15 +1,15 @@
 import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../core/errors.ts';
-import { parseOsRelease, systemOf } from '../../machines/debian.ts';
+import { parseOsRelease, systemOfCodename } from '../../machines/debian.ts';
 import { HOST_TOOLS, type HostTool } from '../../machines/local/index.ts';
 import { CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
 import {
   failed,
   type HostCheck,
+  type HostCheckInput,
   type HostFinding,
-  type HostQuestion,
   isLocal,
-  lacking,
+  missingToolsFinding,
   ok,
   unchecked,
   warning,
@@ -27,7 +27,7 @@ export const systemCheck: HostCheck = {
     if (id !== 'debian') {
       return failed(`it runs ${name || id || 'something else'}`, 'use a Debian host, or machines over SSH');
     }
-    if (systemOf(codename) !== undefined) return ok(name);
+    if (systemOfCodename(codename) !== undefined) return ok(name);
     return warning(`it runs ${name}, which is not tested`, 'write local: { os: debian-13 } for each machine');
   },
 };
@@ -108,16 +108,16 @@ export const backupToolsCheck: HostCheck = {
     const { program } = CIPHER_FORMATS[cipherNameOf(question.spec)];
     const { evidence, packages } = await findTools(question, [{ tool: program, package: program }, ...bucket]);
     if (packages === undefined) return ok(evidence);
-    return lacking('warning', `${evidence}; this host could not fetch and decrypt a backup`, packages);
+    return missingToolsFinding('warning', `${evidence}; this host could not fetch and decrypt a backup`, packages);
   },
 };
 
-async function findTools({ host }: HostQuestion, tools: readonly HostTool[]): Promise<HostFinding> {
+async function findTools({ host }: HostCheckInput, tools: readonly HostTool[]): Promise<HostFinding> {
   const found = await Promise.all(tools.map(async (entry) => ({ ...entry, path: await host.which(entry.tool) })));
   const missing = found.filter(({ path }) => path === undefined);
   if (missing.length === 0) return ok(found.map(({ tool }) => tool).join(', '));
   const names = missing.map(({ tool }) => tool).join(', ');
-  return lacking('failed', `not installed: ${names}`, [...new Set(missing.map((entry) => entry.package))]);
+  return missingToolsFinding('failed', `not installed: ${names}`, [...new Set(missing.map((entry) => entry.package))]);
 }
 
 /** An earlier time means that the clock was never set. */

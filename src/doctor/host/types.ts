@@ -17,7 +17,7 @@ export interface HostFinding {
   readonly packages?: readonly string[];
 }
 
-export interface HostQuestion {
+export interface HostCheckInput {
   readonly host: Host;
   readonly spec: ClusterSpec;
   /** Opens a bundle with artifacts that are not in the cache yet. */
@@ -31,7 +31,7 @@ export interface HostCheck {
   readonly title: string;
   /** The check applies only to local machines. */
   readonly onlyLocal?: boolean;
-  run(ctx: Context, question: HostQuestion): Promise<HostFinding>;
+  run(ctx: Context, question: HostCheckInput): Promise<HostFinding>;
 }
 
 export function ok(evidence: string): HostFinding {
@@ -46,7 +46,11 @@ export function failed(evidence: string, fix: string): HostFinding {
   return { state: 'failed', evidence, fix };
 }
 
-export function lacking(state: 'warning' | 'failed', evidence: string, packages: readonly string[]): HostFinding {
+export function missingToolsFinding(
+  state: 'warning' | 'failed',
+  evidence: string,
+  packages: readonly string[],
+): HostFinding {
   return { state, evidence, fix: installCommand(packages), packages };
 }
 

@@ -1,28 +1,28 @@
 // Resources and system of each machine. Local machines share this host, which has its own checks.
 
 import { goArch } from '../../artifacts/components.ts';
-import { leastFreeBytes } from '../../cluster/health/disks.ts';
+import { minFreeBytes } from '../../cluster/health/disks.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../cluster/health/health.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import type { Disk } from '../../node/facts.ts';
-import { LEAST_BYTES, LEAST_CONTROL_PLANE_BYTES } from '../../spec/checks/machines.ts';
+import { MIN_CONTROL_PLANE_MEMORY_BYTES, MIN_MEMORY_BYTES } from '../../spec/checks/machines.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { P99_LIMIT_MS } from '../host/disk-latency.ts';
-import { hasNoWorkers, NO_ROOM_FOR_DNS } from '../host/resources.ts';
+import { hasNoWorkers, INSUFFICIENT_CPU_FOR_DNS } from '../host/resources.ts';
 import {
   type MachineCheck,
+  type MachineCheckInput,
   type MachineProblem,
-  type MachineQuestion,
-  type SeenMachine,
-  seenMachines,
+  type ReachableMachine,
+  reachableMachines,
   unlessJoined,
 } from './types.ts';
 
 const GIB = 1024 ** 3;
 /** Binaries and images need 2 GB on a node. Below 10 % of free space, the kubelet evicts pods. */
 const LEAST_DISK_BYTES = 2 * GIB;
-const GOOD_DISK_BYTES = 5 * GIB;
+const RECOMMENDED_DISK_BYTES = 5 * GIB;
 const IMAGE_PATHS = ['/var/lib', '/var/lib/containerd'];
 /** Samples needed for a 99th percentile. A plan measures fewer. */
 const SURE_WRITES = 500;
@@ -34,13 +34,13 @@ type Wrong = Omit<MachineProblem, 'machine'>;
 function eachHost(
   id: string,
   title: string,
-  judge: (seen: SeenMachine, question: MachineQuestion) => Wrong | undefined,
+  judge: (seen: ReachableMachine, question: MachineCheckInput) => Wrong | undefined,
 ): MachineCheck {
   return {
     id,
     title,
     find: (question) =>
-      seenMachines(question)
+      reachableMachines(question)
         .filter(({ machine }) => !differsIn('checks', machine))
         .flatMap((seen) => {
           const wrong = judge(seen, question);
@@ -59,16 +59,16 @@ export const machineCpuCheck = eachHost(
     if (!isHeavy(machine) || facts.cpus >= 2) return undefined;
     const what = `has ${count(facts.cpus, 'CPU core')}; a ${machine.role} machine needs 2`;
     const fix = `give ${machine.name} another core, or move its role to a larger host`;
-    const isLarger = (other: SeenMachine) => isNode(other.machine) && other.facts.cpus >= 2;
-    if (!isNode(machine) || !hasNoWorkers(question.spec) || seenMachines(question).some(isLarger))
+    const isLarger = (other: ReachableMachine) => isNode(other.machine) && other.facts.cpus >= 2;
+    if (!isNode(machine) || !hasNoWorkers(question.spec) || reachableMachines(question).some(isLarger))
       return { state: 'warning', what, fix };
-    return { state: unlessJoined(seen), what: `${what}: ${NO_ROOM_FOR_DNS}`, fix };
+    return { state: unlessJoined(seen), what: `${what}: ${INSUFFICIENT_CPU_FOR_DNS}`, fix };
   },
 );
 
 export const machineMemoryCheck = eachHost('machine-memory', 'every machine has enough memory for its role', (seen) => {
   const { machine, facts } = seen;
-  const wanted = machine.role === 'control-plane' ? LEAST_CONTROL_PLANE_BYTES : LEAST_BYTES;
+  const wanted = machine.role === 'control-plane' ? MIN_CONTROL_PLANE_MEMORY_BYTES : MIN_MEMORY_BYTES;
   // A machine with 2 GiB reports less, because the kernel keeps some.
   if (facts.memoryBytes >= wanted * 0.9) return undefined;
   return {
@@ -81,7 +81,7 @@ export const machineMemoryCheck = eachHost('machine-memory', 'every machine has 
 export const machineDiskCheck = eachHost('machine-disk', 'every machine has disk space', (seen) => {
   const { machine, facts, isNew } = seen;
   const hasImages = ({ path }: Disk) => isNode(machine) && IMAGE_PATHS.includes(path);
-  const wanted = (disk: Disk) => (isNew && hasImages(disk) ? GOOD_DISK_BYTES : leastFreeBytes(disk));
+  const wanted = (disk: Disk) => (isNew && hasImages(disk) ? RECOMMENDED_DISK_BYTES : minFreeBytes(disk));
   const disk = facts.disks.find((one) => one.freeBytes < wanted(one));
   if (disk === undefined) return undefined;
   return {
@@ -94,8 +94,8 @@ export const machineDiskCheck = eachHost('machine-disk', 'every machine has disk
 export const machineDiskLatencyCheck = eachHost(
   'machine-disk-latency',
   'the etcd disks are fast enough',
-  ({ machine, look }, { spec }) => {
-    const disk = look?.disk;
+  ({ machine, inspection }, { spec }) => {
+    const disk = inspection?.disk;
     if (disk === undefined || !etcdMachines(spec).some(({ name }) => name === machine.name)) return undefined;
     // With few samples, the 99th percentile is unreliable.
     const isSure = disk.writes >= SURE_WRITES;
@@ -120,8 +120,8 @@ export const machineClockCheck = eachHost('machine-clock', 'the clocks of all ma
 });
 
 export const machineSystemCheck = eachHost('machine-system', 'every machine has a supported system', (seen) => {
-  const { machine, facts, look } = seen;
-  const missing = look?.missing ?? [];
+  const { machine, facts, inspection } = seen;
+  const missing = inspection?.missing ?? [];
   if (facts.arch !== '' && facts.arch !== goArch()) {
     const what = `is ${facts.arch} and this host is ${goArch()}; quorate installs binaries for this host's architecture`;
     return { state: unlessJoined(seen), what, fix: `run quorate on a host with ${facts.arch}` };

@@ -18,8 +18,8 @@ import {
   VXLAN_PORT,
 } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
-import { outsideOf } from './outside.ts';
-import { type MachineQuestion, seenMachines } from './types.ts';
+import { egressTargets } from './outside.ts';
+import { type MachineCheckInput, reachableMachines } from './types.ts';
 
 /** Limit per machine, which can open only a few hundred files. */
 const MAX_TARGETS = 200;
@@ -51,7 +51,7 @@ export function inspectionRequests(
       const request: InspectionRequest = {
         onlyNew,
         ports: neededPorts(spec, machine),
-        targets: [...targetsOf(spec, machine), ...outsideOf(spec, machine)].map(({ target }) => target),
+        targets: [...targetsOf(spec, machine), ...egressTargets(spec, machine)].map(({ target }) => target),
         diskMs: carriers.includes(machine.name) && !differsIn('checks', machine) ? diskMs : 0,
         modules: kernelModules(spec, machine),
         bpf: spec.networking.cni === 'cilium' && isNode(machine),
@@ -81,27 +81,27 @@ function targetsOf(spec: ClusterSpec, from: MachineSpec): readonly Target[] {
 interface Attempts {
   readonly tried: number;
   /** Connections that got no response, not even a refusal. */
-  readonly silent: readonly { readonly from: string; readonly port: number }[];
+  readonly unanswered: readonly { readonly from: string; readonly port: number }[];
 }
 
 /** Connection attempts by target machine. */
-export function attemptsByMachine(question: MachineQuestion): ReadonlyMap<string, Attempts> {
-  const seen = new Map(seenMachines(question).map((each) => [each.machine.name, each]));
+export function attemptsByMachine(question: MachineCheckInput): ReadonlyMap<string, Attempts> {
+  const seen = new Map(reachableMachines(question).map((each) => [each.machine.name, each]));
   const attempts = new Map<string, Attempts>();
-  for (const { machine, look, isNew } of seen.values()) {
-    if (look === undefined) continue;
+  for (const { machine, inspection, isNew } of seen.values()) {
+    if (inspection === undefined) continue;
     for (const { to, port, target } of targetsOf(question.spec, machine)) {
       const peer = seen.get(to);
       // `machine-address` reports an address that no interface has.
       if (peer === undefined || (peer.facts.interface === '' && peer.facts.addresses.length > 0)) continue;
       // Joined machines accept connections from a new machine only on the API port.
       if (isNew && !peer.isNew && port !== API_SERVER_PORT) continue;
-      const { tried, silent } = attempts.get(to) ?? { tried: 0, silent: [] };
+      const { tried, unanswered } = attempts.get(to) ?? { tried: 0, unanswered: [] };
       // A refused connection is fine: the port is reachable, but nothing listens yet.
-      const isSilent = ![undefined, 'refused'].includes(look.silences[target]);
+      const isUnresponsive = ![undefined, 'refused'].includes(inspection.connectFailures[target]);
       attempts.set(to, {
         tried: tried + 1,
-        silent: isSilent ? [...silent, { from: machine.name, port }] : silent,
+        unanswered: isUnresponsive ? [...unanswered, { from: machine.name, port }] : unanswered,
       });
     }
   }

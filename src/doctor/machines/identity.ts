@@ -1,13 +1,13 @@
 // Each machine must be a separate host, with its own address.
 import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
 import { describeForeign } from '../../machines/foreign.ts';
-import { type MachineCheck, type MachineProblem, type SeenMachine, seenMachines } from './types.ts';
+import { type MachineCheck, type MachineProblem, type ReachableMachine, reachableMachines } from './types.ts';
 
 export const identityCheck: MachineCheck = {
   id: 'machine-identity',
   title: 'every machine is a separate host',
   find: (question) => {
-    const seen = seenMachines(question);
+    const seen = reachableMachines(question);
     return seen.flatMap((one, index) => {
       const twin = seen.slice(0, index).find((other) => sharesIdentity(one, other));
       return twin === undefined ? [] : [describeTwins(one, twin)];
@@ -15,17 +15,17 @@ export const identityCheck: MachineCheck = {
   },
 };
 
-function sharesIdentity({ facts: one }: SeenMachine, { facts: other }: SeenMachine): boolean {
+function sharesIdentity({ facts: one }: ReachableMachine, { facts: other }: ReachableMachine): boolean {
   return isSameHost(one, other) || (one.machineId !== '' && one.machineId === other.machineId);
 }
 
 /** Containers of one host share its boot id, but not machine id and addresses. */
-function isSameHost(one: SeenMachine['facts'], other: SeenMachine['facts']): boolean {
+function isSameHost(one: ReachableMachine['facts'], other: ReachableMachine['facts']): boolean {
   if (one.bootId === '' || one.bootId !== other.bootId || one.machineId !== other.machineId) return false;
   return one.machineId !== '' || one.addresses.join() === other.addresses.join();
 }
 
-function describeTwins({ machine, facts }: SeenMachine, twin: SeenMachine): MachineProblem {
+function describeTwins({ machine, facts }: ReachableMachine, twin: ReachableMachine): MachineProblem {
   const base = { machine: machine.name };
   if (isSameHost(facts, twin.facts)) {
     const what = `is the same host as ${twin.machine.name} (${facts.hostname}, machine-id ${facts.machineId})`;
@@ -44,7 +44,7 @@ export const addressCheck: MachineCheck = {
   id: 'machine-address',
   title: 'every machine has its address on an interface',
   find: (question) =>
-    seenMachines(question).flatMap(({ machine, facts, isNew }) => {
+    reachableMachines(question).flatMap(({ machine, facts, isNew }) => {
       const others = otherAddresses(question.spec, facts);
       if (others === undefined) return [];
       return [
@@ -61,11 +61,11 @@ export const addressCheck: MachineCheck = {
 };
 
 /** change/engine/guard.ts refuses such machines, too. */
-export const foreignCheck: MachineCheck = {
+export const foreignClusterCheck: MachineCheck = {
   id: 'machine-foreign',
   title: 'no machine is part of another cluster',
   find: (question) =>
-    seenMachines(question).flatMap(({ machine: { name }, facts }) => {
+    reachableMachines(question).flatMap(({ machine: { name }, facts }) => {
       const isOther = facts.cluster !== undefined && facts.cluster !== question.spec.name;
       if (question.observed.wipeForeign?.includes(name) || (!isOther && facts.foreign === undefined)) return [];
       const what = isOther

@@ -10,11 +10,11 @@ import {
   machineMemoryCheck,
   machineSystemCheck,
 } from './capacity.ts';
-import { addressCheck, foreignCheck, identityCheck } from './identity.ts';
+import { addressCheck, foreignClusterCheck, identityCheck } from './identity.ts';
 import { dnsServerCheck, forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
-import { outsideCheck } from './outside.ts';
+import { egressCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
-import type { MachineCheck, MachineProblem, MachineQuestion } from './types.ts';
+import type { MachineCheck, MachineCheckInput, MachineProblem } from './types.ts';
 import { uncheckedMachines } from './unchecked.ts';
 
 export { inspectionRequests } from './connections.ts';
@@ -24,7 +24,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   identityCheck,
   addressCheck,
   virtualIpCheck,
-  foreignCheck,
+  foreignClusterCheck,
   machineSystemCheck,
   machineCpuCheck,
   machineMemoryCheck,
@@ -36,7 +36,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   reachabilityCheck,
   forwardingCheck,
   dnsServerCheck,
-  outsideCheck,
+  egressCheck,
 ];
 
 export interface MachineResult extends HostResult {
@@ -44,14 +44,14 @@ export interface MachineResult extends HostResult {
 }
 
 /** Merges identical problems of several machines into one result. */
-export function machineProblems(question: MachineQuestion): readonly MachineResult[] {
+export function machineProblems(question: MachineCheckInput): readonly MachineResult[] {
   return MACHINE_CHECKS.flatMap(({ id, title, find }) =>
     groupAlike(find(question)).map((group) => resultOf(id, title, group)),
   );
 }
 
 /** Like machineProblems, but includes the checks that passed or could not be run. */
-export function judgeMachines(question: MachineQuestion): readonly MachineResult[] {
+export function runMachineChecks(question: MachineCheckInput): readonly MachineResult[] {
   const problems = machineProblems(question);
   const seen = question.spec.machines.map(({ name }) => name).filter((name) => question.observed.machines[name]?.facts);
   return MACHINE_CHECKS.flatMap(({ id, title }): readonly MachineResult[] => {

@@ -3,7 +3,13 @@ import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
 import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT } from '../../spec/ports.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import { attemptsByMachine } from './connections.ts';
-import { type MachineCheck, type MachineProblem, type MachineQuestion, seenMachines, unlessJoined } from './types.ts';
+import {
+  type MachineCheck,
+  type MachineCheckInput,
+  type MachineProblem,
+  reachableMachines,
+  unlessJoined,
+} from './types.ts';
 
 const RESOLVED_PATH = '/run/systemd/resolve/resolv.conf';
 
@@ -12,13 +18,13 @@ export const dnsServerCheck: MachineCheck = {
   id: 'machine-name-servers',
   title: "pods can reach every machine's DNS servers",
   find: (question) =>
-    seenMachines(question).flatMap((seen): MachineProblem[] => {
-      const { machine, facts, look } = seen;
-      if (look === undefined || !isNode(machine)) return [];
+    reachableMachines(question).flatMap((seen): MachineProblem[] => {
+      const { machine, facts, inspection } = seen;
+      if (inspection === undefined || !isNode(machine)) return [];
       // The kubelet uses the same file (node/components/kubelet.ts).
       const isResolved = facts.units['systemd-resolved.service']?.active === true;
       const path = isResolved ? RESOLVED_PATH : '/etc/resolv.conf';
-      const servers = look.nameServers[path] ?? [];
+      const servers = inspection.nameServers[path] ?? [];
       const loopback = servers.filter((address) => address.startsWith('127.') || address === '::1');
       const where = isResolved
         ? 'DNS= in /etc/systemd/resolved.conf, then: systemctl restart systemd-resolved'
@@ -37,9 +43,9 @@ export const portsCheck: MachineCheck = {
   id: 'machine-ports',
   title: "the cluster's ports are free on every machine",
   find: (question) =>
-    seenMachines(question).flatMap(({ machine: { name }, facts, look, isNew }) =>
+    reachableMachines(question).flatMap(({ machine: { name }, facts, inspection, isNew }) =>
       // Only new machines: joined machines use these ports themselves, and `machine-foreign` reports other clusters.
-      Object.entries((isNew && !facts.foreign && look?.listeners) || {}).map(([port, owner]) => ({
+      Object.entries((isNew && !facts.foreign && inspection?.listeners) || {}).map(([port, owner]) => ({
         machine: name,
         // Without these ports, the cluster only lacks metrics.
         state: METRICS_PORTS.includes(port) ? ('warning' as const) : ('failed' as const),
@@ -56,14 +62,14 @@ export const reachabilityCheck: MachineCheck = {
   title: 'the machines reach each other',
   find: (question) => {
     const attempts = attemptsByMachine(question);
-    return seenMachines(question).flatMap((seen): MachineProblem[] => {
-      const { machine, look } = seen;
-      const { tried, silent } = attempts.get(machine.name) ?? { tried: 0, silent: [] };
-      const cause = firewallOf(look, 'input');
-      const fix = letIn(question, machine, look);
-      if (silent.length > 0) {
-        const ports = [...new Set(silent.map(({ port }) => port))].join(', ');
-        const from = [...new Set(silent.map(({ from }) => from))].join(', ');
+    return reachableMachines(question).flatMap((seen): MachineProblem[] => {
+      const { machine, inspection } = seen;
+      const { tried, unanswered } = attempts.get(machine.name) ?? { tried: 0, unanswered: [] };
+      const cause = firewallOf(inspection, 'input');
+      const fix = letIn(question, machine, inspection);
+      if (unanswered.length > 0) {
+        const ports = [...new Set(unanswered.map(({ port }) => port))].join(', ');
+        const from = [...new Set(unanswered.map(({ from }) => from))].join(', ');
         const what = `is unreachable from ${from} on port ${ports}${cause === undefined ? '' : `: ${cause} drops incoming packets`}`;
         return [{ machine: machine.name, state: unlessJoined(seen), what, fix }];
       }
@@ -79,29 +85,29 @@ export const forwardingCheck: MachineCheck = {
   id: 'machine-forwarding',
   title: 'every machine forwards pod traffic',
   find: (question) =>
-    seenMachines(question).flatMap(({ machine, look }): MachineProblem[] => {
-      const cause = firewallOf(look, 'forward');
+    reachableMachines(question).flatMap(({ machine, inspection }): MachineProblem[] => {
+      const cause = firewallOf(inspection, 'forward');
       if (cause === undefined || !isNode(machine)) return [];
-      const command = look?.firewalls.includes('ufw') ? 'ufw default allow routed' : 'iptables -P FORWARD ACCEPT';
+      const command = inspection?.firewalls.includes('ufw') ? 'ufw default allow routed' : 'iptables -P FORWARD ACCEPT';
       const what = `drops forwarded packets (${cause}): pods may not reach other machines`;
       return [{ machine: machine.name, state: 'warning', what, fix: `on ${machine.name}: ${command}` }];
     }),
 };
 
 /** What drops packets by default: `ufw`, `firewalld`, or a table of nftables. */
-function firewallOf(look: HostInspection | undefined, hook: 'input' | 'forward'): string | undefined {
-  const tables = (look?.dropping ?? []).filter((chain) => chain.hook === hook).map(({ table }) => table);
-  const [named] = look?.firewalls ?? [];
+function firewallOf(inspection: HostInspection | undefined, hook: 'input' | 'forward'): string | undefined {
+  const tables = (inspection?.dropping ?? []).filter((chain) => chain.hook === hook).map(({ table }) => table);
+  const [named] = inspection?.firewalls ?? [];
   // firewalld rejects packets with a rule, not its policy.
   if (tables.length === 0) return named === 'firewalld' && hook === 'input' ? named : undefined;
   return named ?? `table ${tables.join(', ')}`;
 }
 
 /** The command that accepts packets of the other machines. */
-function letIn({ spec }: MachineQuestion, { name }: MachineSpec, look: HostInspection | undefined): string {
+function letIn({ spec }: MachineCheckInput, { name }: MachineSpec, inspection: HostInspection | undefined): string {
   const others = spec.machines.filter((other) => other.name !== name).map(({ address }) => address);
   const sources = [spec.networking.podSubnet, ...others].join(' ');
-  const firewall = firewallOf(look, 'input');
+  const firewall = firewallOf(inspection, 'input');
   if (firewall === 'ufw') return `on ${name}: for from in ${sources}; do ufw allow from $from; done`;
   if (firewall === 'firewalld') {
     const add = 'firewall-cmd --permanent --zone=trusted --add-source=$from';

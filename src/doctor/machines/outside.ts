@@ -4,7 +4,7 @@ import { proxyFor } from '../../core/proxy.ts';
 import { proxyVariables } from '../../node/proxy.ts';
 import { apiRootOf } from '../../spec/registries.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
-import { type MachineCheck, type MachineProblem, seenMachines } from './types.ts';
+import { type MachineCheck, type MachineProblem, reachableMachines } from './types.ts';
 
 interface Outside {
   /** `the proxy`, `the mirror` */
@@ -14,7 +14,7 @@ interface Outside {
 }
 
 /** Mirrors behind a proxy are not probed: only the proxy has to reach them. */
-export function outsideOf(spec: ClusterSpec, machine: MachineSpec): readonly Outside[] {
+export function egressTargets(spec: ClusterSpec, machine: MachineSpec): readonly Outside[] {
   const { registries = {}, proxy = {} } = spec;
   const mirrors = Object.values(registries.mirrors ?? {}).flat();
   const roots = [...mirrors, ...(registries.default === undefined ? [] : [apiRootOf(registries.default)])];
@@ -39,21 +39,21 @@ const WHY: Readonly<Record<ConnectFailure, string>> = {
 };
 
 /** The images of a new cluster come from the operator's host, so this is never more than a warning. */
-export const outsideCheck: MachineCheck = {
+export const egressCheck: MachineCheck = {
   id: 'machine-outside',
   title: 'every machine reaches its proxies and registries',
   find: (question) =>
-    seenMachines(question).flatMap(({ machine, look }): MachineProblem[] =>
-      outsideOf(question.spec, machine).flatMap(({ what, target }) => {
-        const silence = look?.silences[target];
-        if (silence === undefined) return [];
+    reachableMachines(question).flatMap(({ machine, inspection }): MachineProblem[] =>
+      egressTargets(question.spec, machine).flatMap(({ what, target }) => {
+        const failure = inspection?.connectFailures[target];
+        if (failure === undefined) return [];
         const where = what === 'the proxy' ? 'spec.proxy' : 'spec.registries';
         const fix =
-          silence === 'unresolved'
+          failure === 'unresolved'
             ? `add the name to the DNS of ${machine.name}, or correct ${where} in cluster.yaml`
             : `allow the connection in the firewalls, or correct ${where} in cluster.yaml`;
         return [
-          { machine: machine.name, state: 'warning', what: `cannot reach ${what} ${target}: ${WHY[silence]}`, fix },
+          { machine: machine.name, state: 'warning', what: `cannot reach ${what} ${target}: ${WHY[failure]}`, fix },
         ];
       }),
     ),

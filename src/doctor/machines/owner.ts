@@ -1,6 +1,6 @@
 // Services and addresses that a machine already uses.
 import { isNode, loadBalancers } from '../../spec/types.ts';
-import { type MachineCheck, type MachineProblem, seenMachines } from './types.ts';
+import { type MachineCheck, type MachineProblem, reachableMachines } from './types.ts';
 
 /** Services that quorate configures, and their directories. */
 const CONFIGURATION: Readonly<Record<string, string>> = {
@@ -14,7 +14,7 @@ export const servicesCheck: MachineCheck = {
   id: 'machine-services',
   title: 'services that quorate configures are not in use',
   find: ({ spec, observed }) =>
-    seenMachines({ spec, observed }).flatMap(({ machine, facts, isNew }): MachineProblem[] => {
+    reachableMachines({ spec, observed }).flatMap(({ machine, facts, isNew }): MachineProblem[] => {
       if (!isNew) return [];
       const isBalancer = loadBalancers(spec).some(({ name }) => name === machine.name);
       const ours = [
@@ -43,7 +43,7 @@ export const virtualIpCheck: MachineCheck = {
   find: ({ spec, observed }) => {
     const { vip } = spec.endpoint;
     if (vip === undefined || spec.loadBalancer.type === 'external') return [];
-    return seenMachines({ spec, observed }).flatMap(({ machine, facts, isNew }): MachineProblem[] => {
+    return reachableMachines({ spec, observed }).flatMap(({ machine, facts, isNew }): MachineProblem[] => {
       if (!isNew || !facts.addresses.includes(vip)) return [];
       const fix = 'choose a free address of the same network for spec.controlPlaneEndpoint in cluster.yaml';
       return [{ machine: machine.name, state: 'failed', what: `already has the virtual IP ${vip}`, fix }];

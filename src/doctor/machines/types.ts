@@ -2,7 +2,7 @@ import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
 import type { Observed, ObservedMachine } from '../../cluster/observe/observed.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
-export interface MachineQuestion {
+export interface MachineCheckInput {
   readonly spec: ClusterSpec;
   readonly observed: Pick<Observed, 'machines' | 'wipeForeign'>;
 }
@@ -21,31 +21,31 @@ export interface MachineCheck {
   /** kebab-case, and different from those of this host's checks. Scripts depend on it. */
   readonly id: string;
   readonly title: string;
-  find(question: MachineQuestion): readonly MachineProblem[];
+  find(question: MachineCheckInput): readonly MachineProblem[];
 }
 
 /** A machine that answered. */
-export interface SeenMachine {
+export interface ReachableMachine {
   readonly machine: MachineSpec;
   readonly facts: NonNullable<ObservedMachine['facts']>;
-  readonly look?: HostInspection;
+  readonly inspection?: HostInspection;
   /** The machine has not joined yet, so problems can be fixed before quorate writes to it. */
   readonly isNew: boolean;
 }
 
-export function seenMachines({ spec, observed }: MachineQuestion): readonly SeenMachine[] {
+export function reachableMachines({ spec, observed }: MachineCheckInput): readonly ReachableMachine[] {
   return spec.machines.flatMap((machine) => {
-    const { facts, look } = observed.machines[machine.name] ?? {};
+    const { facts, inspection } = observed.machines[machine.name] ?? {};
     if (facts === undefined) return [];
-    return [{ machine, facts, isNew: isNewMachine(facts), look }];
+    return [{ machine, facts, isNew: isNewMachine(facts), inspection }];
   });
 }
 
-export function isNewMachine({ cluster }: SeenMachine['facts']): boolean {
+export function isNewMachine({ cluster }: ReachableMachine['facts']): boolean {
   return cluster === undefined;
 }
 
 /** For problems that only matter before a machine joins. */
-export function unlessJoined({ isNew }: SeenMachine): MachineProblem['state'] {
+export function unlessJoined({ isNew }: ReachableMachine): MachineProblem['state'] {
   return isNew ? 'failed' : 'warning';
 }

@@ -1,14 +1,14 @@
 // The facts that each check needs. Without them a check finds no problem, although there may be one.
 import { differsIn } from '../../spec/local-differences.ts';
 import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
-import { type MachineQuestion, type SeenMachine, seenMachines } from './types.ts';
+import { type MachineCheckInput, type ReachableMachine, reachableMachines } from './types.ts';
 
 /** Returns what is missing, or false. */
-type Need = (seen: SeenMachine, spec: ClusterSpec) => string | false;
+type Need = (seen: ReachableMachine, spec: ClusterSpec) => string | false;
 
 export const NOT_INSPECTED = 'the inspection did not finish; it needs perl';
 
-const inspection: Need = ({ look }) => look === undefined && NOT_INSPECTED;
+const inspected: Need = ({ inspection }) => inspection === undefined && NOT_INSPECTED;
 const addresses: Need = ({ facts }) => facts.addresses.length === 0 && '`ip` lists no address';
 const rules: Need = ({ machine, facts }) => isNode(machine) && facts.tables === undefined && '`nft` cannot list rules';
 
@@ -18,8 +18,8 @@ const ofHosts =
   (seen, spec) =>
     !differsIn('checks', seen.machine) && need(seen, spec);
 
-const latency: Need = ({ machine, look }, spec) =>
-  look?.disk === undefined &&
+const latency: Need = ({ machine, inspection }, spec) =>
+  inspection?.disk === undefined &&
   etcdMachines(spec).some(({ name }) => name === machine.name) &&
   'the disk was not measured';
 
@@ -30,20 +30,20 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
   ],
   'machine-address': [addresses],
   'machine-virtual-ip': [(seen, spec) => spec.endpoint.vip !== undefined && addresses(seen, spec)],
-  'machine-system': [ofHosts(inspection), ofHosts(({ facts }) => facts.kernel === '' && 'its kernel is unknown')],
+  'machine-system': [ofHosts(inspected), ofHosts(({ facts }) => facts.kernel === '' && 'its kernel is unknown')],
   'machine-disk': [ofHosts(({ facts }) => facts.disks.length === 0 && 'no file system was measured')],
   'machine-disk-latency': [ofHosts(latency)],
-  'machine-ports': [inspection],
-  'machine-reachability': [inspection],
-  'machine-forwarding': [inspection, rules],
-  'machine-name-servers': [inspection],
-  'machine-outside': [inspection],
+  'machine-ports': [inspected],
+  'machine-reachability': [inspected],
+  'machine-forwarding': [inspected, rules],
+  'machine-name-servers': [inspected],
+  'machine-outside': [inspected],
 };
 
 /** Why a check could not run, by machine name. A machine that does not exist yet has nothing to check. */
-export function uncheckedMachines(id: string, question: MachineQuestion): ReadonlyMap<string, string> {
+export function uncheckedMachines(id: string, question: MachineCheckInput): ReadonlyMap<string, string> {
   const { spec, observed } = question;
-  const seen = new Map(seenMachines(question).map((each) => [each.machine.name, each]));
+  const seen = new Map(reachableMachines(question).map((each) => [each.machine.name, each]));
   return new Map(
     spec.machines.flatMap(({ name }): [string, string][] => {
       const machine = seen.get(name);

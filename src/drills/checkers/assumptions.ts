@@ -3,7 +3,7 @@
 import type { History, OperationRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { isSuccess, operationsBySeries } from '../judging/windows.ts';
-import { conclude, many, more, operationLine, quoted, seconds } from './evidence.ts';
+import { andMore, operationLine, pluralize, quoted, seconds, toCheckResult } from './evidence.ts';
 
 export function checkAssumptions(history: History): readonly CheckResult[] {
   return [checkRecording, checkProcesses, checkValues, checkClock, checkProbes].map((check) => check(history));
@@ -16,8 +16,8 @@ function judge(
   counts: CheckResult['counts'],
 ): CheckResult {
   const [first] = problems;
-  if (first === undefined) return conclude(check, { counts, detail });
-  return { ...conclude(check, { counts, detail, doubt: `${first.text}${more(problems)}` }), anomaly: first };
+  if (first === undefined) return toCheckResult(check, { counts, detail });
+  return { ...toCheckResult(check, { counts, detail, doubt: `${first.text}${andMore(problems)}` }), anomaly: first };
 }
 
 const problem = (t: number, text: string, excerpt: readonly string[] = []): Anomaly => ({ t, text, excerpt });
@@ -35,7 +35,7 @@ function checkRecording({ operations, marks, truncated }: History): CheckResult 
         return problem(operation.invoke, text, [operationLine(operation)]);
       }),
   ];
-  const detail = `${many(operations.length, 'operation')}, recorded to the end`;
+  const detail = `${pluralize(operations.length, 'operation')}, recorded to the end`;
   return judge('recording', detail, problems, { operations: operations.length });
 }
 
@@ -52,7 +52,7 @@ function checkProcesses({ operations }: History): CheckResult {
     }
     former.set(process, operation);
   }
-  const detail = `${many(former.size, 'client')}, one operation at a time each`;
+  const detail = `${pluralize(former.size, 'client')}, one operation at a time each`;
   return judge('processes', detail, problems, { processes: former.size });
 }
 
@@ -77,7 +77,7 @@ function checkValues({ header, operations }: History): CheckResult {
     if (before === undefined) writers.set(pair, line);
     else problems.push(problem(invoke, `${quoted(value)} was written to ${key} twice`, [before, line]));
   }
-  return judge('values', `${many(writes, 'write')}, each with a unique value`, problems, { writes });
+  return judge('values', `${pluralize(writes, 'write')}, each with a unique value`, problems, { writes });
 }
 
 /** The limit for the median timer lag per second. Garbage collection and the kernel always cause some lag. */
@@ -97,7 +97,7 @@ function checkClock({ marks, costs }: History): CheckResult {
   const detail = `timers more than ${MAX_LAG_MS} ms late in ${late} of ${lags.length} seconds, ${worst.toFixed(1)} ms at worst`;
   const isOnTime = late <= lags.length * MAX_LATE_SHARE && worst <= WORST_LAG_MS;
   const doubt = lags.length === 0 ? 'timer lag was not measured' : isOnTime ? undefined : detail;
-  return conclude('clock', { counts, doubt, detail });
+  return toCheckResult('clock', { counts, doubt, detail });
 }
 
 /** All probes worked before the first fault: one that never worked cannot show an outage. */
@@ -122,6 +122,6 @@ function checkProbes(history: History): CheckResult {
       .map(({ name }) => problem(0, `${name} never succeeded before the first fault`)),
   ];
   const count = header.series.length;
-  const detail = `${many(count, 'series', 'series')}, all working before the first fault`;
+  const detail = `${pluralize(count, 'series', 'series')}, all working before the first fault`;
   return judge('probes', detail, problems, { series: count });
 }

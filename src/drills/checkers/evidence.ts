@@ -12,15 +12,15 @@ interface Findings {
 }
 
 /** Fails with the earliest anomaly. Otherwise the verdict is unknown if there is a doubt, else pass. */
-export function conclude(check: string, { counts, anomalies = [], doubt, detail }: Findings): CheckResult {
+export function toCheckResult(check: string, { counts, anomalies = [], doubt, detail }: Findings): CheckResult {
   const [first] = [...anomalies].sort((a, b) => a.t - b.t);
   if (first !== undefined) {
-    return { check, verdict: 'fail', detail: `${first.text}${more(anomalies)}`, counts, anomaly: first };
+    return { check, verdict: 'fail', detail: `${first.text}${andMore(anomalies)}`, counts, anomaly: first };
   }
   return { check, verdict: doubt === undefined ? 'pass' : 'unknown', detail: doubt ?? detail, counts };
 }
 
-export function more({ length }: readonly Anomaly[]): string {
+export function andMore({ length }: readonly Anomaly[]): string {
   return length === 1 ? '' : ` (and ${length - 1} more)`;
 }
 
@@ -30,7 +30,7 @@ export function seconds(ms: number): string {
 }
 
 /** `1 write`, `14,210 writes` */
-export function many(count: number, noun: string, plural = `${noun}s`): string {
+export function pluralize(count: number, noun: string, plural = `${noun}s`): string {
   return `${count.toLocaleString('en-US')} ${count === 1 ? noun : plural}`;
 }
 

@@ -6,12 +6,12 @@ import { groupBy } from '../../spec/checks/view.ts';
 import { clockStep } from '../faults/clock.ts';
 import { type History, type LeaseValue, leaseOf, type StateRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
-import { conclude, many, seconds, stateLine } from './evidence.ts';
+import { pluralize, seconds, stateLine, toCheckResult } from './evidence.ts';
 
 /** Timestamps from one clock that differ by less are equal: components round them differently. */
-export const SAME_TIME_MS = 10;
+export const CLOCK_TOLERANCE_MS = 10;
 /** If a Lease is seen later than this after its acquisition, the watch may have missed a release. */
-export const SEEN_WITHIN_MS = 250;
+export const MAX_OBSERVATION_DELAY_MS = 250;
 
 interface Seen extends LeaseValue {
   readonly record: StateRecord;
@@ -35,7 +35,7 @@ function clocksOf({ header, faults }: History): Clocks {
   const step = faults.find(({ fault }) => fault === clockStep.name);
   return {
     // One machine may be slow and the other one fast.
-    skewMs: header.sharesClock ? SAME_TIME_MS : 2 * MAX_CLOCK_SKEW_MS,
+    skewMs: header.sharesClock ? CLOCK_TOLERANCE_MS : 2 * MAX_CLOCK_SKEW_MS,
     steppedAt: step?.t ?? Number.POSITIVE_INFINITY,
   };
 }
@@ -57,15 +57,15 @@ export function checkLeases(history: History): CheckResult {
   const why = 'not fully observed, or the clocks do not agree precisely enough';
   const doubt =
     untold > 0
-      ? `${many(untold, 'handover')} may have come too early: ${why}${stepped}`
+      ? `${pluralize(untold, 'handover')} may have come too early: ${why}${stepped}`
       : leases.size === 0
         ? 'no lease was seen'
         : undefined;
-  return conclude('leases', {
+  return toCheckResult('leases', {
     counts: { leases: leases.size, handovers, untold, anomalies: anomalies.length },
     anomalies,
     doubt,
-    detail: `${many(leases.size, 'lease')}, ${many(handovers, 'handover')}, none too early${stepped}`,
+    detail: `${pluralize(leases.size, 'lease')}, ${pluralize(handovers, 'handover')}, none too early${stepped}`,
   });
 }
 
@@ -88,7 +88,7 @@ function judge(seen: readonly Seen[], originMs: number, clocks: Clocks): Judged 
       const steps = lease.transitions - holding.transitions;
       const isOther = lease.holder !== holding.holder;
       const timing = isOther && !isReleased ? timingOf(holding, lease, clocks) : 'in time';
-      const wasBlind = originMs + lease.record.t - lease.acquireMs > SEEN_WITHIN_MS;
+      const wasBlind = originMs + lease.record.t - lease.acquireMs > MAX_OBSERVATION_DELAY_MS;
       if (isOther) handovers += 1;
       if (steps > 1) untold += steps - 1;
       else if (timing === 'untold' || (timing === 'early' && wasBlind)) untold += 1;
@@ -127,7 +127,7 @@ function earliness(holding: Seen, lease: Seen): number {
 function timingOf(holding: Seen, lease: Seen, { skewMs, steppedAt }: Clocks): 'in time' | 'early' | 'untold' {
   if (lease.record.t >= steppedAt) return 'untold';
   const earlyMs = earliness(holding, lease);
-  if (earlyMs <= SAME_TIME_MS) return 'in time';
+  if (earlyMs <= CLOCK_TOLERANCE_MS) return 'in time';
   return earlyMs <= skewMs ? 'untold' : 'early';
 }
 

@@ -2,7 +2,7 @@
 import { groupBy } from '../../spec/checks/view.ts';
 import type { FinalRecord, History, OperationRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
-import { conclude, many, operationLine, quoted, seconds } from './evidence.ts';
+import { operationLine, pluralize, quoted, seconds, toCheckResult } from './evidence.ts';
 
 /** Most lost elements shown in an excerpt. */
 const SHOWN = 5;
@@ -41,16 +41,16 @@ export function checkLostWrites(history: History): CheckResult {
     ...lossOf(outcome, acknowledged),
     ...outcome.phantoms.map((element) => phantomOf(element, outcome)),
   ]);
-  const tail = uncertain === 0 ? '' : `; of ${many(uncertain, 'uncertain write')}, ${recovered} took effect`;
-  const detail = `${many(acknowledged, 'acknowledged write')}, none lost${tail}`;
+  const tail = uncertain === 0 ? '' : `; of ${pluralize(uncertain, 'uncertain write')}, ${recovered} took effect`;
+  const detail = `${pluralize(acknowledged, 'acknowledged write')}, none lost${tail}`;
   const unreadSets = [...sets.keys()].filter((key) => !finals.has(key));
   const late = sum(({ unread }) => unread);
-  return conclude('lost-writes', { counts, anomalies, doubt: doubtOf(unreadSets, late, acknowledged), detail });
+  return toCheckResult('lost-writes', { counts, anomalies, doubt: doubtOf(unreadSets, late, acknowledged), detail });
 }
 
 function doubtOf(unreadSets: readonly string[], late: number, acknowledged: number): string | undefined {
   if (unreadSets.length > 0) return `${unreadSets.join(', ')} was not read at the end`;
-  if (late > 0) return `${many(late, 'write')} acknowledged after the final reading had begun`;
+  if (late > 0) return `${pluralize(late, 'write')} acknowledged after the final reading had begun`;
   return acknowledged === 0 ? 'no write was acknowledged' : undefined;
 }
 
@@ -73,7 +73,7 @@ function lossOf({ lost, final }: SetOutcome, acknowledged: number): readonly Ano
   const [first] = lost;
   if (first === undefined) return [];
   const text =
-    `${many(lost.length, 'write')} of ${many(acknowledged, 'acknowledged write')} lost, starting with ` +
+    `${pluralize(lost.length, 'write')} of ${pluralize(acknowledged, 'acknowledged write')} lost, starting with ` +
     `${quoted(first.value)}, acknowledged at ${seconds(first.complete)}`;
   return [{ t: first.complete, text, excerpt: [...lost.slice(0, SHOWN).map(operationLine), finalLine(final)] }];
 }
@@ -86,5 +86,5 @@ function phantomOf(element: string, { adds, final }: SetOutcome): Anomaly {
 }
 
 function finalLine({ t, key, present }: FinalRecord): string {
-  return `${seconds(t)}  final reading of ${key}: ${many(present.length, 'element')}`;
+  return `${seconds(t)}  final reading of ${key}: ${pluralize(present.length, 'element')}`;
 }

@@ -5,7 +5,7 @@ import { groupBy } from '../../spec/checks/view.ts';
 import type { FinalRecord, History, OperationRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { probingEnd } from '../judging/windows.ts';
-import { conclude, many, operationLine, quoted, seconds } from './evidence.ts';
+import { operationLine, pluralize, quoted, seconds, toCheckResult } from './evidence.ts';
 
 interface Register {
   readonly key: string;
@@ -33,11 +33,11 @@ export function checkRegisters(history: History): CheckResult {
     uncertain: writesOfType('info'),
     anomalies: anomalies.length,
   };
-  return conclude('registers', {
+  return toCheckResult('registers', {
     counts,
     anomalies,
     doubt: counts.reads === 0 ? 'no register read succeeded' : undefined,
-    detail: `${many(registers.length, 'register')}, ${many(counts.writes, 'write')} and ${many(counts.reads, 'read')}: linearizable`,
+    detail: `${pluralize(registers.length, 'register')}, ${pluralize(counts.writes, 'write')} and ${pluralize(counts.reads, 'read')}: linearizable`,
   });
 }
 

@@ -2,10 +2,10 @@
 import { machineOfHolder } from '../../cluster/kube/elections.ts';
 import type { History } from '../history/history.ts';
 import type { CheckResult } from '../judging/report-model.ts';
-import { faultSpans, holderIn, mostNamed, statesBefore } from '../judging/signs.ts';
-import { targetWords } from '../planning/targets.ts';
+import { faultSpans, leaseHolder, mostFrequent, statesBefore } from '../judging/signs.ts';
+import { describeTarget } from '../planning/targets.ts';
 import type { FaultCall, Target } from '../scenarios/scenario.ts';
-import { conclude, many, seconds } from './evidence.ts';
+import { pluralize, seconds, toCheckResult } from './evidence.ts';
 
 /**
  * Looks at the moment before the first fault, because that one may move the roles of later targets on purpose. No
@@ -25,9 +25,9 @@ export function checkRoles(history: History, calls: readonly FaultCall[]): reado
   const wrong = judged.find(({ isMet }) => !isMet);
   const doubt =
     wrong &&
-    `${wrong.name} was targeted as ${targetWords(wrong.target)}, but ${wrong.holders.join(' and ')} had that role at ${seconds(begin)}`;
-  const detail = `${many(judged.length, 'target')}, with the intended role`;
-  return [conclude('roles', { counts: { targets: judged.length }, doubt, detail })];
+    `${wrong.name} was targeted as ${describeTarget(wrong.target)}, but ${wrong.holders.join(' and ')} had that role at ${seconds(begin)}`;
+  const detail = `${pluralize(judged.length, 'target')}, with the intended role`;
+  return [toCheckResult('roles', { counts: { targets: judged.length }, doubt, detail })];
 }
 
 /** Machines with the role that a target is chosen by. Empty if it is chosen otherwise, or was not seen. */
@@ -38,12 +38,12 @@ function holdersBefore(history: History, target: Target, t: number): readonly st
   if (target.pick !== 'leader' && target.pick !== 'follower') return [];
   const holder =
     target.of === 'etcd'
-      ? mostNamed([...statesBefore(history, 'etcd-leader', t).values()])
+      ? mostFrequent([...statesBefore(history, 'etcd-leader', t).values()])
       : leaseHolderBefore(history, target.of, t);
   return holder === undefined || holder === '' ? [] : [holder];
 }
 
 function leaseHolderBefore({ states }: History, lease: string, t: number): string | undefined {
   const last = states.findLast((record) => record.what === 'lease' && record.subject === lease && record.t < t);
-  return last && machineOfHolder(holderIn(last));
+  return last && machineOfHolder(leaseHolder(last));
 }

@@ -2,7 +2,7 @@
 import type { History, OperationRecord, SeriesInfo, WatchRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { probingEnd } from '../judging/windows.ts';
-import { conclude, many, operationLine, quoted, seconds, watchLine } from './evidence.ts';
+import { operationLine, pluralize, quoted, seconds, toCheckResult, watchLine } from './evidence.ts';
 
 interface Written {
   /** In the order of their revisions. */
@@ -33,7 +33,7 @@ export function checkWatch(history: History): CheckResult {
     .map((series) => followStream(series, history.watch));
   const rewinds = streams.flatMap((stream) => stream.rewinds);
   const missed = streams.flatMap((stream) => missedBy(stream, written));
-  const silent = streams.flatMap((stream) => silence(stream, history, written));
+  const stalled = streams.flatMap((stream) => stalls(stream, history, written));
   const wrong = streams.flatMap(({ delivered }) => [...delivered.values()].flatMap((put) => wrongValue(put, written)));
   const events = streams.reduce((sum, { delivered }) => sum + delivered.size, 0);
   const counts = {
@@ -44,11 +44,11 @@ export function checkWatch(history: History): CheckResult {
     rewinds: rewinds.length,
     wrong: wrong.length,
   };
-  return conclude('watch', {
+  return toCheckResult('watch', {
     counts,
-    anomalies: [...rewinds, ...missed, ...silent, ...wrong],
+    anomalies: [...rewinds, ...missed, ...stalled, ...wrong],
     doubt: events === 0 ? 'no watch delivered an event' : closedAtEnd(streams, history),
-    detail: `${many(events, 'event')} on ${many(streams.length, 'stream')}, in order and without a gap`,
+    detail: `${pluralize(events, 'event')} on ${pluralize(streams.length, 'stream')}, in order and without a gap`,
   });
 }
 
@@ -129,7 +129,7 @@ function closedAtEnd(streams: readonly Stream[], history: History): string | und
  * Detects a stream that stopped delivering, which has no gaps and would otherwise pass. A closed stream must deliver
  * only writes after the last failed write: before that, it may have found no server to reconnect to.
  */
-function silence(stream: Stream, history: History, { acknowledged }: Written): readonly Anomaly[] {
+function stalls(stream: Stream, history: History, { acknowledged }: Written): readonly Anomaly[] {
   const { records, from, upTo, owes } = stream;
   const last = records.at(-1);
   if (from === undefined || last === undefined) return [];

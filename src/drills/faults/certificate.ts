@@ -8,7 +8,7 @@ import type { MachineSpec } from '../../spec/types.ts';
 import certificateExpiredScript from '../scripts/certificate-expired.sh';
 import { type ActiveFault, type Fault, type FaultOptions, textOption } from './fault.ts';
 import { componentOf, componentVariables } from './process.ts';
-import { directory, scriptFault } from './script-fault.ts';
+import { faultDirectory, scriptFault } from './script-fault.ts';
 
 /** Paths without .crt and .key. Includes etcd's peer certificate, or the member would still vote. */
 const SERVED: Readonly<Record<string, readonly string[]>> = {
@@ -51,7 +51,7 @@ async function placeExpired(ctx: Context, tools: Toolbox, fault: ActiveFault, ma
     nowMs: Date.now() - TWO_YEARS_MS,
     redactor: ctx.redactor,
   });
-  const dir = directory(fault);
+  const dir = faultDirectory(fault);
   await tools.fleet.machine(machine.name).writeFiles(
     ctx,
     files.map(({ path, content }) => ({ path: `${dir}/expired-${basename(path)}`, content, mode: 0o600 })),

@@ -39,7 +39,10 @@ export interface Fault {
 }
 
 /** Runs on all targets in parallel. Waits for all of them, then throws the first failure. */
-export async function onEach({ targets }: ActiveFault, work: (machine: MachineSpec) => Promise<void>): Promise<void> {
+export async function forEachTarget(
+  { targets }: ActiveFault,
+  work: (machine: MachineSpec) => Promise<void>,
+): Promise<void> {
   const ended = await Promise.allSettled(targets.map(work));
   for (const result of ended) if (result.status === 'rejected') throw result.reason;
 }

@@ -1,13 +1,13 @@
 // Network faults.
 import type { Fleet } from '../../machines/fleet.ts';
-import type { Constants } from '../../node/script.ts';
+import type { ScriptConstants } from '../../node/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import networkDelayScript from '../scripts/network-delay.sh';
 import networkDropScript from '../scripts/network-drop.sh';
 import vipConflictScript from '../scripts/vip-conflict.sh';
 import vipRemovedScript from '../scripts/vip-removed.sh';
 import { type ActiveFault, type Fault, type FaultOptions, numberOption, textOption } from './fault.ts';
-import { unlessOwnHost } from './operator.ts';
+import { skipIfOperatorHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
 
 function describe(options: FaultOptions): string {
@@ -24,7 +24,7 @@ export function packetVariables(
   machine: MachineSpec,
   { targets, options }: ActiveFault,
   { machines, spec }: Fleet,
-): Constants {
+): ScriptConstants {
   const others = machines.filter(({ name }) => !targets.some((target) => target.name === name));
   // The virtual IP counts as a peer, because one of the other machines may hold it.
   const vip = spec.endpoint.vip === undefined ? [] : [spec.endpoint.vip];
@@ -51,7 +51,7 @@ export const networkDrop: Fault = {
     variables: packetVariables,
   }),
   // If this host is cut off, the others look dead.
-  whyNot: unlessOwnHost('cut off', ({ port, percent }) => port === undefined && percent === undefined),
+  whyNot: skipIfOperatorHost('cut off', ({ port, percent }) => port === undefined && percent === undefined),
 };
 
 /** Options: `ms`, `jitterMs`. */

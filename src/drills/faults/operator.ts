@@ -3,13 +3,13 @@ import { processIdentity } from '../../core/process.ts';
 import { renderScript } from '../../node/script.ts';
 import ownHostScript from '../scripts/own-host.sh';
 import type { Fault, FaultOptions } from './fault.ts';
-import { askMachines } from './script-fault.ts';
+import { findSkipReason } from './script-fault.ts';
 
 /**
  * For faults that hit a whole host. `fate`: what happens to the host, such as `restarted`. `isHit`: whether the fault
  * makes the host unusable with these options.
  */
-export function unlessOwnHost(
+export function skipIfOperatorHost(
   fate: string,
   isHit: (options: FaultOptions) => boolean = () => true,
 ): NonNullable<Fault['whyNot']> {
@@ -17,6 +17,6 @@ export function unlessOwnHost(
     if (tools.fleet.provider !== undefined || !isHit(options)) return undefined;
     const { bootId, pidNamespace } = await processIdentity(process.pid);
     const variables = { OPERATOR_BOOT_ID: bootId, OPERATOR_PID_NAMESPACE: pidNamespace, FATE: fate };
-    return askMachines(ctx, tools, targets, () => renderScript(ownHostScript, variables));
+    return findSkipReason(ctx, tools, targets, () => renderScript(ownHostScript, variables));
   };
 }

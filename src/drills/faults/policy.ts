@@ -1,6 +1,6 @@
 // A NetworkPolicy changes while the agent that has to enforce it hangs.
-import { changePolicy, prepareGuardedPod } from '../probes/guarded-pod.ts';
-import { type Fault, onEach } from './fault.ts';
+import { changePolicy, preparePolicyTestPod } from '../probes/guarded-pod.ts';
+import { type Fault, forEachTarget } from './fault.ts';
 import { processSignal } from './process.ts';
 
 /**
@@ -12,12 +12,12 @@ export const policyChange: Fault = {
   name: 'policy-change',
   title: (targets, options, fleet) => `${processSignal.title(targets, options, fleet)}, and a NetworkPolicy changes`,
   prepare: async (ctx, tools, fault) => {
-    await onEach(fault, ({ name }) => prepareGuardedPod(ctx, tools, name));
+    await forEachTarget(fault, ({ name }) => preparePolicyTestPod(ctx, tools, name));
     await processSignal.prepare?.(ctx, tools, fault);
   },
   inject: async (ctx, tools, fault) => {
     await processSignal.inject(ctx, tools, fault);
-    await onEach(fault, ({ name }) => processSignal.run(ctx, tools, fault, name, 'replace'));
+    await forEachTarget(fault, ({ name }) => processSignal.run(ctx, tools, fault, name, 'replace'));
     await changePolicy(ctx, tools);
   },
 };

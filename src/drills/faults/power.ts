@@ -4,12 +4,12 @@ import type { Toolbox } from '../../change/toolbox.ts';
 import type { Context } from '../../core/context.ts';
 import { timeoutSignal } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
-import { SAY_SHUTTING_DOWN } from '../../machines/systemd.ts';
+import { SHUTDOWN_CHECK_SCRIPT } from '../../machines/systemd.ts';
 import { type MachineSpec, workloadMachines } from '../../spec/types.ts';
 import powerOffScript from '../scripts/power-off.sh';
-import { type ActiveFault, type Fault, onEach } from './fault.ts';
+import { type ActiveFault, type Fault, forEachTarget } from './fault.ts';
 import { packetVariables } from './network.ts';
-import { unlessOwnHost } from './operator.ts';
+import { skipIfOperatorHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
 
 const REBOOT_DEADLINE_MS = 300_000;
@@ -21,7 +21,7 @@ const losePower = (targets: readonly string[]): string =>
   `${targets.join(', ')} ${targets.length === 1 ? 'loses its' : 'lose their'} power`;
 
 /** Simulates a power cut on machines without a provider. */
-const silence = scriptFault({
+const isolation = scriptFault({
   name: 'power-off',
   title: losePower,
   script: powerOffScript,
@@ -45,21 +45,21 @@ export const powerOff: Fault = {
   title: (targets, _options, { provider }) =>
     `${losePower(targets)}${provider === undefined ? ' (simulated: packets dropped, then a forced reboot)' : ''}`,
   whyNot: async (ctx, tools, targets, options) =>
-    answersAnyway(tools, targets) ?? unlessOwnHost('restarted')(ctx, tools, targets, options),
+    answersAnyway(tools, targets) ?? skipIfOperatorHost('restarted')(ctx, tools, targets, options),
   prepare: async (ctx, tools, fault) => {
-    if (tools.fleet.provider === undefined) await silence.prepare?.(ctx, tools, fault);
+    if (tools.fleet.provider === undefined) await isolation.prepare?.(ctx, tools, fault);
   },
   inject: async (ctx, tools, fault) => {
     const { provider, spec } = tools.fleet;
-    if (provider === undefined) await silence.inject(ctx, tools, fault);
-    else await onEach(fault, (machine) => provider.kill(ctx, spec, machine));
+    if (provider === undefined) await isolation.inject(ctx, tools, fault);
+    else await forEachTarget(fault, (machine) => provider.kill(ctx, spec, machine));
   },
   heal: async (ctx, tools, fault) => {
     if (tools.fleet.provider === undefined) {
       // The connection dies with the machine. The second call verifies the reboot and cleans up.
-      await silence.heal(ctx, tools, fault).catch(() => {});
+      await isolation.heal(ctx, tools, fault).catch(() => {});
       await startAll(ctx, tools, fault);
-      await silence.heal(ctx, tools, fault);
+      await isolation.heal(ctx, tools, fault);
     } else await startAll(ctx, tools, fault);
   },
 };
@@ -68,10 +68,10 @@ export const powerOff: Fault = {
 export const powerCycle: Fault = {
   name: 'power-cycle',
   title: (targets) => `${targets.join(', ')} ${targets.length === 1 ? 'is' : 'are'} shut down gracefully`,
-  whyNot: unlessOwnHost('restarted'),
+  whyNot: skipIfOperatorHost('restarted'),
   inject: async (ctx, tools, fault) => {
     const { provider, spec } = tools.fleet;
-    await onEach(fault, (machine) =>
+    await forEachTarget(fault, (machine) =>
       provider === undefined ? reboot(ctx, tools, machine.name) : provider.stop(ctx, spec, machine),
     );
   },
@@ -80,7 +80,7 @@ export const powerCycle: Fault = {
 
 async function startAll(ctx: Context, tools: Toolbox, fault: ActiveFault): Promise<void> {
   const { provider, spec } = tools.fleet;
-  await onEach(fault, (machine) =>
+  await forEachTarget(fault, (machine) =>
     provider === undefined ? untilBack(ctx, tools, machine.name) : provider.start(ctx, spec, machine),
   );
 }
@@ -104,7 +104,7 @@ async function reboot(ctx: Context, tools: Toolbox, name: string): Promise<void>
 async function untilBack(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const wait = { condition: `${name} is reachable again`, deadlineMs: REBOOT_DEADLINE_MS, intervalMs: 2_000 };
   await waitFor(ctx, wait, async () => {
-    const argv = ['sh', '-c', SAY_SHUTTING_DOWN];
+    const argv = ['sh', '-c', SHUTDOWN_CHECK_SCRIPT];
     const { stdout } = await tools.fleet.machine(name).exec(ctx, argv, { timeoutMs: 5_000 });
     return stdout.trim() || true;
   });

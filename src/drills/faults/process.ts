@@ -1,13 +1,13 @@
 // Process faults: killed, stopped, frozen.
 import { CONFIG_DIR } from '../../node/addons/cilium/config.ts';
-import type { Constants } from '../../node/script.ts';
+import type { ScriptConstants } from '../../node/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { ScenarioComponent } from '../scenarios/scenario.ts';
 import machineHangScript from '../scripts/machine-hang.sh';
 import processSignalScript from '../scripts/process-signal.sh';
 import processStopScript from '../scripts/process-stop.sh';
 import { type Fault, type FaultOptions, textOption } from './fault.ts';
-import { unlessOwnHost } from './operator.ts';
+import { skipIfOperatorHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
 
 /** Components in pods, each with an argument that no user pod has. All other components are systemd units. */
@@ -21,7 +21,7 @@ const ARGUMENTS: Readonly<Partial<Record<ScenarioComponent, (machine: MachineSpe
 };
 
 /** For ../scripts/lib/component.sh. */
-export function componentVariables(component: ScenarioComponent, machine: MachineSpec): Constants {
+export function componentVariables(component: ScenarioComponent, machine: MachineSpec): ScriptConstants {
   return { COMPONENT: component, POD_ARGUMENT: ARGUMENTS[component]?.(machine) ?? '' };
 }
 
@@ -55,5 +55,5 @@ export const machineHang: Fault = {
     title: (targets) => `every process of ${targets.join(', ')} is frozen`,
     script: machineHangScript,
   }),
-  whyNot: unlessOwnHost('frozen'),
+  whyNot: skipIfOperatorHost('frozen'),
 };

@@ -7,7 +7,7 @@ import { lastLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { FileContent } from '../../machines/machine.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
-import { type Constants, renderScript } from '../../node/script.ts';
+import { renderScript, type ScriptConstants } from '../../node/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import component from '../scripts/lib/component.sh';
 import device from '../scripts/lib/device.sh';
@@ -16,7 +16,7 @@ import load from '../scripts/lib/load.sh';
 import member from '../scripts/lib/member.sh';
 import operator from '../scripts/lib/operator.sh';
 import packets from '../scripts/lib/packets.sh';
-import { type ActiveFault, type Fault, type FaultOptions, onEach } from './fault.ts';
+import { type ActiveFault, type Fault, type FaultOptions, forEachTarget } from './fault.ts';
 
 const LIBRARY = { component, device, fault: faultLibrary, load, member, operator, packets };
 /** This directory survives a reboot, because some faults do. */
@@ -27,7 +27,7 @@ export interface ScriptFault extends Pick<Fault, 'name' | 'title' | 'isPreparati
   /** Shell functions that ../scripts/lib/fault.sh runs. */
   readonly script: string;
   /** Script variables in addition to the variables that all faults get. */
-  readonly variables?: (machine: MachineSpec, fault: ActiveFault, fleet: Fleet) => Constants;
+  readonly variables?: (machine: MachineSpec, fault: ActiveFault, fleet: Fleet) => ScriptConstants;
 }
 
 /** A fault whose script has extra functions to call while the fault is active. */
@@ -38,7 +38,7 @@ export interface ScriptedFault extends Fault {
 
 export function scriptFault({ script, variables, ...about }: ScriptFault): ScriptedFault {
   const render = (machine: MachineSpec, fault: ActiveFault, fleet: Fleet) => {
-    const own = { FAULT_ID: fault.id, FAULT_DIR: directory(fault), WATCHDOG_SECONDS: fault.watchdogSeconds };
+    const own = { FAULT_ID: fault.id, FAULT_DIR: faultDirectory(fault), WATCHDOG_SECONDS: fault.watchdogSeconds };
     return renderScript(script, { ...variables?.(machine, fault, fleet), ...own }, LIBRARY);
   };
   const runOn = async (ctx: Context, { fleet }: Toolbox, fault: ActiveFault, machine: MachineSpec, what: string) => {
@@ -51,36 +51,36 @@ export function scriptFault({ script, variables, ...about }: ScriptFault): Scrip
   };
   const whyNot = (ctx: Context, tools: Toolbox, targets: readonly MachineSpec[], options: FaultOptions) => {
     const planned = { id: 'planned', targets, options, watchdogSeconds: 0 };
-    return askMachines(ctx, tools, targets, (machine) => render(machine, planned, tools.fleet));
+    return findSkipReason(ctx, tools, targets, (machine) => render(machine, planned, tools.fleet));
   };
   return {
     ...about,
     ...(/^why_not\(\)/m.test(script) ? { whyNot } : {}),
     prepare: (ctx, tools, fault) =>
-      onEach(fault, async (machine) => {
+      forEachTarget(fault, async (machine) => {
         const healing = {
-          path: `${directory(fault)}/heal.sh`,
+          path: `${faultDirectory(fault)}/heal.sh`,
           content: render(machine, fault, tools.fleet),
           mode: 0o700,
         };
         await tools.fleet.machine(machine.name).writeFiles(ctx, [healing, ...watchdogFiles(fault, healing.path)]);
         await runOn(ctx, tools, fault, machine, 'prepare');
       }),
-    inject: (ctx, tools, fault) => onEach(fault, (machine) => runOn(ctx, tools, fault, machine, 'inject')),
-    heal: (ctx, tools, fault) => onEach(fault, (machine) => runOn(ctx, tools, fault, machine, 'heal')),
+    inject: (ctx, tools, fault) => forEachTarget(fault, (machine) => runOn(ctx, tools, fault, machine, 'inject')),
+    heal: (ctx, tools, fault) => forEachTarget(fault, (machine) => runOn(ctx, tools, fault, machine, 'heal')),
     run: (ctx, tools, fault, name, what) =>
-      onEach({ ...fault, targets: fault.targets.filter((machine) => machine.name === name) }, (machine) =>
+      forEachTarget({ ...fault, targets: fault.targets.filter((machine) => machine.name === name) }, (machine) =>
         runOn(ctx, tools, fault, machine, what),
       ),
   };
 }
 
-export function directory({ id }: ActiveFault): string {
+export function faultDirectory({ id }: ActiveFault): string {
   return `${FAULTS_DIR}/${id}`;
 }
 
 /** The first non-empty output of the script's `why_not` function on any machine. */
-export async function askMachines(
+export async function findSkipReason(
   ctx: Context,
   { fleet }: Toolbox,
   targets: readonly MachineSpec[],

@@ -179,7 +179,7 @@ const COST = z.object({
 });
 
 /** One line of a history. Unknown fields are ignored. */
-export const RECORD = z.discriminatedUnion('kind', [
+export const RECORD_SCHEMA = z.discriminatedUnion('kind', [
   HEADER,
   OPERATION,
   WATCH,
@@ -190,7 +190,7 @@ export const RECORD = z.discriminatedUnion('kind', [
   REPLICA,
   COST,
 ]);
-export type HistoryRecord = Of<typeof RECORD>;
+export type HistoryRecord = Of<typeof RECORD_SCHEMA>;
 
 /** A whole history, grouped by record kind and sorted by time. */
 export interface History {

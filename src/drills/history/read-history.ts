@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { QuorateError } from '../../core/errors.ts';
 import { firstLine, parseJson } from '../../core/text.ts';
-import { type History, type HistoryRecord, leaseOf, type OperationRecord, RECORD } from './history.ts';
+import { type History, type HistoryRecord, leaseOf, type OperationRecord, RECORD_SCHEMA } from './history.ts';
 
 const invalid = (text: string, cause?: unknown) => new QuorateError('DRILL_HISTORY_INVALID', text, { cause });
 
@@ -28,7 +28,7 @@ export function parseHistory(text: string, source = 'history'): History {
 function parseRecord(line: string, place: string): HistoryRecord {
   const json = parseJson(line);
   if (json === undefined) throw invalid(`${place}: not JSON: ${line.slice(0, 80)}`);
-  const parsed = RECORD.safeParse(json);
+  const parsed = RECORD_SCHEMA.safeParse(json);
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
     throw invalid(`${place}: ${issue?.path.join('.') || 'record'}: ${firstLine(issue?.message ?? 'invalid')}`);

@@ -4,9 +4,9 @@ import { messageOf } from '../../core/errors.ts';
 import type { History } from '../history/history.ts';
 import type { Profile, Scenario } from '../scenarios/scenario.ts';
 import type { RunManifest, StoredRepetition, StoredRun } from '../storage/store.ts';
-import { type DrillReport, type DrillRunReport, type ScenarioReport, worst } from './report-model.ts';
+import { type DrillReport, type DrillRunReport, type ScenarioReport, worstVerdict } from './report-model.ts';
 
-export interface Judges {
+export interface Evaluators {
   /** The catalogue of this release. */
   readonly scenarios: readonly Scenario[];
   readHistory(path: string): History | Promise<History>;
@@ -15,11 +15,11 @@ export interface Judges {
 }
 
 /** A repetition that ended early does not pass; one whose cluster did not recover fails. Never throws. */
-export async function judgeStored(
+export async function evaluateStoredRepetition(
   { manifest, directory }: StoredRun,
   scenario: Scenario,
   stored: StoredRepetition,
-  judges: Pick<Judges, 'readHistory' | 'judgeRun'>,
+  judges: Pick<Evaluators, 'readHistory' | 'judgeRun'>,
 ): Promise<DrillRunReport> {
   let report: DrillRunReport;
   try {
@@ -28,23 +28,23 @@ export async function judgeStored(
     report = unjudged(manifest, scenario, stored, stored.error ?? messageOf(error));
   }
   if (stored.error === undefined) return report;
-  const verdict = worst([report.verdict, stored.isUnrecovered === true ? 'fail' : 'unknown']);
+  const verdict = worstVerdict([report.verdict, stored.isUnrecovered === true ? 'fail' : 'unknown']);
   return { ...report, verdict, error: stored.error };
 }
 
 /** All repetitions of a run, except the one that is still running. */
-export async function judgeAll(
+export async function evaluateRepetitions(
   run: StoredRun,
-  judges: Omit<Judges, 'summarize'>,
-  isUnderWay = false,
+  judges: Omit<Evaluators, 'summarize'>,
+  isInProgress = false,
 ): Promise<readonly DrillRunReport[]> {
   const reports: DrillRunReport[] = [];
-  const current = isUnderWay ? begunLast(run.manifest) : undefined;
+  const current = isInProgress ? begunLast(run.manifest) : undefined;
   for (const { definition, repetitions } of run.manifest.scenarios) {
     const scenario = judges.scenarios.find(({ name }) => name === definition.name) ?? definition;
     // One at a time: in memory, a history is ten times as large as on the disk.
     for (const stored of repetitions) {
-      if (stored !== current) reports.push(await judgeStored(run, scenario, stored, judges));
+      if (stored !== current) reports.push(await evaluateStoredRepetition(run, scenario, stored, judges));
     }
   }
   return reports;
@@ -78,7 +78,7 @@ export interface JudgedRun {
   readonly manifest: RunManifest;
   readonly runs: readonly DrillRunReport[];
   /** The quorate process of the run is still alive. If not, a run without an end time was killed. */
-  readonly isUnderWay?: boolean;
+  readonly isInProgress?: boolean;
 }
 
 const PROFILES: readonly Profile[] = ['default', 'fast'];
@@ -89,7 +89,7 @@ const PROFILES: readonly Profile[] = ['default', 'fast'];
  */
 export function assembleReport(
   judged: readonly JudgedRun[],
-  { scenarios: catalogue, summarize }: Pick<Judges, 'scenarios' | 'summarize'>,
+  { scenarios: catalogue, summarize }: Pick<Evaluators, 'scenarios' | 'summarize'>,
 ): DrillReport {
   const manifests = judged.map(({ manifest }) => manifest);
   const scenarios = definitionsOf(manifests, catalogue).flatMap((scenario) =>
@@ -110,20 +110,20 @@ export function assembleReport(
     durationMs: judged.reduce((total, run) => total + durationOf(run), 0),
     seed: manifests[0]?.seed ?? 0,
     repeat: Math.max(0, ...manifests.map(({ repeat }) => repeat)),
-    verdict: worst(scenarios.flatMap(({ verdict }) => (verdict === 'skipped' ? [] : [verdict]))),
+    verdict: worstVerdict(scenarios.flatMap(({ verdict }) => (verdict === 'skipped' ? [] : [verdict]))),
     acknowledged: sum('acknowledged'),
     lost: sum('lost'),
     scenarios,
   };
 }
 
-function incompleteOf({ manifest, runs, isUnderWay = false }: JudgedRun, isOneOfMany: boolean): readonly string[] {
+function incompleteOf({ manifest, runs, isInProgress = false }: JudgedRun, isOneOfMany: boolean): readonly string[] {
   const { id, outcome, reason, scenarios, repeat } = manifest;
   if (outcome === 'done') return [];
   const planned = scenarios.filter(({ skipped }) => skipped === undefined).length * repeat;
   const part = `${runs.length} of ${planned} repetitions`;
   const ended = `ended early: ${reason ?? 'quorate was killed'}; ${part}`;
-  const text = isUnderWay ? `still running: ${part}` : ended;
+  const text = isInProgress ? `still running: ${part}` : ended;
   return [isOneOfMany ? `${id}: ${text}` : text];
 }
 
@@ -140,7 +140,7 @@ function reportOf(
   scenario: Scenario,
   profile: Profile,
   judged: readonly JudgedRun[],
-  summarize: Judges['summarize'],
+  summarize: Evaluators['summarize'],
 ): readonly ScenarioReport[] {
   const runs = judged
     .flatMap((run) => run.runs)

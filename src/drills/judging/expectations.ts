@@ -1,13 +1,13 @@
 // Expectations against measured values, in one repetition and over all.
 import type { History } from '../history/history.ts';
 import type { Expectation, Profile } from '../scenarios/scenario.ts';
-import { longestGap, longestPossibleOutage, measure, seriesMeant, waitedInVain } from './measure.ts';
+import { longestGap, longestPossibleOutage, measure, selectSeries, timeWaitedWithoutEvent } from './measure.ts';
 import {
+  type Distribution,
   type ExpectationResult,
-  type Figure,
   type Limits,
+  type MeasuredValue,
   type MetricQuery,
-  type Spread,
   unitOf,
   type Verdict,
 } from './report-model.ts';
@@ -30,7 +30,7 @@ export function judgeExpectation(history: History, expectation: Expectation): Ex
   const limits = limitsFor(expectation, history.header.profile);
   const measured = measure(history, metric);
   const value = measured !== undefined && isBlindFor(history, metric, limits, measured) ? undefined : measured;
-  const waited = measured === undefined ? waitedInVain(history, metric) : undefined;
+  const waited = measured === undefined ? timeWaitedWithoutEvent(history, metric) : undefined;
   const isOverdue = waited !== undefined && limits.atMost !== undefined && waited > limits.atMost;
   const verdict = isOverdue ? 'fail' : within(limits, value, value);
   return { expectation, ...limits, measurement: { metric, unit: unitOf(metric), value }, verdict };
@@ -46,14 +46,14 @@ const USUAL_INTERVAL_MS = 1_000;
 function isBlindFor(history: History, metric: MetricQuery, { atMost }: Limits, measured: number): boolean {
   if (metric.name !== 'outage' || atMost === undefined || measured > atMost) return false;
   if (longestPossibleOutage(history, metric) > atMost) return true;
-  const [first] = seriesMeant(history, metric);
+  const [first] = selectSeries(history, metric);
   const intervalMs = history.header.series.find(({ name }) => name === first)?.intervalMs ?? 0;
   if (intervalMs > Math.max(atMost, USUAL_INTERVAL_MS)) return true;
   return longestGap(history, metric) - intervalMs > Math.max(atMost, intervalMs);
 }
 
 /** undefined: the evidence is insufficient. */
-export function figureOf({ measurement: { value }, verdict }: ExpectationResult): Figure | undefined {
+export function measuredValue({ measurement: { value }, verdict }: ExpectationResult): MeasuredValue | undefined {
   return value ?? (verdict === 'fail' ? 'never' : undefined);
 }
 
@@ -61,7 +61,11 @@ export function figureOf({ measurement: { value }, verdict }: ExpectationResult)
  * One expectation over all repetitions. Times are judged by their 95th percentile: one slow takeover of twenty is bad
  * luck. Counts are judged by the worst. Without a value in every repetition it does not pass.
  */
-export function spreadOf(expectation: Expectation, profile: Profile, figures: readonly (Figure | undefined)[]): Spread {
+export function distributionOf(
+  expectation: Expectation,
+  profile: Profile,
+  figures: readonly (MeasuredValue | undefined)[],
+): Distribution {
   const ascending = figures
     .filter((figure) => figure !== undefined)
     .map((figure) => (figure === 'never' ? Number.POSITIVE_INFINITY : figure))
@@ -75,7 +79,7 @@ export function spreadOf(expectation: Expectation, profile: Profile, figures: re
   const ofValues = within(limits, high, ascending[0]);
   const verdict = ofValues === 'pass' && missing > 0 ? 'unknown' : ofValues;
   if (ascending.length === 0) return { ...base, verdict };
-  const ranked = (percent: number): Figure => {
+  const ranked = (percent: number): MeasuredValue => {
     const value = nearestRank(ascending, percent);
     return Number.isFinite(value) ? value : 'never';
   };

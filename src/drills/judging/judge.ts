@@ -3,27 +3,27 @@ import { checkHistory } from '../checkers/index.ts';
 import { checkRoles } from '../checkers/roles.ts';
 import type { History, OperationRecord, OperationType, SeriesInfo } from '../history/history.ts';
 import type { Expectation, Scenario } from '../scenarios/scenario.ts';
-import { figureOf, judgeExpectation, nearestRank, spreadOf } from './expectations.ts';
-import { steadyAt } from './measure.ts';
+import { distributionOf, judgeExpectation, measuredValue, nearestRank } from './expectations.ts';
+import { steadyStateTime } from './measure.ts';
 import {
   type ChangeMark,
   type CheckResult,
   type DrillRunReport,
-  type Figure,
+  type MeasuredValue,
   type ScenarioReport,
   type SeriesTimeline,
-  worst,
+  worstVerdict,
 } from './report-model.ts';
-import { faultSpans, holderIn, lastInjected } from './signs.ts';
+import { faultSpans, lastInjected, leaseHolder } from './signs.ts';
 import {
   isSuccess,
-  longestOf,
+  longestSpan,
   operationsBySeries,
   outagesOf,
   probingEnd,
   type SeriesRecords,
   type Span,
-  timesWithoutAnswer,
+  unresponsiveSpans,
 } from './windows.ts';
 
 const NOT_HIT: CheckResult = { check: 'faults', verdict: 'unknown', detail: 'no fault was injected', counts: {} };
@@ -46,7 +46,7 @@ export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
     profile,
     startedAt: new Date(originMs).toISOString(),
     durationMs,
-    verdict: worst([...checks, ...expectations].map(({ verdict }) => verdict)),
+    verdict: worstVerdict([...checks, ...expectations].map(({ verdict }) => verdict)),
     faults: faultSpans(history),
     checks,
     expectations,
@@ -78,7 +78,7 @@ function seriesTimeline(
 ): SeriesTimeline {
   const { operations } = records;
   const endMs = probingEnd(history);
-  const steadyMs = steadyAt(history);
+  const steadyMs = steadyStateTime(history);
   const counts = ({ toMs }: Span) => toMs > steadyMs;
   const succeeded = operations.filter(isSuccess);
   const latencies = succeeded.map(({ invoke, complete }) => complete - invoke).sort((a, b) => a - b);
@@ -88,7 +88,7 @@ function seriesTimeline(
     failed: operations.length - succeeded.length,
     p50Ms: nearestRank(latencies, 50),
     p99Ms: nearestRank(latencies, 99),
-    outageMs: longestOf(timesWithoutAnswer(records, endMs).filter(counts)),
+    outageMs: longestSpan(unresponsiveSpans(records, endMs).filter(counts)),
     outages: outagesOf(records, endMs).filter(counts),
     slots: slotsOf(operations, durationMs),
   };
@@ -112,7 +112,7 @@ function changeMarks({ states }: History): readonly ChangeMark[] {
   const last = new Map<string, string>();
   return states.flatMap((record) => {
     const { t, what, subject } = record;
-    const value = what === 'lease' ? holderIn(record) : record.value;
+    const value = what === 'lease' ? leaseHolder(record) : record.value;
     const id = `${what} ${subject}`;
     const isSame = last.get(id) === value;
     last.set(id, value);
@@ -137,18 +137,18 @@ function costOf({ costs }: History): DrillRunReport['cost'] {
 export function summarize(scenario: Scenario, runs: readonly DrillRunReport[]): ScenarioReport {
   const { name, title, family, description, proves, expects } = scenario;
   const profile = runs[0]?.profile ?? 'default';
-  const spreads = expects.map((expectation) => spreadOf(expectation, profile, figuresOf(runs, expectation)));
-  const ended = runs.filter(({ error }) => error !== undefined).map((run) => worst([run.verdict, 'unknown']));
+  const spreads = expects.map((expectation) => distributionOf(expectation, profile, figuresOf(runs, expectation)));
+  const ended = runs.filter(({ error }) => error !== undefined).map((run) => worstVerdict([run.verdict, 'unknown']));
   const checks = mergeChecks(runs);
-  const verdict = worst([...checks, ...spreads].map((result) => result.verdict).concat(ended));
+  const verdict = worstVerdict([...checks, ...spreads].map((result) => result.verdict).concat(ended));
   return { scenario: name, title, family, description, proves, profile, verdict, spreads, checks, runs };
 }
 
-function figuresOf(runs: readonly DrillRunReport[], expectation: Expectation): readonly (Figure | undefined)[] {
+function figuresOf(runs: readonly DrillRunReport[], expectation: Expectation): readonly (MeasuredValue | undefined)[] {
   const metric = JSON.stringify(expectation.metric);
   return runs.map(({ expectations }) => {
     const result = expectations.find(({ measurement }) => JSON.stringify(measurement.metric) === metric);
-    return result === undefined ? undefined : figureOf(result);
+    return result === undefined ? undefined : measuredValue(result);
   });
 }
 
@@ -157,7 +157,7 @@ function mergeChecks(runs: readonly DrillRunReport[]): readonly CheckResult[] {
   const all = runs.flatMap(({ checks }) => checks);
   return [...new Set(all.map(({ check }) => check))].map((check) => {
     const results = all.filter((result) => result.check === check);
-    const verdict = worst(results.map((result) => result.verdict));
+    const verdict = worstVerdict(results.map((result) => result.verdict));
     const same = results.filter((result) => result.verdict === verdict);
     const typical = same[0] as CheckResult;
     const counts: Record<string, number> = {};

@@ -2,27 +2,27 @@
 import type { History, OperationRecord, SeriesInfo } from '../history/history.ts';
 import type { MetricQuery } from './report-model.ts';
 import {
-  backendTakenOut,
-  changesOf,
+  countRoleChanges,
+  detectBackendDown,
+  detectNewLeader,
+  detectNewLeaseHolder,
+  detectNewVipHolder,
+  detectNodeNotReady,
+  detectPodsRescheduled,
   lastInjected,
-  nodeNotReady,
-  otherHolder,
-  otherLeader,
-  otherVipHolder,
-  podsElsewhere,
-  type Sign,
+  type ReactionDetector,
 } from './signs.ts';
 import {
   isSuccess,
-  longestOf,
+  lastSuccessTime,
+  longestSpan,
   operationsBySeries,
   outagesOf,
   probingEnd,
+  recoveryTime,
   type SeriesRecords,
   type Span,
-  timesWithoutAnswer,
-  workingFrom,
-  workingUntil,
+  unresponsiveSpans,
 } from './windows.ts';
 
 type Query<Name extends MetricQuery['name']> = Extract<MetricQuery, { readonly name: Name }>;
@@ -32,23 +32,23 @@ type OutageQuery = Query<'outage'>;
 export function measure(history: History, query: MetricQuery): number | undefined {
   switch (query.name) {
     case 'outage':
-      return greatest(seriesMeant(history, query).map((series) => longestOutage(history, series, query.during)));
+      return greatest(selectSeries(history, query).map((series) => longestOutage(history, series, query.during)));
     case 'quickest': {
-      const operations = seriesMeant(history, query).flatMap((series) => askedMeanwhile(history, series).operations);
+      const operations = selectSeries(history, query).flatMap((series) => askedMeanwhile(history, series).operations);
       const waits = operations.filter(({ type }) => type !== 'fail').map(({ invoke, complete }) => complete - invoke);
       return waits.length === 0 ? undefined : Math.min(...waits);
     }
     case 'acknowledged':
       return acknowledgedDuring(history, query);
     case 'failed': {
-      const asked = askedOf(history, query.series).filter(({ invoke }) => invoke >= steadyAt(history));
+      const asked = askedOf(history, query.series).filter(({ invoke }) => invoke >= steadyStateTime(history));
       return asked.length === 0 ? undefined : asked.filter((operation) => !isSuccess(operation)).length;
     }
     case 'back':
     case 'ended': {
       const from = lastOf(history, query.from);
       if (from === undefined) return undefined;
-      const edge = query.name === 'back' ? workingFrom : workingUntil;
+      const edge = query.name === 'back' ? recoveryTime : lastSuccessTime;
       const at = edge(askedOf(history, query.series), from);
       return at === undefined ? undefined : at - from;
     }
@@ -58,7 +58,7 @@ export function measure(history: History, query: MetricQuery): number | undefine
       return from === undefined || healthy === undefined ? undefined : healthy.t - from;
     }
     case 'changes':
-      return changesOf(history, query.what);
+      return countRoleChanges(history, query.what);
     default: {
       // From the start of the injection: a machine becomes unreachable before its last process is dead.
       const fault = lastInjected(history);
@@ -68,20 +68,20 @@ export function measure(history: History, query: MetricQuery): number | undefine
   }
 }
 
-function signOf(query: Query<'leader' | 'vip' | 'backend' | 'node' | 'pods'> | Query<'holder'>): Sign {
-  if (query.name === 'holder') return (history, fault) => otherHolder(history, fault, query);
+function signOf(query: Query<'leader' | 'vip' | 'backend' | 'node' | 'pods'> | Query<'holder'>): ReactionDetector {
+  if (query.name === 'holder') return (history, fault) => detectNewLeaseHolder(history, fault, query);
   const signs = {
-    leader: otherLeader,
-    vip: otherVipHolder,
-    backend: backendTakenOut,
-    node: nodeNotReady,
-    pods: podsElsewhere,
+    leader: detectNewLeader,
+    vip: detectNewVipHolder,
+    backend: detectBackendDown,
+    node: detectNodeNotReady,
+    pods: detectPodsRescheduled,
   };
   return signs[query.name];
 }
 
 /** How long the drill waited for an event that never came. undefined: not an event, or not observable. */
-export function waitedInVain(history: History, query: MetricQuery): number | undefined {
+export function timeWaitedWithoutEvent(history: History, query: MetricQuery): number | undefined {
   const from = waitsFrom(history, query);
   return from === undefined ? undefined : probingEnd(history) - from;
 }
@@ -120,7 +120,7 @@ function recoversFrom(history: History): number | undefined {
 }
 
 /** The series that a query selects: a single series, or the series of all targets or all other machines. */
-export function seriesMeant(
+export function selectSeries(
   { header, faults }: History,
   { series, on }: Pick<OutageQuery, 'series' | 'on'>,
 ): readonly string[] {
@@ -144,7 +144,7 @@ function askedOf(history: History, series: string): readonly OperationRecord[] {
 }
 
 /** When the cluster was healthy and the probes had settled. What failed before says nothing about the drill. */
-export function steadyAt({ marks }: History): number {
+export function steadyStateTime({ marks }: History): number {
   return marks.find(({ mark }) => mark === 'steady')?.t ?? 0;
 }
 
@@ -152,10 +152,10 @@ const healingAt = ({ faults }: History) => faults.find(({ phase }) => phase === 
 
 function longestOutage(history: History, series: string, during: OutageQuery['during']): number | undefined {
   const records = recordsOf(history, series);
-  const steady = steadyAt(history);
+  const steady = steadyStateTime(history);
   if (records.watch.length === 0 && !records.operations.some(({ complete }) => complete >= steady)) return undefined;
   if (during === 'return' && healingAt(history) === undefined) return undefined;
-  return longestOf(timesWithoutAnswer(records, probingEnd(history)).filter(isWithin(history, during)));
+  return longestSpan(unresponsiveSpans(records, probingEnd(history)).filter(isWithin(history, during)));
 }
 
 function recordsOf(history: History, series: string): SeriesRecords {
@@ -163,7 +163,7 @@ function recordsOf(history: History, series: string): SeriesRecords {
 }
 
 function isWithin(history: History, during: OutageQuery['during']): (span: Span) => boolean {
-  const steady = steadyAt(history);
+  const steady = steadyStateTime(history);
   const healing = healingAt(history);
   return ({ fromMs, toMs }) =>
     toMs > steady && (during === undefined || (during === 'return') === (healing !== undefined && fromMs >= healing));
@@ -172,7 +172,7 @@ function isWithin(history: History, during: OutageQuery['during']): (span: Span)
 /** Upper bound of an outage: late timers record the last response before the outage too late. */
 export function longestPossibleOutage(history: History, query: OutageQuery): number {
   const lagAt = (at: number) => history.costs.find(({ t }) => t >= at)?.lagMs ?? 0;
-  const possible = seriesMeant(history, query).flatMap((series) =>
+  const possible = selectSeries(history, query).flatMap((series) =>
     outagesOf(recordsOf(history, series), probingEnd(history))
       .filter(isWithin(history, query.during))
       .map(({ fromMs, toMs }) => toMs - fromMs + lagAt(fromMs)),
@@ -183,10 +183,10 @@ export function longestPossibleOutage(history: History, query: OutageQuery): num
 /** The longest time without a pending operation, up to the last operation. Probes are blind in such a gap. */
 export function longestGap(history: History, { during, ...query }: OutageQuery): number {
   const healing = healingAt(history);
-  const from = during === 'return' && healing !== undefined ? healing : steadyAt(history);
+  const from = during === 'return' && healing !== undefined ? healing : steadyStateTime(history);
   const to = during === 'fault' && healing !== undefined ? healing : Number.POSITIVE_INFINITY;
   let longest = 0;
-  for (const series of seriesMeant(history, query)) {
+  for (const series of selectSeries(history, query)) {
     const operations = askedOf(history, series);
     let covered = operations[0]?.complete ?? 0;
     for (const { invoke, complete } of operations) {
@@ -207,7 +207,7 @@ function askedMeanwhile(history: History, series: string, graceMs = 0) {
 
 /** Operations must also end during the fault: waiting until the fault is healed does not count. */
 function acknowledgedDuring(history: History, query: Query<'acknowledged'>): number | undefined {
-  const asked = seriesMeant(history, query).map((series) => askedMeanwhile(history, series, query.graceMs));
+  const asked = selectSeries(history, query).map((series) => askedMeanwhile(history, series, query.graceMs));
   if (asked.every(({ operations }) => operations.length === 0)) return undefined;
   return asked.flatMap(({ to, operations }) => operations.filter((each) => isSuccess(each) && each.complete <= to))
     .length;

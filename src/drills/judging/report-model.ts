@@ -1,12 +1,12 @@
 // The model behind all reports of drills: terminal, JSON, JUnit, HTML. Times are milliseconds since the start of the
 // history.
 import type { OperationType, SeriesInfo, StateRecord } from '../history/history.ts';
-import type { Elected, Expectation, Family, Profile } from '../scenarios/scenario.ts';
+import type { Expectation, Family, LeaderElectedComponent, Profile } from '../scenarios/scenario.ts';
 
 /** unknown: the evidence is insufficient. It never counts as a pass (ADR 0005). */
 export type Verdict = 'pass' | 'fail' | 'unknown';
 
-export function worst(verdicts: readonly Verdict[]): Verdict {
+export function worstVerdict(verdicts: readonly Verdict[]): Verdict {
   if (verdicts.includes('fail')) return 'fail';
   return verdicts.length === 0 || verdicts.includes('unknown') ? 'unknown' : 'pass';
 }
@@ -58,7 +58,7 @@ export type MetricQuery =
    * API server; the target's node is NotReady; as many pods as before are ready on other nodes.
    */
   | { readonly name: 'leader' | 'vip' | 'backend' | 'node' | 'pods' }
-  | { readonly name: 'holder'; readonly lease: Elected; readonly on?: Side }
+  | { readonly name: 'holder'; readonly lease: LeaderElectedComponent; readonly on?: Side }
   /** How often a role moved in the whole history. */
   | { readonly name: 'changes'; readonly what: 'etcd-leader' | 'lease' | 'vip' };
 
@@ -150,18 +150,18 @@ export interface DrillRunReport {
 }
 
 /** never: the event did not happen, although the drill waited beyond its limit. */
-export type Figure = number | 'never';
+export type MeasuredValue = number | 'never';
 
 /** One expectation over all repetitions. Percentiles are measured values (nearest rank). */
-export interface Spread extends Limits {
+export interface Distribution extends Limits {
   readonly expectation: Expectation;
   readonly unit: MetricUnit;
   /** Repetitions with a value, and without one. */
   readonly n: number;
   readonly missing: number;
-  readonly p50?: Figure;
-  readonly p95?: Figure;
-  readonly max?: Figure;
+  readonly p50?: MeasuredValue;
+  readonly p95?: MeasuredValue;
+  readonly max?: MeasuredValue;
   readonly verdict: Verdict;
 }
 
@@ -176,7 +176,7 @@ export interface ScenarioReport {
   readonly verdict: Verdict | 'skipped';
   /** Why it was skipped. */
   readonly skipped?: string;
-  readonly spreads: readonly Spread[];
+  readonly spreads: readonly Distribution[];
   readonly checks: readonly CheckResult[];
   readonly runs: readonly DrillRunReport[];
 }

@@ -43,7 +43,7 @@ function statesFrom(history: History, what: StateRecord['what'], t: number): rea
 }
 
 /** Empty: the lease was released. */
-export const holderIn = (record: StateRecord): string => leaseOf(record).holder;
+export const leaseHolder = (record: StateRecord): string => leaseOf(record).holder;
 
 /** The sequence of holders, merged from witnesses with different delays. Late duplicates are ignored. */
 function succession(reports: readonly { readonly witness: string; readonly holder: string }[]): readonly string[] {
@@ -59,7 +59,7 @@ function succession(reports: readonly { readonly witness: string; readonly holde
 }
 
 /** How often a role moved; undefined if no machine was ever seen in it. */
-export function changesOf(history: History, what: 'etcd-leader' | 'lease' | 'vip'): number | undefined {
+export function countRoleChanges(history: History, what: 'etcd-leader' | 'lease' | 'vip'): number | undefined {
   const records = history.states.filter((record) => record.what === what);
   const terms = records.flatMap(({ term }) => term ?? []);
   if (terms.length > 0) return electionsIn(terms);
@@ -87,55 +87,55 @@ function successionsOf(records: readonly StateRecord[], what: 'etcd-leader' | 'l
   const leases = [...new Set(records.map(({ subject }) => subject))];
   return leases.map((lease) => {
     const ofLease = records.filter(({ subject }) => subject === lease);
-    return succession(ofLease.map((record) => ({ witness: lease, holder: holderIn(record) })));
+    return succession(ofLease.map((record) => ({ witness: lease, holder: leaseHolder(record) })));
   });
 }
 
 /** `at`: when a sign was first seen; undefined: not until the end of the history. */
-export interface Sighting {
+export interface Detection {
   readonly at: number | undefined;
 }
 
 /** Looks for a reaction to a fault. undefined: the state before the fault is unknown. */
-export type Sign = (history: History, fault: InjectedFault) => Sighting | undefined;
+export type ReactionDetector = (history: History, fault: InjectedFault) => Detection | undefined;
 
-function firstTime(records: readonly StateRecord[], matches: (record: StateRecord) => boolean): Sighting {
+function firstTime(records: readonly StateRecord[], matches: (record: StateRecord) => boolean): Detection {
   return { at: records.find(matches)?.t };
 }
 
 /** A member reports an etcd leader other than the one that most members reported before. */
-export const otherLeader: Sign = (history, { injectingMs }) => {
-  const former = mostNamed([...statesBefore(history, 'etcd-leader', injectingMs).values()]);
+export const detectNewLeader: ReactionDetector = (history, { injectingMs }) => {
+  const former = mostFrequent([...statesBefore(history, 'etcd-leader', injectingMs).values()]);
   if (former === undefined) return undefined;
   return firstTime(statesFrom(history, 'etcd-leader', injectingMs), ({ value }) => !['', former].includes(value));
 };
 
-export function mostNamed(names: readonly string[]): string | undefined {
+export function mostFrequent(names: readonly string[]): string | undefined {
   const named = names.filter((name) => name !== '');
   const votes = (name: string) => named.filter((other) => other === name).length;
   return [...named].sort((a, b) => votes(b) - votes(a))[0];
 }
 
 /** The lease has a new holder. A restarted component counts as new, unless `on` requires another machine. */
-export function otherHolder(
+export function detectNewLeaseHolder(
   history: History,
   { injectingMs, targets }: InjectedFault,
   { lease, on }: Pick<Extract<MetricQuery, { readonly name: 'holder' }>, 'lease' | 'on'>,
-): Sighting | undefined {
+): Detection | undefined {
   const records = history.states.filter(({ what, subject }) => what === 'lease' && subject === lease);
-  const before = records.filter(({ t }) => t < injectingMs).map(holderIn);
+  const before = records.filter(({ t }) => t < injectingMs).map(leaseHolder);
   const former = before.findLast((holder) => holder !== '');
   if (former === undefined) return undefined;
   const isMeant = (holder: string) =>
     on === undefined || targets.includes(machineOfHolder(holder)) === (on === 'targets');
   const later = records.filter(({ t }) => t >= injectingMs);
   return firstTime(later, (record) => {
-    const holder = holderIn(record);
+    const holder = leaseHolder(record);
     return !['', former].includes(holder) && isMeant(holder);
   });
 }
 
-export const otherVipHolder: Sign = (history, { injectingMs }) => {
+export const detectNewVipHolder: ReactionDetector = (history, { injectingMs }) => {
   const before = [...statesBefore(history, 'vip', injectingMs)].filter(([, has]) => has === 'yes');
   const holders = new Set(before.map(([machine]) => machine));
   if (holders.size === 0) return undefined;
@@ -144,10 +144,10 @@ export const otherVipHolder: Sign = (history, { injectingMs }) => {
 };
 
 /** A load balancer has removed the API server of a target. Subjects are `balancer/server`. */
-export const backendTakenOut: Sign = (history, { injectingMs, targets }) =>
+export const detectBackendDown: ReactionDetector = (history, { injectingMs, targets }) =>
   firstLost(history, 'backend', injectingMs, 'up', (subject) => targets.includes(subject.replace(/^.*?\//, '')));
 
-export const nodeNotReady: Sign = (history, { injectingMs, targets }) =>
+export const detectNodeNotReady: ReactionDetector = (history, { injectingMs, targets }) =>
   firstLost(history, 'node', injectingMs, 'Ready', (subject) => targets.includes(subject));
 
 /** The first subject that was healthy before the fault and becomes unhealthy. */
@@ -155,17 +155,20 @@ function firstLost(
   history: History,
   what: 'backend' | 'node',
   injectingMs: number,
-  good: string,
+  healthyValue: string,
   isMeant: (subject: string) => boolean,
-): Sighting | undefined {
+): Detection | undefined {
   const before = statesBefore(history, what, injectingMs);
-  const isGood = (subject: string) => isMeant(subject) && before.get(subject) === good;
-  if (![...before.keys()].some(isGood)) return undefined;
-  return firstTime(statesFrom(history, what, injectingMs), ({ subject, value }) => isGood(subject) && value !== good);
+  const wasHealthy = (subject: string) => isMeant(subject) && before.get(subject) === healthyValue;
+  if (![...before.keys()].some(wasHealthy)) return undefined;
+  return firstTime(
+    statesFrom(history, what, injectingMs),
+    ({ subject, value }) => wasHealthy(subject) && value !== healthyValue,
+  );
 }
 
 /** As many pods as before are ready on nodes that the fault does not hit. */
-export const podsElsewhere: Sign = (history, { injectingMs, targets }) => {
+export const detectPodsRescheduled: ReactionDetector = (history, { injectingMs, targets }) => {
   const ready = new Map([...statesBefore(history, 'pods', injectingMs)].map(([node, pods]) => [node, Number(pods)]));
   const total = (isMeant: (node: string) => boolean) =>
     [...ready].reduce((sum, [node, pods]) => (isMeant(node) ? sum + pods : sum), 0);

@@ -35,14 +35,14 @@ export interface SeriesRecords {
 export type Span = Pick<OutageWindow, 'fromMs' | 'toMs'>;
 
 /** Outages, and waits for responses that did arrive. */
-export function timesWithoutAnswer(records: SeriesRecords, endMs: number): readonly Span[] {
+export function unresponsiveSpans(records: SeriesRecords, endMs: number): readonly Span[] {
   const waits = records.operations
     .filter(isSuccess)
     .map(({ invoke, complete }) => ({ fromMs: invoke, toMs: complete }));
   return [...outagesOf(records, endMs), ...waits];
 }
 
-export function longestOf(spans: readonly Span[]): number {
+export function longestSpan(spans: readonly Span[]): number {
   return spans.reduce((longest, { fromMs, toMs }) => Math.max(longest, toMs - fromMs), 0);
 }
 
@@ -95,14 +95,14 @@ function closed({ fromMs, failed, errors }: OpenWindow, toMs: number): OutageWin
 }
 
 /** Completion of the last success, or `fromMs` if that is later. undefined: no three failures follow it. */
-export function workingUntil(operations: readonly OperationRecord[], fromMs: number): number | undefined {
+export function lastSuccessTime(operations: readonly OperationRecord[], fromMs: number): number | undefined {
   const last = operations.findLastIndex(isSuccess);
   const failures = operations.slice(last + 1).filter(({ invoke }) => invoke >= fromMs);
   return failures.length < IN_A_ROW ? undefined : Math.max(fromMs, operations[last]?.complete ?? 0);
 }
 
 /** Completion of the first of three successes in a row that began at `fromMs` or later. */
-export function workingFrom(operations: readonly OperationRecord[], fromMs: number): number | undefined {
+export function recoveryTime(operations: readonly OperationRecord[], fromMs: number): number | undefined {
   const later = operations.filter(({ invoke }) => invoke >= fromMs);
   const first = later.findIndex((_operation, index) => {
     const row = later.slice(index, index + IN_A_ROW);

@@ -1,5 +1,5 @@
 // The blast radius: what a drill may take down, and what remains. Shown before any fault is injected. Pure.
-import { describeQuorum, quorum, tolerance } from '../../cluster/quorum.ts';
+import { describeQuorum, failureTolerance, quorum } from '../../cluster/quorum.ts';
 import { count } from '../../core/terminal/format.ts';
 import { formatDuration } from '../../core/wait.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
@@ -7,7 +7,7 @@ import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.
 import { limitsFor } from '../judging/expectations.ts';
 import { unitOf } from '../judging/report-model.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
-import { type Hit, LEAVES_CHOICE, targetHit } from './targets.ts';
+import { SELECTABLE_TARGETS, type TargetScope, targetScope } from './targets.ts';
 
 export interface ScenarioRadius {
   readonly scenario: string;
@@ -84,7 +84,7 @@ export function blastRadius(
 
 export function scenarioRadius(spec: ClusterSpec, scenario: Scenario, named: readonly string[] = []): ScenarioRadius {
   const { name, title, prepare, faults, expects } = scenario;
-  const hits = faults.map((call) => hitOf(spec, call, named));
+  const hits = faults.map((call) => faultScope(spec, call, named));
   const voters = votersAway(spec, faults, hits, 'most');
   const mayHit = new Set(hits.flatMap(({ among }) => among));
   const away = hits.flatMap(({ among }, index) => (SLOW_ONLY.includes(faults[index]?.fault ?? '') ? [] : among));
@@ -117,7 +117,7 @@ export function scenarioRadius(spec: ClusterSpec, scenario: Scenario, named: rea
 function beyondOf(spec: ClusterSpec, scenario: Scenario, away: readonly string[], voters: number): string | undefined {
   if (scenario.beyondTolerance === true) return 'this scenario causes more failures than any cluster tolerates';
   const all = etcdMachines(spec);
-  const tolerated = tolerance(all.length);
+  const tolerated = failureTolerance(all.length);
   const servers = controlPlanes(spec);
   if (servers.length === 1 && away.includes(servers[0]?.name ?? '')) return 'the cluster has a single control plane';
   const zones = new Set(servers.map(({ zone }) => zone)).size;
@@ -128,8 +128,8 @@ function beyondOf(spec: ClusterSpec, scenario: Scenario, away: readonly string[]
 }
 
 /** Adds up faults that choose from the same machines, because each fault hits different machines. */
-function together(hits: readonly Hit[]): readonly Hit[] {
-  const sums = new Map<string, Hit>();
+function together(hits: readonly TargetScope[]): readonly TargetScope[] {
+  const sums = new Map<string, TargetScope>();
   for (const hit of hits) {
     const key = [hit.noun, hit.role, ...hit.among].join(' ');
     sums.set(key, { ...hit, count: hit.count + (sums.get(key)?.count ?? 0) });
@@ -138,7 +138,7 @@ function together(hits: readonly Hit[]): readonly Hit[] {
 }
 
 /** `cp1`, `one of cp1, cp2`, `the etcd leader: one of cp1, cp2`, `all of cp1, cp2`, `1 zone of cp1, worker1`. */
-function wordsOf({ count: number, among, noun, role }: Hit): string {
+function wordsOf({ count: number, among, noun, role }: TargetScope): string {
   const names = among.join(', ');
   if (noun !== undefined) return `${count(number, noun)} of ${names}`;
   if (among.length <= 1) return names;
@@ -147,14 +147,14 @@ function wordsOf({ count: number, among, noun, role }: Hit): string {
   return number === 1 ? `one of ${names}` : `${number} of ${names}`;
 }
 
-export function hitOf(spec: ClusterSpec, { target }: FaultCall, named: readonly string[]): Hit {
-  if (named.length > 0 && LEAVES_CHOICE.includes(target.pick)) return { count: named.length, among: named };
-  return targetHit(spec, target);
+export function faultScope(spec: ClusterSpec, { target }: FaultCall, named: readonly string[]): TargetScope {
+  if (named.length > 0 && SELECTABLE_TARGETS.includes(target.pick)) return { count: named.length, among: named };
+  return targetScope(spec, target);
 }
 
 /** Voters that a scenario always takes down, whatever the seed chooses. */
 export function votersLost(spec: ClusterSpec, { faults }: Scenario): number {
-  const hits = faults.map((call) => hitOf(spec, call, []));
+  const hits = faults.map((call) => faultScope(spec, call, []));
   return votersAway(spec, faults, hits, 'least');
 }
 
@@ -162,7 +162,12 @@ export function votersLost(spec: ClusterSpec, { faults }: Scenario): number {
 type Bound = 'most' | 'least';
 
 /** Voters that are down at the worst moment. */
-function votersAway(spec: ClusterSpec, faults: readonly FaultCall[], hits: readonly Hit[], bound: Bound): number {
+function votersAway(
+  spec: ClusterSpec,
+  faults: readonly FaultCall[],
+  hits: readonly TargetScope[],
+  bound: Bound,
+): number {
   const all = etcdMachines(spec).map(({ name }) => name);
   const each = faults.map((fault, index) => {
     const hit = hits[index];

@@ -1,7 +1,7 @@
 // Selects scenarios from the command line, checks which this cluster can run, and orders them. Pure.
 
 import { createHash } from 'node:crypto';
-import { tolerance } from '../../cluster/quorum.ts';
+import { failureTolerance } from '../../cluster/quorum.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { differsIn } from '../../spec/local-differences.ts';
@@ -11,7 +11,7 @@ import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import { votersLost } from './blast-radius.ts';
 
 /** The selection: everything that is named, minus `exclude`. */
-export interface ScenarioChoice {
+export interface ScenarioFilter {
   readonly names?: readonly string[];
   readonly families?: readonly string[];
   readonly suites?: readonly string[];
@@ -20,7 +20,7 @@ export interface ScenarioChoice {
 }
 
 /** In the order of the catalogue. Throws DRILL_NOT_FOUND for an unknown name, USAGE when nothing is chosen. */
-export function selectScenarios(catalogue: readonly Scenario[], choice: ScenarioChoice): readonly Scenario[] {
+export function selectScenarios(catalogue: readonly Scenario[], choice: ScenarioFilter): readonly Scenario[] {
   const { names = [], families = [], suites = [], all = false, exclude = [] } = choice;
   for (const name of [...names, ...exclude]) scenarioNamed(catalogue, name);
   const known = catalogue.map(({ family }): string => family);
@@ -64,7 +64,7 @@ function notFound(what: string, word: string, known: readonly string[]): Quorate
 }
 
 /** The prerequisite that the cluster file lacks for a scenario; undefined if there is none. */
-export function lackOf(scenario: Scenario, spec: ClusterSpec): string | undefined {
+export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): string | undefined {
   const { needs } = scenario;
   const zones = new Set(spec.machines.flatMap(({ zone }) => zone ?? [])).size;
   const counted: readonly (readonly [needed: number | undefined, there: number, noun: string])[] = [
@@ -96,7 +96,7 @@ export function lackOf(scenario: Scenario, spec: ClusterSpec): string | undefine
 function lackOfLoss(scenario: Scenario, spec: ClusterSpec): string | undefined {
   const members = etcdMachines(spec).length;
   const lost = votersLost(spec, scenario);
-  if (lost > tolerance(members)) return undefined;
+  if (lost > failureTolerance(members)) return undefined;
   return `must break the etcd quorum, but takes down only ${lost} of ${members} voters here`;
 }
 
@@ -124,7 +124,7 @@ export function sharesClock({ machines }: ClusterSpec): boolean {
  * The scenario with its last faults lasting for at least `holdMs`: some alerts need minutes. Faults that end earlier
  * than others do so on purpose.
  */
-export function holdFaults(scenario: Scenario, holdMs: number): Scenario {
+export function withMinFaultDuration(scenario: Scenario, holdMs: number): Scenario {
   const endOf = ({ atMs, forMs = 0 }: FaultCall) => atMs + forMs;
   const lastEnd = Math.max(...scenario.faults.map(endOf));
   const faults = scenario.faults.map((call) => {

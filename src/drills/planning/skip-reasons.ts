@@ -5,12 +5,12 @@ import { hasCode, messageOf } from '../../core/errors.ts';
 import { faultNamed } from '../faults/index.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
-import { hitOf } from './blast-radius.ts';
-import { lackOf } from './select.ts';
-import { chooseAllTargets, createRandom, rolesOf } from './targets.ts';
+import { faultScope } from './blast-radius.ts';
+import { missingPrerequisite } from './select.ts';
+import { chooseAllTargets, createRandom, roleHolders } from './targets.ts';
 
 /** Checks each possible target. `named`: the value of --target. Undefined: the scenario can run. */
-export async function whyNot(
+export async function skipReason(
   ctx: Context,
   tools: DrillTools,
   observed: Observed,
@@ -18,10 +18,10 @@ export async function whyNot(
   named: readonly string[] = [],
 ): Promise<string | undefined> {
   const { spec } = tools.fleet;
-  const missing = lackOf(scenario, spec) ?? missingTarget(scenario, observed, tools, named);
+  const missing = missingPrerequisite(scenario, spec) ?? missingTarget(scenario, observed, tools, named);
   if (missing !== undefined) return missing;
   for (const call of scenario.faults) {
-    const { among } = hitOf(spec, call, named);
+    const { among } = faultScope(spec, call, named);
     const { fault, options = {} } = call;
     const reason = await faultNamed(fault).whyNot?.(ctx, tools, machinesNamed(tools, among), options);
     if (reason !== undefined) return reason;
@@ -35,7 +35,7 @@ function missingTarget(
   { fleet: { spec } }: DrillTools,
   named: readonly string[],
 ): string | undefined {
-  const choice = { spec, roles: rolesOf(spec, observed), random: createRandom(1) };
+  const choice = { spec, roles: roleHolders(spec, observed), random: createRandom(1) };
   try {
     chooseAllTargets(faults, named.length === 0 ? choice : { ...choice, named });
     return undefined;

@@ -1,21 +1,21 @@
 // Resolves a scenario's targets ("the leader", "a majority") to machines. Pure: random choices use the seed.
 
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { quorum, tolerance } from '../../cluster/quorum.ts';
+import { failureTolerance, quorum } from '../../cluster/quorum.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers, machinesOf } from '../../spec/types.ts';
 import type { FaultCall, Scenario, Target } from '../scenarios/scenario.ts';
 
 /** Which machines have the roles that move. Absent: none, or unknown. */
-export interface RoleView {
+export interface RoleHolders {
   readonly etcdLeader?: string;
   readonly vipHolder?: string;
   /** By the name of the lease. */
   readonly leases: Readonly<Record<string, string>>;
 }
 
-export function rolesOf(spec: ClusterSpec, observed: Observed): RoleView {
+export function roleHolders(spec: ClusterSpec, observed: Observed): RoleHolders {
   const { leader } = clusterView(spec, observed);
   const [vipHolder] = observed.vipHolders;
   const leases = Object.entries(observed.kube?.leases ?? {}).map(([name, { holder }]) => [name, holder]);
@@ -56,7 +56,7 @@ export function createRandom(seed: number): Random {
 }
 
 /** The candidate machines of a fault, and how many of them it hits. */
-export interface Hit {
+export interface TargetScope {
   readonly count: number;
   readonly among: readonly string[];
   /** What `count` counts, if not machines. */
@@ -66,13 +66,13 @@ export interface Hit {
 }
 
 /** Target kinds for which --target chooses the machine. */
-export const LEAVES_CHOICE: readonly Target['pick'][] = ['one', 'follower', 'vip-backup'];
+export const SELECTABLE_TARGETS: readonly Target['pick'][] = ['one', 'follower', 'vip-backup'];
 
 const namesOf = (machines: ClusterSpec['machines']): readonly string[] => machines.map(({ name }) => name);
 
 /** The machines that a target may mean. */
-export function targetHit(spec: ClusterSpec, target: Target): Hit {
-  const role = { count: 1, role: targetWords(target) };
+export function targetScope(spec: ClusterSpec, target: Target): TargetScope {
+  const role = { count: 1, role: describeTarget(target) };
   switch (target.pick) {
     case 'leader':
     case 'follower': {
@@ -90,7 +90,7 @@ export function targetHit(spec: ClusterSpec, target: Target): Hit {
     default: {
       const among = namesOf(machinesOfKind(spec, target.of));
       const { length } = among;
-      const counts = { one: 1, minority: tolerance(length), majority: quorum(length), all: length };
+      const counts = { one: 1, minority: failureTolerance(length), majority: quorum(length), all: length };
       return { count: length === 0 ? 0 : counts[target.pick], among };
     }
   }
@@ -103,7 +103,7 @@ function machinesOfKind(spec: ClusterSpec, kind: keyof typeof KINDS): ClusterSpe
 
 export interface TargetChoice {
   readonly spec: ClusterSpec;
-  readonly roles: RoleView;
+  readonly roles: RoleHolders;
   readonly random: Random;
   /** The value of --target. */
   readonly named?: readonly string[];
@@ -129,11 +129,11 @@ export function chooseTargets(target: Target, choice: TargetChoice): readonly st
   const names = chosen(target, choice);
   if (names.length > 0) return names;
   const { spec, named = [] } = choice;
-  const isNamed = named.length > 0 && LEAVES_CHOICE.includes(target.pick);
+  const isNamed = named.length > 0 && SELECTABLE_TARGETS.includes(target.pick);
   const why = isNamed
     ? `${named.join(', ')} ${target.pick === 'vip-backup' ? 'holds the virtual IP' : 'leads'} now`
     : `${spec.name} has no such machine now`;
-  throw new QuorateError('DRILL_NO_TARGET', `${targetWords(target)}: ${why}`);
+  throw new QuorateError('DRILL_NO_TARGET', `${describeTarget(target)}: ${why}`);
 }
 
 function chosen(target: Target, { spec, roles, random, named, taken = [] }: TargetChoice): readonly string[] {
@@ -144,13 +144,13 @@ function chosen(target: Target, { spec, roles, random, named, taken = [] }: Targ
     const hit = random.some(zones, target.count);
     return namesOf(spec.machines.filter(({ zone }) => zone !== undefined && hit.includes(zone)));
   }
-  const { among, count } = targetHit(spec, target);
+  const { among, count } = targetScope(spec, target);
   const isMeant = (name: string) => name !== holder && (target.pick === 'all' || !taken.includes(name));
   return named?.filter(isMeant) ?? random.some(among.filter(isMeant), count);
 }
 
 /** The current holder of the role that a target refers to. */
-function holderOf(target: Target, roles: RoleView): string | undefined {
+function holderOf(target: Target, roles: RoleHolders): string | undefined {
   if (target.pick === 'vip-holder' || target.pick === 'vip-backup') return roles.vipHolder;
   if (target.pick !== 'leader' && target.pick !== 'follower') return undefined;
   return target.of === 'etcd' ? roles.etcdLeader : roles.leases[target.of];
@@ -164,7 +164,7 @@ const KINDS = {
 } as const;
 
 /** `one control plane`, `the etcd leader`, `more than half of the workers`. */
-export function targetWords(target: Target): string {
+export function describeTarget(target: Target): string {
   switch (target.pick) {
     case 'one':
       return `one ${KINDS[target.of]}`;
@@ -208,14 +208,14 @@ export function checkNamedTarget(scenarios: readonly Scenario[], spec: ClusterSp
 }
 
 function misfitOf({ name: scenario, faults }: Scenario, spec: ClusterSpec, name: string): QuorateError | undefined {
-  const choices = faults.map(({ target }) => target).filter(({ pick }) => LEAVES_CHOICE.includes(pick));
+  const choices = faults.map(({ target }) => target).filter(({ pick }) => SELECTABLE_TARGETS.includes(pick));
   if (choices.length === 0 || faults.some(({ target: { pick } }) => SEVERAL.includes(pick))) {
     return new QuorateError('USAGE', `--target: ${scenario} does not let you choose the target machine`, {
       hint: `see its targets: quorate drill show ${scenario}`,
     });
   }
   for (const target of choices) {
-    const { among } = targetHit(spec, target);
+    const { among } = targetScope(spec, target);
     const [other] = among;
     // Without any such machine, the scenario is skipped.
     if (other === undefined || among.includes(name)) continue;

@@ -5,10 +5,10 @@ import { DRILL_NAMESPACE } from '../../node/addons/cilium/default-deny.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
-import { dialTls, newConnections } from './http1.ts';
-import { keptConnection, RECONNECT_MS } from './http2.ts';
-import type { Client, Operation, Question } from './operation.ts';
-import { INTERVALS, type Running, type Series } from './ticker.ts';
+import { connectionPerRequestClient, dialTls } from './http1.ts';
+import { RECONNECT_MS, sharedConnectionClient } from './http2.ts';
+import type { Client, HttpRequest, Operation } from './operation.ts';
+import { INTERVALS, type RunningTask, type Series } from './ticker.ts';
 
 export const NAMESPACE = DRILL_NAMESPACE;
 export const API_REGISTERS = ['r1', 'r2', 'r3', 'r4', 'r5'] as const;
@@ -19,21 +19,21 @@ const SET_LABEL = 'quorate/drill-set';
 const FIELD_MANAGER = 'fieldManager=quorate-drill';
 
 /** Replaces the value of a register. The last write wins. */
-export const writeQuestion = (name: string, value: string): Question => patch(name, { value });
+export const writeRequest = (name: string, value: string): HttpRequest => patch(name, { value });
 
-function patch(name: string, data: Record<string, string>): Question {
+function patch(name: string, data: Record<string, string>): HttpRequest {
   const path = `${CONFIG_MAPS}/${name}?${FIELD_MANAGER}`;
   return { method: 'PATCH', path, contentType: 'application/merge-patch+json', body: JSON.stringify({ data }) };
 }
 
-function createSetQuestion(name: string): Question {
+function createSetQuestion(name: string): HttpRequest {
   const metadata = { name, namespace: NAMESPACE, labels: { [SET_LABEL]: 'true' } };
   const body = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
   return { method: 'POST', path: `${CONFIG_MAPS}?${FIELD_MANAGER}`, contentType: 'application/json', body };
 }
 
 /** Without a resourceVersion it reads from etcd, so it gets the newest value. */
-const readQuestion = (name: string): Question => ({ method: 'GET', path: `${CONFIG_MAPS}/${name}` });
+const readQuestion = (name: string): HttpRequest => ({ method: 'GET', path: `${CONFIG_MAPS}/${name}` });
 
 export interface ConfigMapBody {
   readonly metadata: { readonly name: string; readonly resourceVersion: string };
@@ -41,11 +41,11 @@ export interface ConfigMapBody {
 }
 
 export function readRegister(body: string): Pick<OperationRecord, 'value' | 'revision'> {
-  return { value: (JSON.parse(body) as ConfigMapBody).data?.value ?? null, ...readWritten(body) };
+  return { value: (JSON.parse(body) as ConfigMapBody).data?.value ?? null, ...parseWriteRevision(body) };
 }
 
 /** The revision that a write made. */
-export function readWritten(body: string): Pick<OperationRecord, 'revision'> {
+export function parseWriteRevision(body: string): Pick<OperationRecord, 'revision'> {
   const { resourceVersion } = (JSON.parse(body) as ConfigMapBody).metadata;
   const revision = Number(resourceVersion);
   if (Number.isSafeInteger(revision)) return { revision };
@@ -65,8 +65,8 @@ export function apiClient(
   connection: 'new' | 'reused',
 ): Client {
   const target = { host, port, secureContext };
-  if (connection === 'new') return newConnections(dialTls(target), host);
-  return keptConnection(`https://${host}:${port}`, dialTls({ ...target, alpn: ['h2'] }));
+  if (connection === 'new') return connectionPerRequestClient(dialTls(target), host);
+  return sharedConnectionClient(`https://${host}:${port}`, dialTls({ ...target, alpn: ['h2'] }));
 }
 
 /** `api-write-*`, `api-read-*`: what every client of the cluster sees. */
@@ -83,9 +83,9 @@ export function apiSeries({ endpoint }: ClusterSpec, secureContext: tls.SecureCo
           intervalMs,
         },
         client: client(),
-        next: writes(API_REGISTERS, `${prefix}-${connection === 'new' ? 'n' : 'k'}`, (key, value) => ({
-          question: writeQuestion(key, value),
-          read: readWritten,
+        next: writeOperations(API_REGISTERS, `${prefix}-${connection === 'new' ? 'n' : 'k'}`, (key, value) => ({
+          question: writeRequest(key, value),
+          read: parseWriteRevision,
         })),
       },
       {
@@ -113,12 +113,13 @@ export function serverSeries(spec: ClusterSpec, secureContext: tls.SecureContext
   );
 }
 
-const registerReads = () => reads(API_REGISTERS, (key) => ({ question: readQuestion(key), read: readRegister }));
+const registerReads = () =>
+  readOperations(API_REGISTERS, (key) => ({ question: readQuestion(key), read: readRegister }));
 
 type Asked = Pick<Operation, 'question' | 'read'>;
 
 /** Writes to the registers in turn, each value once: `prefix-1`, `prefix-2`. */
-export function writes(keys: readonly string[], prefix: string, ask: (key: string, value: string) => Asked) {
+export function writeOperations(keys: readonly string[], prefix: string, ask: (key: string, value: string) => Asked) {
   let count = 0;
   return (): Operation => {
     const key = keys[count % keys.length] ?? '';
@@ -128,7 +129,7 @@ export function writes(keys: readonly string[], prefix: string, ask: (key: strin
   };
 }
 
-export function reads(keys: readonly string[], ask: (key: string) => Asked) {
+export function readOperations(keys: readonly string[], ask: (key: string) => Asked) {
   let count = 0;
   return (): Operation => {
     const key = keys[count % keys.length] ?? '';
@@ -142,7 +143,7 @@ const ELEMENTS_PER_SET = 100;
 const CREATE_DEADLINE_MS = 2_000;
 
 /** Adds elements that are never removed, so that every acknowledged one can be checked at the end. */
-export interface Ledger extends Running {
+export interface SetWriter extends RunningTask {
   /** The next addition; undefined until the first set exists. */
   next(): Operation | undefined;
   /** The sets so far. */
@@ -152,7 +153,7 @@ export interface Ledger extends Running {
 export const setName = (prefix: string, number: number): string => `${SET_PREFIX}${prefix}-${number}`;
 
 /** Creates the next set when the current set is half full. Keeps using the current set while the API is down. */
-export function createLedger(prefix: string, client: Client): Ledger {
+export function createSetWriter(prefix: string, client: Client): SetWriter {
   const names: string[] = [];
   let count = 0;
   let index = 0;
@@ -188,7 +189,7 @@ export function createLedger(prefix: string, client: Client): Ledger {
       inSet += 1;
       const key = names[index] ?? '';
       const value = `${prefix}-${count}`;
-      return { name: 'add', key, value, question: patch(key, { [value]: '' }), read: readWritten };
+      return { name: 'add', key, value, question: patch(key, { [value]: '' }), read: parseWriteRevision };
     },
     stop: async () => {
       isStopped = true;

@@ -1,8 +1,8 @@
 // Registers and a set in etcd, written and read on each member. During a drill through etcd's JSON gateway (bytes are
 // base64, 64-bit numbers are strings); before and after it with etcdctl.
 import tls from 'node:tls';
-import { LARGE_REQUEST } from '../../cluster/etcd/deadline.ts';
-import { etcdctl, fromFirstMember, toHex } from '../../cluster/etcd/etcdctl.ts';
+import { LARGE_REQUEST_OPTIONS } from '../../cluster/etcd/deadline.ts';
+import { etcdctl, queryAnyMember, toHex } from '../../cluster/etcd/etcdctl.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../../cluster/etcd/hash-kv.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -12,12 +12,12 @@ import { certificatePath, keyPath } from '../../pki/names.ts';
 import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
-import { reads, writes } from './api.ts';
+import { readOperations, writeOperations } from './api.ts';
 import { dialTls } from './http1.ts';
 import { type Http2Link, http2Link } from './http2.ts';
-import { type Client, OPERATION_DEADLINE_MS, type Operation, type Question } from './operation.ts';
+import { type Client, type HttpRequest, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
 import type { WriteState } from './states.ts';
-import { ETCD_ADDS_AT_ONCE, ETCD_ADDS_PER_SECOND, INTERVALS, type Running, type Series } from './ticker.ts';
+import { ETCD_ADD_BATCH_SIZE, ETCD_ADDS_PER_SECOND, INTERVALS, type RunningTask, type Series } from './ticker.ts';
 
 /** Everything that drills write into etcd is under this prefix. */
 export const ETCD_PREFIX = '/quorate-drill/';
@@ -32,23 +32,23 @@ const elementKey = (prefix: string, element: string) => `${SETS}${prefix}/${elem
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 const unbase64 = (text = '') => Buffer.from(text, 'base64').toString();
 
-function post(path: string, body: object): Question {
+function post(path: string, body: object): HttpRequest {
   return { method: 'POST', path, contentType: 'application/json', body: JSON.stringify(body) };
 }
 
-export const putQuestion = (key: string, value: string) =>
+export const putRequest = (key: string, value: string) =>
   post('/v3/kv/put', { key: base64(key), value: base64(value) });
 
-export function readPut(body: string): Pick<OperationRecord, 'revision'> {
+export function parsePutResponse(body: string): Pick<OperationRecord, 'revision'> {
   const { header } = JSON.parse(body) as { header: { revision: string } };
   return { revision: Number(header.revision) };
 }
 
 /** Reads from a quorum: a range is linearizable unless it says otherwise. */
-export const getQuestion = (key: string) => post('/v3/kv/range', { key: base64(key) });
+export const rangeRequest = (key: string) => post('/v3/kv/range', { key: base64(key) });
 
 /** Value and mod_revision; null if there is no such key. */
-export function readGet(body: string): Pick<OperationRecord, 'value' | 'revision'> {
+export function parseRangeResponse(body: string): Pick<OperationRecord, 'value' | 'revision'> {
   const { header, kvs } = JSON.parse(body) as {
     readonly header?: unknown;
     readonly kvs?: readonly { readonly value?: string; readonly mod_revision?: string }[];
@@ -97,7 +97,7 @@ export async function readEtcdIdentity(ctx: Context, fleet: Fleet): Promise<tls.
 }
 
 /** A link to one member. Its port is closed to the outside, so TLS runs through a command on its machine. */
-export function etcdLink(ctx: Context, fleet: Fleet, name: string, secureContext: tls.SecureContext): Http2Link {
+export function connectToMember(ctx: Context, fleet: Fleet, name: string, secureContext: tls.SecureContext): Http2Link {
   return http2Link(`https://${HOST}:${ETCD_CLIENT_PORT}`, async (deadlineMs) => {
     const tunnel = await fleet.machine(name).open(ctx, ['socat', '-', `TCP:${HOST}:${ETCD_CLIENT_PORT},nodelay`]);
     const target = { host: HOST, port: ETCD_CLIENT_PORT, secureContext, alpn: ['h2'], socket: tunnel };
@@ -114,7 +114,7 @@ export function etcdLink(ctx: Context, fleet: Fleet, name: string, secureContext
 
 /** For each member: `etcd-write-`, `etcd-read-` on the shared registers, `etcd-add-` on the shared set. */
 export function etcdSeries(spec: ClusterSpec, clients: ReadonlyMap<string, Client>, prefix: string): Series[] {
-  const addMs = Math.round((1000 * clients.size * ETCD_ADDS_AT_ONCE) / ETCD_ADDS_PER_SECOND);
+  const addMs = Math.round((1000 * clients.size * ETCD_ADD_BATCH_SIZE) / ETCD_ADDS_PER_SECOND);
   const members = etcdMachines(spec).flatMap(({ name }) => {
     const client = clients.get(name);
     return client === undefined ? [] : [{ name, client }];
@@ -130,15 +130,18 @@ export function etcdSeries(spec: ClusterSpec, clients: ReadonlyMap<string, Clien
     {
       info: infoOf('write', 'write to', name),
       client,
-      next: writes(ETCD_REGISTERS, `${prefix}-e-${name}`, (key, value) => ({
-        question: putQuestion(`${REGISTERS}${key}`, value),
-        read: readPut,
+      next: writeOperations(ETCD_REGISTERS, `${prefix}-e-${name}`, (key, value) => ({
+        question: putRequest(`${REGISTERS}${key}`, value),
+        read: parsePutResponse,
       })),
     },
     {
       info: infoOf('read', 'read from', name),
       client,
-      next: reads(ETCD_REGISTERS, (key) => ({ question: getQuestion(`${REGISTERS}${key}`), read: readGet })),
+      next: readOperations(ETCD_REGISTERS, (key) => ({
+        question: rangeRequest(`${REGISTERS}${key}`),
+        read: parseRangeResponse,
+      })),
     },
   ]);
   const additions = members.map(({ name, client }): Series => {
@@ -146,15 +149,21 @@ export function etcdSeries(spec: ClusterSpec, clients: ReadonlyMap<string, Clien
     const next = (): Operation => {
       count += 1;
       const value = `${name}-${count}`;
-      return { name: 'add', key: ETCD_SET, value, question: putQuestion(elementKey(prefix, value), ''), read: readPut };
+      return {
+        name: 'add',
+        key: ETCD_SET,
+        value,
+        question: putRequest(elementKey(prefix, value), ''),
+        read: parsePutResponse,
+      };
     };
-    return { info: infoOf('add', 'add to', name, addMs), client, next, atOnce: ETCD_ADDS_AT_ONCE };
+    return { info: infoOf('add', 'add to', name, addMs), client, next, atOnce: ETCD_ADD_BATCH_SIZE };
   });
   return [...registers, ...additions];
 }
 
 /** Records `etcd-leader` as one member sees it. An unreachable member counts as having no leader. */
-export function followLeader(link: Http2Link, member: string, write: WriteState): Running {
+export function followLeader(link: Http2Link, member: string, write: WriteState): RunningTask {
   let names: Readonly<Record<string, string>> = {};
   let isAsking = false;
   const ask = async (path: string) => {
@@ -167,7 +176,7 @@ export function followLeader(link: Http2Link, member: string, write: WriteState)
     if (members !== undefined) names = readMembers(members);
     return names[id] ?? id;
   };
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     const status = await ask('/v3/maintenance/status');
     if (status === undefined) return write('etcd-leader', member, '');
     const { leader, term } = readLeadership(status);
@@ -176,7 +185,7 @@ export function followLeader(link: Http2Link, member: string, write: WriteState)
   const timer = setInterval(() => {
     if (isAsking) return;
     isAsking = true;
-    look()
+    poll()
       .catch(() => write('etcd-leader', member, ''))
       .finally(() => {
         isAsking = false;
@@ -216,13 +225,15 @@ export async function readReplicas(ctx: Context, fleet: Fleet): Promise<readonly
   let replicas: readonly Replica[] = [];
   const wait = {
     condition: 'every etcd member has returned its hash',
-    deadlineMs: LARGE_REQUEST.timeoutMs,
+    deadlineMs: LARGE_REQUEST_OPTIONS.timeoutMs,
     intervalMs: 500,
   };
   await waitFor(ctx, wait, async () => {
     replicas = await Promise.all(
       etcdMachines(fleet.spec).map(async ({ name: member }) => {
-        const { stdout } = await fleet.machine(member).exec(ctx, etcdctl(...hashKVArguments(revision)), LARGE_REQUEST);
+        const { stdout } = await fleet
+          .machine(member)
+          .exec(ctx, etcdctl(...hashKVArguments(revision)), LARGE_REQUEST_OPTIONS);
         return { member, revision, ...parseHashKV(stdout) };
       }),
     );
@@ -235,7 +246,7 @@ export async function readReplicas(ctx: Context, fleet: Fleet): Promise<readonly
 async function run(ctx: Context, fleet: Fleet, ...args: readonly string[]): Promise<string> {
   const machines = etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
   const argv = etcdctl('--command-timeout=60s', ...args);
-  return fromFirstMember(
+  return queryAnyMember(
     ctx,
     machines,
     async (machine) => (await machine.exec(ctx, argv, { timeoutMs: 70_000 })).stdout,

@@ -9,7 +9,7 @@ import { waitFor } from '../../core/wait.ts';
 import type { KubeObject } from '../../node/object.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { NAMESPACE } from './api.ts';
-import { dialTcp, newConnections } from './http1.ts';
+import { connectionPerRequestClient, dialTcp } from './http1.ts';
 import { type Client, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
 import { INTERVALS, type Series } from './ticker.ts';
 import { HEALTH_PATH, type ProbeTools, workloadContainer } from './workload.ts';
@@ -86,13 +86,13 @@ function objects(spec: ClusterSpec, node: string): readonly KubeObject[] {
 const DEADLINE_MS = 180_000;
 
 /** Returns when the pod runs on the node and the first version of the policy is in force. Throws WAIT_TIMED_OUT. */
-export async function prepareGuardedPod(ctx: Context, tools: ProbeTools, node: string): Promise<void> {
+export async function preparePolicyTestPod(ctx: Context, tools: ProbeTools, node: string): Promise<void> {
   const kube = await tools.kube(ctx);
   const { spec } = tools.fleet;
   for (const object of objects(spec, node)) await applyObject(kube, object);
   const wait = { condition: `a policy protects a pod on ${node}`, deadlineMs: DEADLINE_MS, intervalMs: 1_000 };
   await waitFor(ctx, wait, async () => {
-    const pod = await findGuardedPod(kube);
+    const pod = await findPolicyTestPod(kube);
     if (pod === undefined) return 'the pod is not running yet';
     const answers = await Promise.all(NAMES.map((name) => isOpen(clientOf(spec, pod, name), name)));
     return answers.join() === 'true,true,false' || 'the policy is not enforced yet';
@@ -111,18 +111,18 @@ export async function changePolicy(ctx: Context, tools: ProbeTools): Promise<voi
 }
 
 /** Removes the pod of an earlier repetition. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function removeGuardedPod(kube: KubeClient): Promise<void> {
+export async function removePolicyTestPod(kube: KubeClient): Promise<void> {
   const core = kube.api(kube.library.CoreV1Api);
   await kube.request('delete the NetworkPolicy test pod', () => core.deleteCollectionNamespacedPod(OURS));
 }
 
-export interface GuardedPod {
+export interface PolicyTestPod {
   readonly node: string;
   readonly nodePorts: Readonly<Record<string, number | undefined>>;
 }
 
 /** undefined: this drill has no such pod. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function findGuardedPod(kube: KubeClient): Promise<GuardedPod | undefined> {
+export async function findPolicyTestPod(kube: KubeClient): Promise<PolicyTestPod | undefined> {
   const core = kube.api(kube.library.CoreV1Api);
   const { items } = await kube.request('look for the NetworkPolicy test pod', () => core.listNamespacedPod(OURS));
   const isThere = (pod: V1Pod) => pod.metadata?.deletionTimestamp === undefined && isReady(pod);
@@ -138,15 +138,15 @@ export async function findGuardedPod(kube: KubeClient): Promise<GuardedPod | und
 }
 
 /** A node may always reach its own pods, so another node has to forward the connection. */
-function clientOf({ machines }: ClusterSpec, { node, nodePorts }: GuardedPod, name: Port): Client {
+function clientOf({ machines }: ClusterSpec, { node, nodePorts }: PolicyTestPod, name: Port): Client {
   const other = machines.find((machine) => isNode(machine) && machine.name !== node);
   if (other === undefined)
     throw new QuorateError('DRILL_NO_TARGET', `no other node is available to probe the pod on ${node}`);
-  return newConnections(dialTcp(other.address, nodePorts[name] ?? 0), other.address);
+  return connectionPerRequestClient(dialTcp(other.address, nodePorts[name] ?? 0), other.address);
 }
 
 /** `policy-allowed`, `policy-old`, `policy-forbidden`. */
-export function guardedSeries(spec: ClusterSpec, pod: GuardedPod): Series[] {
+export function policySeries(spec: ClusterSpec, pod: PolicyTestPod): Series[] {
   const series = (name: Port, title: string): Series => {
     const client = clientOf(spec, pod, name);
     return {

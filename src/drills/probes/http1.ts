@@ -3,7 +3,7 @@
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
-import { type Client, failureText, notSent, type Question, type Reply } from './operation.ts';
+import { type Client, failureText, type HttpRequest, notSent, type Reply } from './operation.ts';
 
 /** Makes a connection. Rejects with a short message if there is none in time. */
 export type Dial = (deadlineMs: number) => Promise<Duplex>;
@@ -73,10 +73,10 @@ export function destroyQuietly(stream: Duplex): void {
 }
 
 /** Opens a new connection for each request. */
-export const newConnections = (dial: Dial, host: string): Client => pooled(dial, host, 0);
+export const connectionPerRequestClient = (dial: Dial, host: string): Client => pooled(dial, host, 0);
 
 /** Keeps one connection. If it is busy, a request opens another, and the first to respond is kept. */
-export const reusedConnection = (dial: Dial, host: string): Client => pooled(dial, host, 1);
+export const keepAliveClient = (dial: Dial, host: string): Client => pooled(dial, host, 1);
 
 function pooled(dial: Dial, host: string, keep: number): Client {
   const all = new Set<Duplex>();
@@ -107,7 +107,7 @@ function pooled(dial: Dial, host: string, keep: number): Client {
         return notSent((error as Error).message);
       }
       const left = Math.max(1, deadlineMs - (performance.now() - start));
-      const { reply, isKept } = await exchange(stream, renderQuestion(question, host), left);
+      const { reply, isKept } = await exchange(stream, serializeRequest(question, host), left);
       if (isKept && !isClosed && idle.length < keep && all.has(stream)) idle.push(stream);
       else destroyQuietly(stream);
       return reply;
@@ -122,13 +122,13 @@ function pooled(dial: Dial, host: string, keep: number): Client {
 const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
 const HEAD_END = Buffer.from('\r\n\r\n');
 
-export function renderQuestion({ method, path, contentType, body }: Question, host: string): string {
+export function serializeRequest({ method, path, contentType, body }: HttpRequest, host: string): string {
   const length = body === undefined ? '' : `content-length: ${Buffer.byteLength(body)}\r\n`;
   const type = contentType === undefined ? '' : `content-type: ${contentType}\r\n`;
   return `${method} ${path} HTTP/1.1\r\nhost: ${host}\r\naccept: application/json\r\nuser-agent: quorate-drill\r\n${type}${length}\r\n${body ?? ''}`;
 }
 
-export interface ParsedAnswer {
+export interface ParsedResponse {
   readonly status: number;
   readonly body: string;
   /** The connection can be used again. */
@@ -136,7 +136,7 @@ export interface ParsedAnswer {
 }
 
 /** Parses a response from the bytes so far; undefined if it is incomplete. Throws on invalid HTTP. */
-export function parseAnswer(bytes: Buffer, hasEnded = false): ParsedAnswer | undefined {
+export function parseResponse(bytes: Buffer, hasEnded = false): ParsedResponse | undefined {
   const end = bytes.indexOf(HEAD_END);
   if (end < 0) return undefined;
   const head = bytes.toString('latin1', 0, end);
@@ -144,7 +144,7 @@ export function parseAnswer(bytes: Buffer, hasEnded = false): ParsedAnswer | und
   if (!match) throw new Error('invalid HTTP response');
   const status = Number(match[1]);
   const rest = bytes.subarray(end + HEAD_END.length);
-  if (status < 200) return parseAnswer(rest, hasEnded);
+  if (status < 200) return parseResponse(rest, hasEnded);
   const isKept = !/^connection: *close/im.test(head) && head.startsWith('HTTP/1.1');
   const body = bodyOf(head, rest, status, hasEnded);
   return body === undefined ? undefined : { status, body, isKept: isKept && !hasEnded };
@@ -189,9 +189,9 @@ function exchange(
       resolve({ reply, isKept });
     };
     const lose = (error: string) => settle({ kind: 'none', wasSent: true, error });
-    const look = (hasEnded: boolean) => {
+    const tryParse = (hasEnded: boolean) => {
       try {
-        const answer = parseAnswer(bytes, hasEnded);
+        const answer = parseResponse(bytes, hasEnded);
         if (answer !== undefined) settle({ kind: 'answer', status: answer.status, body: answer.body }, answer.isKept);
         else if (hasEnded) lose('the connection closed without a response');
         else if (bytes.length > MAX_ANSWER_BYTES) lose('the response is too large');
@@ -201,9 +201,9 @@ function exchange(
     };
     const onData = (chunk: Buffer) => {
       bytes = bytes.length === 0 ? chunk : Buffer.concat([bytes, chunk]);
-      look(false);
+      tryParse(false);
     };
-    const onEnd = () => look(true);
+    const onEnd = () => tryParse(true);
     const onError = (error: Error) => lose(failureText(error));
     const onClose = () => lose('the connection was closed');
     const timer = setTimeout(() => lose('no answer in time'), deadlineMs);

@@ -2,7 +2,7 @@
 import http2, { type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { type Dial, destroyQuietly } from './http1.ts';
-import { type Client, failureText, notSent, type Question, type Reply } from './operation.ts';
+import { type Client, failureText, type HttpRequest, notSent, type Reply } from './operation.ts';
 
 /** Pause before a broken connection is made again. */
 export const RECONNECT_MS = 500;
@@ -67,7 +67,7 @@ export function http2Link(authority: string, dial: Dial): Http2Link {
 
 function begin(
   session: ClientHttp2Session,
-  { method, path, contentType, body, accept = 'application/json' }: Question,
+  { method, path, contentType, body, accept = 'application/json' }: HttpRequest,
 ): ClientHttp2Stream | undefined {
   try {
     const type = contentType === undefined ? {} : { 'content-type': contentType };
@@ -82,7 +82,7 @@ function begin(
 }
 
 /** Never throws. A request that times out is cancelled, and the session continues. */
-function askOn(session: ClientHttp2Session, question: Question, deadlineMs: number): Promise<Reply> {
+function askOn(session: ClientHttp2Session, question: HttpRequest, deadlineMs: number): Promise<Reply> {
   const stream = begin(session, question);
   if (stream === undefined) return Promise.resolve(notSent('the connection was closed'));
   return new Promise((resolve) => {
@@ -117,7 +117,7 @@ function askOn(session: ClientHttp2Session, question: Question, deadlineMs: numb
 }
 
 /** Timeouts after which an unresponsive connection is closed. */
-export interface WaitLimits {
+export interface PingTimeouts {
   /** Milliseconds after the last response until a ping is sent. */
   readonly idleMs: number;
   /** Milliseconds until that ping has to be answered. */
@@ -125,8 +125,8 @@ export interface WaitLimits {
 }
 
 /** ReadIdleTimeout and PingTimeout (k8s.io/apimachinery/pkg/util/net/http.go). */
-const CLIENT_GO: WaitLimits = { idleMs: 30_000, pongMs: 15_000 };
-const LINK: WaitLimits = { idleMs: 1_000, pongMs: 2_000 };
+const CLIENT_GO: PingTimeouts = { idleMs: 30_000, pongMs: 15_000 };
+const LINK: PingTimeouts = { idleMs: 1_000, pongMs: 2_000 };
 
 interface Kept {
   readonly session: ClientHttp2Session;
@@ -134,7 +134,7 @@ interface Kept {
 }
 
 /** One shared connection until it breaks, gets GOAWAY or misses a ping. A request timeout does not close it. */
-export function keptConnection(authority: string, dial: Dial, patience: WaitLimits = CLIENT_GO): Client {
+export function sharedConnectionClient(authority: string, dial: Dial, timeouts: PingTimeouts = CLIENT_GO): Client {
   let kept: Kept | undefined;
   let isClosed = false;
   const isUsable = () => kept !== undefined && !kept.session.closed && !kept.session.destroyed;
@@ -142,7 +142,7 @@ export function keptConnection(authority: string, dial: Dial, patience: WaitLimi
     const socket = await dial(deadlineMs);
     // Without a connection, each request dials; the first connection to open serves them all, as in Go's net/http.
     if (isClosed || isUsable()) destroyQuietly(socket);
-    else kept = keep(authority, socket, patience);
+    else kept = keep(authority, socket, timeouts);
   };
   return {
     ask: async (question, deadlineMs) => {
@@ -166,7 +166,7 @@ export function keptConnection(authority: string, dial: Dial, patience: WaitLimi
 }
 
 /** When the server goes away, Node closes the session once pending requests are answered. */
-function keep(authority: string, socket: Duplex, { idleMs, pongMs }: WaitLimits): Kept {
+function keep(authority: string, socket: Duplex, { idleMs, pongMs }: PingTimeouts): Kept {
   const session = http2.connect(authority, { createConnection: () => socket });
   let waiting: NodeJS.Timeout | undefined;
   const heard = () => {

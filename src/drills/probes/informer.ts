@@ -33,7 +33,7 @@ export interface InformerHandler<T extends WatchedObject> {
 }
 
 /** Follows a collection while the link is open. `query`: selectors. */
-export function follow<T extends WatchedObject>(
+export function listAndWatch<T extends WatchedObject>(
   link: Http2Link,
   path: string,
   query: Readonly<Record<string, string>>,

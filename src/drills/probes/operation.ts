@@ -1,7 +1,7 @@
 // A probe's request, its response, and how the operation ended (history.ts).
 import type { OperationName, OperationRecord } from '../history/history.ts';
 
-export interface Question {
+export interface HttpRequest {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly contentType?: string;
@@ -17,7 +17,7 @@ export type Reply =
 
 export interface Client {
   /** Never throws, and replies within `deadlineMs`. */
-  ask(question: Question, deadlineMs: number): Promise<Reply>;
+  ask(question: HttpRequest, deadlineMs: number): Promise<Reply>;
   /** Closes all connections at once; pending requests get no response. */
   close(): void;
 }
@@ -38,7 +38,7 @@ export interface Operation {
   readonly key?: string;
   /** Set for write and add operations. */
   readonly value?: string;
-  readonly question: Question;
+  readonly question: HttpRequest;
   /** Parses a successful response. Throws if it is invalid. */
   readonly read: (body: string) => Pick<OperationRecord, 'value' | 'revision'>;
 }
@@ -47,7 +47,7 @@ export interface Operation {
 const UNDECIDED = new Set([408, 499]);
 
 /** ok, fail or info. Read-only operations (read, ask) are never info. */
-export function judge(
+export function classifyOutcome(
   { name, read }: Operation,
   reply: Reply,
 ): Pick<OperationRecord, 'type' | 'value' | 'revision' | 'error'> {

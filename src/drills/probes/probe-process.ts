@@ -10,7 +10,7 @@ import { formatDuration, sleep } from '../../core/wait.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { HistoryRecord, SeriesInfo } from '../history/history.ts';
 import type { FileRecorder, Recorder, RecordOrigin } from '../history/recorder.ts';
-import type { PreparedProbes, ProbeOptions, Probing } from './probes.ts';
+import type { PreparedProbes, ProbeOptions, RunningProbes } from './probes.ts';
 
 /** Requests to the probe process, in the order sent. The reply is `done` or `failed`, or `prepared` for `prepare`. */
 export type ProbeRequest =
@@ -18,7 +18,7 @@ export type ProbeRequest =
   | { readonly ask: 'start'; readonly origin: RecordOrigin }
   | { readonly ask: 'stop' | 'finals' };
 
-export type ProbeAnswer =
+export type ProbeResponse =
   | {
       readonly say: 'prepared';
       readonly ask: 'prepare';
@@ -31,7 +31,7 @@ export type ProbeAnswer =
 
 export interface ProbeProcess extends Pick<PreparedProbes, 'series' | 'registers'> {
   /** Call once, after the header of the history is written. */
-  start(recorder: FileRecorder): Promise<Probing>;
+  start(recorder: FileRecorder): Promise<RunningProbes>;
   /** Ends the process with all of its connections and commands. Always call it. */
   end(): Promise<void>;
 }
@@ -71,7 +71,7 @@ export async function startProbeProcess(ctx: Context, spec: ClusterSpec, options
   }
 }
 
-async function begin(ctx: Context, link: Link, recorder: FileRecorder): Promise<Probing> {
+async function begin(ctx: Context, link: Link, recorder: FileRecorder): Promise<RunningProbes> {
   link.follow(recorder);
   await within(ctx, ANSWER_DEADLINE_MS, link.ask({ ask: 'start', origin: recorder.origin }), 'start');
   let stopping: Promise<void> | undefined;
@@ -106,14 +106,14 @@ async function within(ctx: Pick<Context, 'signal'>, ms: number, work: Promise<un
 
 interface Link {
   /** Rejects with what the process threw, or if it exits before it answers. */
-  ask(request: ProbeRequest): Promise<ProbeAnswer>;
+  ask(request: ProbeRequest): Promise<ProbeResponse>;
   /** Where records go from now on. */
   follow(recorder: Recorder): void;
   end(): Promise<void>;
 }
 
 function connect(child: ChildProcess): Link {
-  const waiting = new Map<string, { resolve: (answer: ProbeAnswer) => void; reject: (error: unknown) => void }>();
+  const waiting = new Map<string, { resolve: (answer: ProbeResponse) => void; reject: (error: unknown) => void }>();
   let sink: Recorder | undefined;
   let reason = new QuorateError('INTERNAL', 'the probe process exited');
   const exited = new Promise<void>((resolve) => {
@@ -130,7 +130,7 @@ function connect(child: ChildProcess): Link {
     waiting.clear();
   });
   child.on('message', (message) => {
-    const answer = message as ProbeAnswer;
+    const answer = message as ProbeResponse;
     if (answer.say === 'records') {
       for (const record of answer.records) sink?.write(record);
       return;

@@ -14,7 +14,7 @@ import {
   apiClient,
   apiSeries,
   CONFIG_MAPS,
-  createLedger,
+  createSetWriter,
   NAMESPACE,
   readApiRegisters,
   readSet,
@@ -22,9 +22,9 @@ import {
   serverSeries,
 } from './api.ts';
 import {
+  connectToMember,
   ETCD_REGISTERS,
   ETCD_SET,
-  etcdLink,
   etcdSeries,
   followLeader,
   readElements,
@@ -33,14 +33,21 @@ import {
   readReplicas,
   removeFromEtcd,
 } from './etcd.ts';
-import { findGuardedPod, type GuardedPod, guardedSeries } from './guarded-pod.ts';
+import { findPolicyTestPod, type PolicyTestPod, policySeries } from './guarded-pod.ts';
 import { dialTls } from './http1.ts';
 import { type Http2Link, http2Link } from './http2.ts';
-import { follow, WATCH_SERIES, WATCHED_KEYS, watchRecorder } from './informer.ts';
+import { listAndWatch, WATCH_SERIES, WATCHED_KEYS, watchRecorder } from './informer.ts';
 import { followBackends, followVip, leaseStates, nodeStates, podStates, stateWriter } from './states.ts';
-import { API_ADDS_PER_SECOND, lighten, processNumbers, type Series, startCost, startTicking } from './ticker.ts';
+import {
+  API_ADDS_PER_SECOND,
+  clientIdAllocator,
+  recordProbeOverhead,
+  reduceRate,
+  type Series,
+  startTicking,
+} from './ticker.ts';
 import { type ProbeTools, WORKLOAD } from './workload.ts';
-import { carriers, readPlace, type ServicePlace, workloadSeries } from './workload-series.ts';
+import { readServiceAddress, type ServiceAddress, workloadHosts, workloadSeries } from './workload-series.ts';
 
 export interface ProbeOptions {
   /** Unique for each history of a cluster, so that no value is written twice. */
@@ -54,10 +61,10 @@ export interface PreparedProbes {
   /** What each register holds; one without a value is missing. */
   readonly registers: Readonly<Record<string, string>>;
   /** Call once, after the header of the history is written. */
-  start(recorder: Recorder): Probing;
+  start(recorder: Recorder): RunningProbes;
 }
 
-export interface Probing {
+export interface RunningProbes {
   /** Records pending operations and closes everything, within three seconds. Idempotent. */
   stop(): Promise<void>;
   /**
@@ -85,8 +92,8 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, options: Pr
   await removeFromEtcd(ctx, fleet, 'sets');
   const api = apiIdentity(await readOperatorKubeconfig(ctx, fleet));
   const etcd = await readEtcdIdentity(ctx, fleet);
-  const place = await readPlace(kube);
-  const guarded = await findGuardedPod(kube);
+  const place = await readServiceAddress(kube);
+  const guarded = await findPolicyTestPod(kube);
   const registers = await readRegisters(ctx, fleet, kube);
   const controller = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, controller.signal]) };
@@ -110,8 +117,8 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, options: Pr
 interface Access {
   readonly api: tls.SecureContext;
   readonly etcd: tls.SecureContext;
-  readonly place: ServicePlace;
-  readonly guarded: GuardedPod | undefined;
+  readonly place: ServiceAddress;
+  readonly guarded: PolicyTestPod | undefined;
 }
 
 type Parts = ReturnType<typeof makeParts>;
@@ -126,9 +133,9 @@ function makeParts(
   const { spec } = fleet;
   const { host, port, url } = spec.endpoint;
   const etcdLinks: ReadonlyMap<string, Http2Link> = new Map(
-    etcdMachines(spec).map(({ name }) => [name, etcdLink(ctx, fleet, name, etcd)]),
+    etcdMachines(spec).map(({ name }) => [name, connectToMember(ctx, fleet, name, etcd)]),
   );
-  const ledger = createLedger(prefix, apiClient(api, host, port, 'new'));
+  const ledger = createSetWriter(prefix, apiClient(api, host, port, 'new'));
   const additions: Series = {
     info: {
       name: 'api-add',
@@ -145,8 +152,8 @@ function makeParts(
     ...serverSeries(spec, api),
     ...etcdSeries(spec, etcdLinks, prefix),
     ...workloadSeries(ctx, fleet, place),
-    ...(guarded === undefined ? [] : guardedSeries(spec, guarded)),
-  ].map((one) => (isLight ? lighten(one) : one));
+    ...(guarded === undefined ? [] : policySeries(spec, guarded)),
+  ].map((one) => (isLight ? reduceRate(one) : one));
   const watch: SeriesInfo = {
     name: WATCH_SERIES,
     title: 'watch of registers and sets through the VIP',
@@ -171,18 +178,18 @@ function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder):
     },
   };
   const write = stateWriter(recorder);
-  const nodes = carriers(fleet.spec).map(({ name }) => name);
+  const nodes = workloadHosts(fleet.spec).map(({ name }) => name);
   const pods = `/api/v1/namespaces/${NAMESPACE}/pods`;
-  follow(watchLink, CONFIG_MAPS, {}, watchRecorder(recorder));
-  follow(watchLink, '/api/v1/nodes', {}, nodeStates(write));
-  follow(watchLink, pods, { labelSelector: `app=${WORKLOAD}` }, podStates(write, nodes));
-  follow(watchLink, '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases', {}, leaseStates(write));
+  listAndWatch(watchLink, CONFIG_MAPS, {}, watchRecorder(recorder));
+  listAndWatch(watchLink, '/api/v1/nodes', {}, nodeStates(write));
+  listAndWatch(watchLink, pods, { labelSelector: `app=${WORKLOAD}` }, podStates(write, nodes));
+  listAndWatch(watchLink, '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases', {}, leaseStates(write));
   const lines = [...followVip(ctx, fleet, write), ...followBackends(ctx, fleet, write)];
   const links = [watchLink, ...etcdLinks.values()];
   for (const link of links) link.start();
-  const numbers = processNumbers();
+  const numbers = clientIdAllocator();
   const running = [
-    startCost(recorder),
+    recordProbeOverhead(recorder),
     ...[...etcdLinks].map(([name, link]) => followLeader(link, name, write)),
     // Stagger the series: if all started at once, they would delay each other.
     ...series.map((one, index) => startTicking(one, recorder, numbers, (one.info.intervalMs * index) / series.length)),

@@ -1,6 +1,6 @@
 // Who holds which role, what load balancers and nodes report: recorded as states whenever a value changes.
 import type { Duplex } from 'node:stream';
-import { programOfLease } from '../../cluster/kube/elections.ts';
+import { componentOfLease } from '../../cluster/kube/elections.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { lineReporter } from '../../core/text.ts';
@@ -39,14 +39,19 @@ export interface LinesHandler {
 }
 
 /** A command on a machine that keeps printing lines. */
-export interface Lines {
+export interface LineStream {
   /** Its standard input while it runs. */
   stream(): Duplex | undefined;
   close(): void;
 }
 
 /** Runs a command on a machine again and again, until it is closed or the context is aborted. */
-export function followLines(ctx: Context, machine: Machine, argv: readonly string[], handler: LinesHandler): Lines {
+export function followLines(
+  ctx: Context,
+  machine: Machine,
+  argv: readonly string[],
+  handler: LinesHandler,
+): LineStream {
   const controller = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, controller.signal]) };
   let stream: Duplex | undefined;
@@ -95,7 +100,7 @@ export function readAddressLine(line: string, address: string): boolean | undefi
 }
 
 /** State `vip` of each machine that may hold it. */
-export function followVip(ctx: Context, fleet: Fleet, write: WriteState): readonly Lines[] {
+export function followVip(ctx: Context, fleet: Fleet, write: WriteState): readonly LineStream[] {
   const { vip } = fleet.spec.endpoint;
   if (vip === undefined) return [];
   return loadBalancers(fleet.spec).map(({ name }) => {
@@ -131,7 +136,7 @@ export function readServerLine(line: string): { readonly server: string; readonl
 }
 
 /** State `backend` of each HAProxy, read over one connection to its socket. NGINX does not report it. */
-export function followBackends(ctx: Context, fleet: Fleet, write: WriteState): readonly Lines[] {
+export function followBackends(ctx: Context, fleet: Fleet, write: WriteState): readonly LineStream[] {
   if (fleet.spec.loadBalancer.type !== 'haproxy') return [];
   return loadBalancers(fleet.spec).map(({ name }) =>
     followLines(ctx, fleet.machine(name), ['socat', '-', `UNIX-CONNECT:${HAPROXY_STATS_SOCKET}`], {
@@ -223,7 +228,7 @@ export function podStates(write: WriteState, nodes: readonly string[]): Informer
 export function leaseStates(write: WriteState): InformerHandler<LeaseObject> {
   const ms = (time: string | undefined) => (time === undefined ? 0 : new Date(time).getTime());
   const tell = ({ metadata, spec = {} }: LeaseObject) => {
-    const program = programOfLease(metadata.name);
+    const program = componentOfLease(metadata.name);
     if (program === undefined) return;
     const value: LeaseValue = {
       holder: spec.holderIdentity ?? '',

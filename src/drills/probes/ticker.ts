@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
-import { type Client, judge, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
+import { type Client, classifyOutcome, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
 
 /**
  * Milliseconds between operations of a series; `stateMs`: between polls of etcd's leader and of load balancers.
@@ -23,7 +23,7 @@ export const API_ADDS_PER_SECOND = 5;
 /** Elements added to etcd directly, by all members together: the more, the stronger the proof. */
 export const ETCD_ADDS_PER_SECOND = 45;
 /** Three adds at once on one connection cost as much as 1.5 separate adds: wake-ups dominate (measured). */
-export const ETCD_ADDS_AT_ONCE = 3;
+export const ETCD_ADD_BATCH_SIZE = 3;
 
 /** Enough pending operations to cover the timeout at five per second. */
 const MAX_OUTSTANDING = 12;
@@ -40,21 +40,21 @@ export interface Series {
 }
 
 /** Lowers the rate by up to five times. Histories record the interval, so verdicts know what probes could miss. */
-export function lighten(series: Series): Series {
+export function reduceRate(series: Series): Series {
   const { info, idleTimeoutMs = Number.POSITIVE_INFINITY } = series;
   // A request sent while the server closes the connection would count as an outage.
   return { ...series, info: { ...info, intervalMs: Math.min(5 * info.intervalMs, idleTimeoutMs / 2) } };
 }
 
-export interface Running {
+export interface RunningTask {
   /** Returns when all operations have ended and are recorded. */
   stop(): Promise<void>;
 }
 
 /** Numbers for the clients of a history. */
-export type ProcessNumbers = () => number;
+export type ClientIdAllocator = () => number;
 
-export function processNumbers(): ProcessNumbers {
+export function clientIdAllocator(): ClientIdAllocator {
   let last = 0;
   return () => {
     last += 1;
@@ -63,7 +63,12 @@ export function processNumbers(): ProcessNumbers {
 }
 
 /** Starts after `phaseMs`. A busy client is replaced by another; a client with an unclear result is retired. */
-export function startTicking(series: Series, recorder: Recorder, numbers: ProcessNumbers, phaseMs: number): Running {
+export function startTicking(
+  series: Series,
+  recorder: Recorder,
+  numbers: ClientIdAllocator,
+  phaseMs: number,
+): RunningTask {
   const { info, atOnce = 1 } = series;
   const free: number[] = [];
   const outstanding = new Set<Promise<void>>();
@@ -107,7 +112,16 @@ async function perform(
   const reply = await client.ask(question, OPERATION_DEADLINE_MS);
   const complete = recorder.now();
   const asked = { ...(key === undefined ? {} : { key }), ...(value === undefined ? {} : { value }) };
-  return { kind: 'op', series: info.name, process, name, ...asked, invoke, complete, ...judge(operation, reply) };
+  return {
+    kind: 'op',
+    series: info.name,
+    process,
+    name,
+    ...asked,
+    invoke,
+    complete,
+    ...classifyOutcome(operation, reply),
+  };
 }
 
 const COST_EVERY_MS = 1_000;
@@ -115,7 +129,7 @@ const COST_EVERY_MS = 1_000;
 const RESOLUTION_MS = 10;
 
 /** Writes a cost record every second: CPU time of this thread, late timers, memory, and how idle the host is. */
-export function startCost(recorder: Recorder): Running {
+export function recordProbeOverhead(recorder: Recorder): RunningTask {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
   let used = threadCpuMs();

@@ -8,21 +8,21 @@ import type { Machine } from '../../machines/machine.ts';
 import { type ClusterSpec, isNode, type MachineSpec, workloadMachines } from '../../spec/types.ts';
 import askScript from '../scripts/ask.sh';
 import { NAMESPACE } from './api.ts';
-import { type Dial, dialTcp, newConnections, reusedConnection } from './http1.ts';
+import { connectionPerRequestClient, type Dial, dialTcp, keepAliveClient } from './http1.ts';
 import { type Client, notSent, type Operation, type Reply } from './operation.ts';
-import { followLines, type Lines } from './states.ts';
+import { followLines, type LineStream } from './states.ts';
 import { INTERVALS, type Series } from './ticker.ts';
 import { HEALTH_IDLE_TIMEOUT_MS, HEALTH_PATH, WORKLOAD } from './workload.ts';
 
 /** Where the Service can be reached. */
-export interface ServicePlace {
+export interface ServiceAddress {
   readonly clusterIp: string;
   readonly port: number;
   readonly nodePort: number;
 }
 
 /** Throws KUBE_FAILED if there is no Service. */
-export async function readPlace(kube: KubeClient): Promise<ServicePlace> {
+export async function readServiceAddress(kube: KubeClient): Promise<ServiceAddress> {
   const core = kube.api(kube.library.CoreV1Api);
   const { spec } = await kube.request("read the drill's Service", () =>
     core.readNamespacedService({ namespace: NAMESPACE, name: WORKLOAD }),
@@ -34,13 +34,13 @@ export async function readPlace(kube: KubeClient): Promise<ServicePlace> {
 }
 
 /** Machines that run the workload: those that accept workloads, or every node if none does. */
-export function carriers(spec: ClusterSpec): readonly MachineSpec[] {
+export function workloadHosts(spec: ClusterSpec): readonly MachineSpec[] {
   const machines = workloadMachines(spec);
   return machines.length > 0 ? machines : spec.machines.filter(isNode);
 }
 
 /** Uses one client until it fails, then the next, like a user who knows several addresses. */
-export function firstThatAnswers(clients: readonly Client[]): Client {
+export function failoverClient(clients: readonly Client[]): Client {
   let index = 0;
   return {
     ask: async (question, deadlineMs) => {
@@ -58,12 +58,12 @@ export function firstThatAnswers(clients: readonly Client[]): Client {
 const next = (): Operation => ({ name: 'ask', question: { method: 'GET', path: HEALTH_PATH }, read: () => ({}) });
 
 /** `nodeport-new`, `nodeport-reused`, `service-new`, `service-reused`. */
-export function workloadSeries(ctx: Context, fleet: Fleet, place: ServicePlace): Series[] {
-  const machines = carriers(fleet.spec);
-  const fromOutside = (make: typeof newConnections) =>
-    firstThatAnswers(machines.map(({ address }) => make(dialTcp(address, place.nodePort), address)));
+export function workloadSeries(ctx: Context, fleet: Fleet, place: ServiceAddress): Series[] {
+  const machines = workloadHosts(fleet.spec);
+  const fromOutside = (make: typeof connectionPerRequestClient) =>
+    failoverClient(machines.map(({ address }) => make(dialTcp(address, place.nodePort), address)));
   const fromNode = (make: (machine: Machine) => Client) =>
-    firstThatAnswers(machines.map(({ name }) => make(fleet.machine(name))));
+    failoverClient(machines.map(({ name }) => make(fleet.machine(name))));
   const nodeport = { intervalMs: INTERVALS.nodeportMs, title: 'workload through a NodePort' };
   const service = { intervalMs: INTERVALS.serviceMs, title: "workload through the Service's address, from a node" };
   const series = (
@@ -76,21 +76,21 @@ export function workloadSeries(ctx: Context, fleet: Fleet, place: ServicePlace):
     ...(connection === 'reused' ? { idleTimeoutMs: HEALTH_IDLE_TIMEOUT_MS } : {}),
   });
   return [
-    { ...series('nodeport', 'new', nodeport), client: fromOutside(newConnections) },
-    { ...series('nodeport', 'reused', nodeport), client: fromOutside(reusedConnection) },
+    { ...series('nodeport', 'new', nodeport), client: fromOutside(connectionPerRequestClient) },
+    { ...series('nodeport', 'reused', nodeport), client: fromOutside(keepAliveClient) },
     {
       ...series('service', 'new', service),
       client: fromNode((machine) => insideClient(ctx, machine, place)),
     },
     {
       ...series('service', 'reused', service),
-      client: fromNode((machine) => reusedConnection(dialInside(ctx, machine, place), place.clusterIp)),
+      client: fromNode((machine) => keepAliveClient(dialInside(ctx, machine, place), place.clusterIp)),
     },
   ];
 }
 
 /** A connection made by a machine, through a command that runs while it is open. */
-function dialInside(ctx: Context, machine: Machine, { clusterIp, port }: ServicePlace): Dial {
+function dialInside(ctx: Context, machine: Machine, { clusterIp, port }: ServiceAddress): Dial {
   return async (deadlineMs) => {
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(), deadlineMs);
@@ -104,10 +104,10 @@ function dialInside(ctx: Context, machine: Machine, { clusterIp, port }: Service
 }
 
 /** Sends requests from inside a machine, on a new connection each time. */
-function insideClient(ctx: Context, machine: Machine, { clusterIp, port }: ServicePlace): Client {
+function insideClient(ctx: Context, machine: Machine, { clusterIp, port }: ServiceAddress): Client {
   const waiting = new Map<string, (reply: Reply) => void>();
   const none = (error: string): Reply => ({ kind: 'none', wasSent: true, error });
-  let lines: Lines | undefined;
+  let lines: LineStream | undefined;
   let reason = 'no connection to the machine yet';
   let count = 0;
   const start = () =>

@@ -140,9 +140,9 @@ async function spreadPods(kube: KubeClient, workers: number): Promise<string | t
   const core = kube.api(kube.library.CoreV1Api);
   const ours = { namespace: NAMESPACE, labelSelector: SELECTOR };
   const { items } = await kube.request("list the drill's pods", () => core.listNamespacedPod(ours));
-  const living = items.filter(({ metadata }) => metadata?.deletionTimestamp === undefined);
-  const nodes = new Set(living.map(({ spec }) => spec?.nodeName));
-  if (nodes.size >= Math.min(living.length, workers)) return true;
+  const active = items.filter(({ metadata }) => metadata?.deletionTimestamp === undefined);
+  const nodes = new Set(active.map(({ spec }) => spec?.nodeName));
+  if (nodes.size >= Math.min(active.length, workers)) return true;
   await kube.request("restart the drill's pods", () => core.deleteCollectionNamespacedPod(ours));
   return 'its pods are being spread over the workers';
 }

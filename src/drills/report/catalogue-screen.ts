@@ -4,10 +4,10 @@ import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { limitsFor } from '../judging/expectations.ts';
 import { unitOf } from '../judging/report-model.ts';
-import { targetWords } from '../planning/targets.ts';
+import { describeTarget } from '../planning/targets.ts';
 import { FAMILIES } from '../scenarios/families.ts';
-import type { Expectation, FaultCall, Needs, Profile, Scenario } from '../scenarios/scenario.ts';
-import { limits, metricName, roundAmount, stayWords } from './numbers.ts';
+import type { Expectation, FaultCall, Prerequisites, Profile, Scenario } from '../scenarios/scenario.ts';
+import { describeFaultDuration, formatLimits, formatRoundAmount, metricName } from './numbers.ts';
 
 /** Longer lines of prose are hard to read. */
 const PROSE_WIDTH = 100;
@@ -81,7 +81,16 @@ function conditions({ needs, beyondTolerance, prepare }: Scenario): string[] {
   ];
 }
 
-function needed({ controlPlanes, members, stackedEtcd, workers, zones, vip, balancer, ownClock }: Needs): string[] {
+function needed({
+  controlPlanes,
+  members,
+  stackedEtcd,
+  workers,
+  zones,
+  vip,
+  balancer,
+  ownClock,
+}: Prerequisites): string[] {
   const counted: readonly (readonly [number | undefined, string])[] = [
     [controlPlanes, 'control plane'],
     [members, 'etcd member'],
@@ -99,7 +108,7 @@ function needed({ controlPlanes, members, stackedEtcd, workers, zones, vip, bala
 
 function expectationColumns({ glyphs, style }: Theme): Column<Expectation>[] {
   const limitOn = (profile: Profile) => (expectation: Expectation) =>
-    limits({ ...limitsFor(expectation, profile), unit: unitOf(expectation.metric) }, glyphs);
+    formatLimits({ ...limitsFor(expectation, profile), unit: unitOf(expectation.metric) }, glyphs);
   const dim = (text: string) => style.dim(text);
   return [
     { header: 'WHAT', value: ({ title }) => title },
@@ -120,8 +129,8 @@ function picture(scenario: Scenario, { glyphs, style, width }: Theme): string[] 
     (' '.repeat(column(fromMs)) + sign.repeat(Math.max(1, column(toMs) - column(fromMs)))).padEnd(PICTURE_WIDTH);
   const row = (drawn: string, words: string) =>
     width < BESIDE_FROM ? [...wrap(words, width - 2), drawn] : [`${drawn}  ${words}`];
-  const end = roundAmount(totalMs, 'ms');
-  const watched = `probes run for ${roundAmount(observeMs, 'ms')}, or until everything is measured (${roundAmount(deadlineMs, 'ms')} at most)`;
+  const end = formatRoundAmount(totalMs, 'ms');
+  const watched = `probes run for ${formatRoundAmount(observeMs, 'ms')}, or until everything is measured (${formatRoundAmount(deadlineMs, 'ms')} at most)`;
   return [
     ...faults.flatMap((fault) => {
       const { atMs, forMs } = fault;
@@ -140,8 +149,8 @@ function picture(scenario: Scenario, { glyphs, style, width }: Theme): string[] 
 function faultWords({ fault, options = {}, target, atMs, forMs, atMostMs }: FaultCall): string {
   const values = Object.entries(options).map(([name, value]) => `${name} ${value}`);
   const what = values.length === 0 ? fault : `${fault} (${values.join(', ')})`;
-  const lasts = forMs === undefined ? 'heals itself' : stayWords({ forMs, atMostMs });
-  return `at ${roundAmount(atMs, 'ms')}: ${what}: ${targetWords(target)}; ${lasts}`;
+  const lasts = forMs === undefined ? 'heals itself' : describeFaultDuration({ forMs, atMostMs });
+  return `at ${formatRoundAmount(atMs, 'ms')}: ${what}: ${describeTarget(target)}; ${lasts}`;
 }
 
 function wrap(text: string, width: number): string[] {

@@ -1,16 +1,16 @@
 // Drills as JUnit XML: a testsuite for each profile, a testcase for each scenario. There is no one schema; these are
 // the elements that Jenkins, GitLab and GitHub Actions all read.
-import type { CheckResult, DrillReport, ScenarioReport, Spread } from '../judging/report-model.ts';
+import type { CheckResult, Distribution, DrillReport, ScenarioReport } from '../judging/report-model.ts';
 import type { Profile } from '../scenarios/scenario.ts';
-import { amount, limits, maybeAmount, metricName } from './numbers.ts';
-import { tally } from './summary.ts';
-import { printable } from './text.ts';
+import { formatAmount, formatLimits, formatOptionalAmount, metricName } from './numbers.ts';
+import { countOutcomes } from './summary.ts';
+import { escapeControlCharacters } from './text.ts';
 
 type Values = Readonly<Record<string, string | number | undefined>>;
 
 /** A scenario that failed is a failure, one that could not be judged an error. */
 export function renderJUnit(unsafe: DrillReport): string {
-  const report = printable(unsafe);
+  const report = escapeControlCharacters(unsafe);
   const profiles = [...new Set(report.scenarios.map(({ profile }) => profile))];
   const lines = [
     '<?xml version="1.0" encoding="UTF-8"?>',
@@ -36,7 +36,7 @@ function suite(report: DrillReport, profile: Profile): string[] {
 }
 
 function totals(scenarios: readonly ScenarioReport[]): Values {
-  const { fail, unknown, skipped } = tally({ scenarios });
+  const { fail, unknown, skipped } = countOutcomes({ scenarios });
   return { tests: scenarios.length, failures: fail, errors: unknown, skipped, time: seconds(scenarios) };
 }
 
@@ -62,7 +62,7 @@ function testcase(cluster: string, scenario: ScenarioReport): string[] {
 }
 
 /** `outage.api-write-new.p95` = 2040, in milliseconds or as a count: `unit` says which. */
-function measurements({ expectation, unit, n, missing, p50, p95, max, atMost, atLeast }: Spread): Values {
+function measurements({ expectation, unit, n, missing, p50, p95, max, atMost, atLeast }: Distribution): Values {
   const rounded = (value: string | number | undefined) =>
     typeof value === 'number' ? Math.round(value * 1000) / 1000 : value;
   return Object.fromEntries(
@@ -87,14 +87,15 @@ function outcome({ verdict, skipped = '', checks, spreads, runs }: ScenarioRepor
 }
 
 function checkLines({ check, detail, anomaly }: CheckResult): string[] {
-  const first = anomaly === undefined ? [] : [`at ${amount(anomaly.t, 'ms')}: ${anomaly.text}`, ...anomaly.excerpt];
+  const first =
+    anomaly === undefined ? [] : [`at ${formatAmount(anomaly.t, 'ms')}: ${anomaly.text}`, ...anomaly.excerpt];
   return [`${check}: ${detail}`, ...first.map((line) => `  ${line}`)];
 }
 
-function spreadLine(spread: Spread): string {
+function spreadLine(spread: Distribution): string {
   const { unit, p50, p95, max, n, missing, expectation } = spread;
-  const limit = limits(spread, { atMost: '<=', atLeast: '>=' });
-  const measured = `p50 ${maybeAmount(p50, unit)}, p95 ${maybeAmount(p95, unit)}, max ${maybeAmount(max, unit)}`;
+  const limit = formatLimits(spread, { atMost: '<=', atLeast: '>=' });
+  const measured = `p50 ${formatOptionalAmount(p50, unit)}, p95 ${formatOptionalAmount(p95, unit)}, max ${formatOptionalAmount(max, unit)}`;
   return `${expectation.title}: expected ${limit}, measured ${measured} (n ${n}, missing ${missing})`;
 }
 

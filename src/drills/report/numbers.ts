@@ -1,18 +1,18 @@
 // Measured numbers and their limits, as all reports write them.
 import { formatDuration } from '../../core/wait.ts';
-import type { Figure, MetricQuery, MetricUnit, Spread } from '../judging/report-model.ts';
+import type { Distribution, MeasuredValue, MetricQuery, MetricUnit } from '../judging/report-model.ts';
 
 /** `2026-12-20 17:51 UTC` */
-export const moment = (iso: string): string => iso.replace(/T(\d\d:\d\d).*/, ' $1 UTC');
+export const formatTimestamp = (iso: string): string => iso.replace(/T(\d\d:\d\d).*/, ' $1 UTC');
 
 /** 214,310 */
-export function thousands(count: number): string {
+export function formatCount(count: number): string {
   return count.toLocaleString('en-US');
 }
 
 /** `820 ms`, `3.01 s`, `12 min 5 s`, `1,204`. Precise enough to tell a value from the limit that it just exceeds. */
-export function amount(value: number, unit: MetricUnit): string {
-  if (unit === 'count') return thousands(value);
+export function formatAmount(value: number, unit: MetricUnit): string {
+  if (unit === 'count') return formatCount(value);
   if (Math.round(value) < 1000) return `${Math.round(value)} ms`;
   if (value < 100_000) return `${(value / 1000).toFixed(2)} s`;
   if (value < 600_000) return `${(value / 1000).toFixed(1)} s`;
@@ -20,32 +20,41 @@ export function amount(value: number, unit: MetricUnit): string {
 }
 
 /** A dash where there is no figure. */
-export function maybeAmount(figure: Figure | undefined, unit: MetricUnit): string {
+export function formatOptionalAmount(figure: MeasuredValue | undefined, unit: MetricUnit): string {
   if (figure === undefined) return '-';
-  return figure === 'never' ? figure : amount(figure, unit);
+  return figure === 'never' ? figure : formatAmount(figure, unit);
 }
 
 /** `3 s`, `1.5 s`, `250 ms`, `0 s`: without trailing zeros. */
-export function roundAmount(value: number, unit: MetricUnit): string {
+export function formatRoundAmount(value: number, unit: MetricUnit): string {
   if (unit === 'ms' && value === 0) return '0 s';
-  if (unit === 'count' || value < 1000 || value >= 600_000) return amount(value, unit);
+  if (unit === 'count' || value < 1000 || value >= 600_000) return formatAmount(value, unit);
   return `${Number((value / 1000).toFixed(2))} s`;
 }
 
 /** How long a fault lasts: `for 20 s`, `for 20 s, or until everything is measured (430 s at most)`. */
-export function stayWords({ forMs, atMostMs }: { readonly forMs: number; readonly atMostMs?: number }): string {
+export function describeFaultDuration({
+  forMs,
+  atMostMs,
+}: {
+  readonly forMs: number;
+  readonly atMostMs?: number;
+}): string {
   const until =
-    atMostMs === undefined ? '' : `, or until everything is measured (${roundAmount(atMostMs, 'ms')} at most)`;
-  return `for ${roundAmount(forMs, 'ms')}${until}`;
+    atMostMs === undefined ? '' : `, or until everything is measured (${formatRoundAmount(atMostMs, 'ms')} at most)`;
+  return `for ${formatRoundAmount(forMs, 'ms')}${until}`;
 }
 
 const SIGNS = { atMost: '≤', atLeast: '≥' };
 
 /** `≤ 3 s`, `≥ 1`, both, or a dash. */
-export function limits({ atMost, atLeast, unit }: Pick<Spread, 'atMost' | 'atLeast' | 'unit'>, signs = SIGNS): string {
+export function formatLimits(
+  { atMost, atLeast, unit }: Pick<Distribution, 'atMost' | 'atLeast' | 'unit'>,
+  signs = SIGNS,
+): string {
   const parts = [
-    ...(atLeast === undefined ? [] : [`${signs.atLeast} ${roundAmount(atLeast, unit)}`]),
-    ...(atMost === undefined ? [] : [`${signs.atMost} ${roundAmount(atMost, unit)}`]),
+    ...(atLeast === undefined ? [] : [`${signs.atLeast} ${formatRoundAmount(atLeast, unit)}`]),
+    ...(atMost === undefined ? [] : [`${signs.atMost} ${formatRoundAmount(atMost, unit)}`]),
   ];
   return parts.join(', ') || '-';
 }

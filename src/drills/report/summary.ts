@@ -1,34 +1,36 @@
 // Summaries that all reports share: the worst repetition, the worst outage, how many scenarios passed.
 import { count } from '../../core/terminal/format.ts';
 import type {
+  Distribution,
   DrillReport,
   DrillRunReport,
   ExpectationResult,
   ScenarioReport,
-  Spread,
   Verdict,
 } from '../judging/report-model.ts';
 import type { Family } from '../scenarios/scenario.ts';
-import { limits, maybeAmount, metricName } from './numbers.ts';
+import { formatLimits, formatOptionalAmount, metricName } from './numbers.ts';
 
 /** How a scenario can end. */
-export type Ending = Verdict | 'skipped';
+export type ScenarioOutcome = Verdict | 'skipped';
 
-const WORST_FIRST: readonly Ending[] = ['fail', 'unknown', 'pass', 'skipped'];
+const WORST_FIRST: readonly ScenarioOutcome[] = ['fail', 'unknown', 'pass', 'skipped'];
 
-export function worstEnding(endings: readonly Ending[]): Ending {
+export function worstOutcome(endings: readonly ScenarioOutcome[]): ScenarioOutcome {
   return WORST_FIRST.find((ending) => endings.includes(ending)) ?? 'unknown';
 }
 
 /** Counts scenarios by outcome. A scenario that ran on two profiles counts twice. */
-export function tally({ scenarios }: Pick<DrillReport, 'scenarios'>): Readonly<Record<Ending, number>> {
-  const of = (ending: Ending) => scenarios.filter(({ verdict }) => verdict === ending).length;
+export function countOutcomes({
+  scenarios,
+}: Pick<DrillReport, 'scenarios'>): Readonly<Record<ScenarioOutcome, number>> {
+  const of = (ending: ScenarioOutcome) => scenarios.filter(({ verdict }) => verdict === ending).length;
   return { pass: of('pass'), fail: of('fail'), unknown: of('unknown'), skipped: of('skipped') };
 }
 
 /** The verdict as a sentence. */
 export function headline(report: Pick<DrillReport, 'scenarios' | 'lost'>): string {
-  const { pass, fail, unknown } = tally(report);
+  const { pass, fail, unknown } = countOutcomes(report);
   const ran = pass + fail + unknown;
   if (ran === 0) return 'No drill ran';
   if (report.lost > 0) return `${count(report.lost, 'acknowledged write')} lost`;
@@ -63,7 +65,7 @@ export function worstOutage(runs: readonly DrillRunReport[]): WorstOutage | unde
 const BUSY_BELOW = 0.1;
 
 /** A warning if the probe host was too busy; undefined if it was not, or if its load is unknown. */
-export function busyHost(runs: readonly DrillRunReport[]): string | undefined {
+export function busyHostWarning(runs: readonly DrillRunReport[]): string | undefined {
   const least = Math.min(...runs.map(({ cost }) => cost.hostIdle ?? 1));
   if (least >= BUSY_BELOW) return undefined;
   return `the probe host had only ${Math.round(least * 100)} % idle CPU: this may have delayed responses`;
@@ -80,7 +82,7 @@ export function worstRun(runs: readonly DrillRunReport[]): DrillRunReport | unde
 }
 
 /** What one repetition measured of an expectation. */
-export function resultOf(run: DrillRunReport, { expectation }: Spread): ExpectationResult | undefined {
+export function resultOf(run: DrillRunReport, { expectation }: Distribution): ExpectationResult | undefined {
   return run.expectations.find(
     (result) =>
       result.expectation.title === expectation.title &&
@@ -89,14 +91,17 @@ export function resultOf(run: DrillRunReport, { expectation }: Spread): Expectat
 }
 
 /** Why a scenario did not pass, a line each. */
-export function shortfalls({ verdict, skipped, checks, spreads, runs }: ScenarioReport): readonly string[] {
+export function failureReasons({ verdict, skipped, checks, spreads, runs }: ScenarioReport): readonly string[] {
   if (verdict === 'skipped') return [skipped ?? ''];
   if (verdict === 'pass') return [];
   return [
     ...checks.filter((check) => check.verdict === verdict).map(({ check, detail }) => `${check}: ${detail}`),
     ...spreads
       .filter((spread) => spread.verdict === verdict)
-      .map((spread) => `${spread.expectation.title}: ${maybeAmount(spread.p95, spread.unit)}, limit ${limits(spread)}`),
+      .map(
+        (spread) =>
+          `${spread.expectation.title}: ${formatOptionalAmount(spread.p95, spread.unit)}, limit ${formatLimits(spread)}`,
+      ),
     ...runs.flatMap(({ error, repetition }) => (error === undefined ? [] : [`repetition ${repetition}: ${error}`])),
   ];
 }
@@ -106,7 +111,7 @@ export interface ScenarioGroup {
   readonly name: string;
   readonly title: string;
   readonly family: Family;
-  readonly outcome: Ending;
+  readonly outcome: ScenarioOutcome;
   readonly reports: readonly ScenarioReport[];
 }
 
@@ -117,7 +122,7 @@ export function groupScenarios(scenarios: readonly ScenarioReport[]): readonly S
     name,
     title: reports[0]?.title ?? name,
     family: reports[0]?.family ?? 'soak',
-    outcome: worstEnding(reports.map(({ verdict }) => verdict)),
+    outcome: worstOutcome(reports.map(({ verdict }) => verdict)),
     reports,
   }));
 }

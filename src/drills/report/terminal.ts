@@ -3,18 +3,18 @@ import { count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
-import { figureOf } from '../judging/expectations.ts';
+import { measuredValue } from '../judging/expectations.ts';
 import type {
   CheckResult,
+  Distribution,
   DrillReport,
   DrillRunReport,
-  Figure,
+  MeasuredValue,
   ScenarioReport,
-  Spread,
 } from '../judging/report-model.ts';
-import { amount, limits, maybeAmount, moment, thousands } from './numbers.ts';
-import { busyHost, type Ending, tally, worstOutage } from './summary.ts';
-import { printable } from './text.ts';
+import { formatAmount, formatCount, formatLimits, formatOptionalAmount, formatTimestamp } from './numbers.ts';
+import { busyHostWarning, countOutcomes, type ScenarioOutcome, worstOutage } from './summary.ts';
+import { escapeControlCharacters } from './text.ts';
 
 const INDENT = '     ';
 /** Most records shown for an anomaly; the HTML report shows more. */
@@ -22,7 +22,7 @@ const EXCERPT_LINES = 6;
 
 /** A block for each scenario, then the totals. No trailing newline. */
 export function renderDrillReport(unsafe: DrillReport, theme: Theme): string {
-  const report = printable(unsafe);
+  const report = escapeControlCharacters(unsafe);
   const spreads = report.scenarios.flatMap((scenario) => scenario.spreads);
   // One table for all blocks, so that their columns line up.
   const [header = '', ...rows] = renderTable(columns(theme), spreads, theme, '  ').split('\n');
@@ -42,7 +42,7 @@ export function renderDrillReport(unsafe: DrillReport, theme: Theme): string {
 
 /** `✗ etcd-leader-kill  default #3  worst outage 1.97 s (api-write-reused) · 45 s · lost-writes: …` */
 export function renderRunLine(unsafe: DrillRunReport, theme: Theme): string {
-  const run = printable(unsafe);
+  const run = escapeControlCharacters(unsafe);
   const { style, glyphs } = theme;
   const head = `${mark(run.verdict, theme)} ${style.bold(run.scenario)}  ${run.profile} #${run.repetition}`;
   const why = run.verdict === 'pass' ? '' : ` ${glyphs.bullet} ${reason(run)}`;
@@ -53,7 +53,7 @@ function outageWords(runs: readonly DrillRunReport[]): string {
   const worst = worstOutage(runs);
   return worst === undefined
     ? 'no requests were sent'
-    : `worst outage ${amount(worst.lengthMs, 'ms')} (${worst.series})`;
+    : `worst outage ${formatAmount(worst.lengthMs, 'ms')} (${worst.series})`;
 }
 
 /** The first reason why a repetition did not pass. */
@@ -63,14 +63,14 @@ function reason({ error, verdict, checks, expectations }: DrillRunReport): strin
   if (check) return `${check.check}: ${check.detail}`;
   const missed = expectations.find((result) => result.verdict === verdict);
   if (!missed) return verdict;
-  const figure = figureOf(missed);
-  const measured = figure === undefined ? 'not measured' : maybeAmount(figure, missed.measurement.unit);
+  const figure = measuredValue(missed);
+  const measured = figure === undefined ? 'not measured' : formatOptionalAmount(figure, missed.measurement.unit);
   return `${missed.expectation.title}: ${measured}`;
 }
 
 function heading(report: DrillReport, { style, glyphs }: Theme): string[] {
   const facts = [
-    `started ${moment(report.startedAt)}`,
+    `started ${formatTimestamp(report.startedAt)}`,
     `took ${formatDuration(report.durationMs)}`,
     `seed ${report.seed}`,
     `${count(report.repeat, 'repetition')} each`,
@@ -84,10 +84,10 @@ function heading(report: DrillReport, { style, glyphs }: Theme): string[] {
   ];
 }
 
-function columns(theme: Theme): Column<Spread>[] {
-  const number = (header: string, pick: (spread: Spread) => Figure | undefined): Column<Spread> => ({
+function columns(theme: Theme): Column<Distribution>[] {
+  const number = (header: string, pick: (spread: Distribution) => MeasuredValue | undefined): Column<Distribution> => ({
     header,
-    value: (spread) => maybeAmount(pick(spread), spread.unit),
+    value: (spread) => formatOptionalAmount(pick(spread), spread.unit),
     align: 'right',
   });
   return [
@@ -97,7 +97,7 @@ function columns(theme: Theme): Column<Spread>[] {
       paint: (text, { verdict }) => paint(text, verdict, theme),
     },
     { header: 'EXPECTED', value: ({ expectation }) => expectation.title, shrinks: true },
-    { header: 'LIMIT', value: (spread) => limits(spread, theme.glyphs), align: 'right' },
+    { header: 'LIMIT', value: (spread) => formatLimits(spread, theme.glyphs), align: 'right' },
     number('P50', ({ p50 }) => p50),
     number('P95', ({ p95 }) => p95),
     number('MAX', ({ max }) => max),
@@ -121,7 +121,7 @@ function evidence({ runs, checks }: ScenarioReport, theme: Theme): string[] {
   if (runs.length === 0) return [];
   const { style } = theme;
   const worst = worstOutage(runs);
-  const busy = busyHost(runs);
+  const busy = busyHostWarning(runs);
   const lines = [
     style.dim(`${outageWords(runs)}${worst === undefined ? '' : `, repetition ${worst.run.repetition}`}`),
     ...(busy === undefined ? [] : [style.yellow(busy)]),
@@ -139,30 +139,30 @@ function failedCheck({ check, verdict, detail, anomaly }: CheckResult, theme: Th
   const lines = (anomaly?.excerpt ?? []).slice(0, EXCERPT_LINES);
   return [
     `${paint(check, verdict, theme)}: ${detail}`,
-    ...(anomaly === undefined ? [] : [`  at ${amount(anomaly.t, 'ms')}: ${anomaly.text}`]),
+    ...(anomaly === undefined ? [] : [`  at ${formatAmount(anomaly.t, 'ms')}: ${anomaly.text}`]),
     ...lines.map((line) => style.dim(`  ${glyphs.bullet} ${line}`)),
   ];
 }
 
 function sums(report: DrillReport, theme: Theme): string {
-  const { pass, fail, unknown, skipped } = tally(report);
+  const { pass, fail, unknown, skipped } = countOutcomes(report);
   const { style } = theme;
-  const lost = `${thousands(report.lost)} lost`;
-  const writes = `${thousands(report.acknowledged)} acknowledged writes, ${report.lost > 0 ? style.red(lost) : lost}`;
+  const lost = `${formatCount(report.lost)} lost`;
+  const writes = `${formatCount(report.acknowledged)} acknowledged writes, ${report.lost > 0 ? style.red(lost) : lost}`;
   const profiles = new Set(report.scenarios.map(({ profile }) => profile));
   const apart = profiles.size > 1 ? style.dim(' (counted once per profile)') : '';
   const ended = `${count(pass, 'scenario')} passed, ${fail} failed, ${unknown} unknown, ${skipped} skipped${apart}`;
   return `${mark(report.verdict, theme)} ${writes}; ${ended}`;
 }
 
-function sign(ending: Ending, { glyphs }: Theme): string {
+function sign(ending: ScenarioOutcome, { glyphs }: Theme): string {
   return { pass: glyphs.ok, fail: glyphs.failed, unknown: glyphs.unknown, skipped: glyphs.skipped }[ending];
 }
 
-function paint(text: string, ending: Ending, { style }: Theme): string {
+function paint(text: string, ending: ScenarioOutcome, { style }: Theme): string {
   return { pass: style.green, fail: style.red, unknown: style.yellow, skipped: style.dim }[ending](text);
 }
 
-function mark(ending: Ending, theme: Theme): string {
+function mark(ending: ScenarioOutcome, theme: Theme): string {
   return paint(sign(ending, theme), ending, theme);
 }

@@ -12,9 +12,11 @@ function visible(text: string): string {
 }
 
 /** A copy of the value with all strings escaped for printing. */
-export function printable<T>(value: T): T {
+export function escapeControlCharacters<T>(value: T): T {
   if (typeof value === 'string') return visible(value) as T;
-  if (Array.isArray(value)) return value.map(printable) as T;
+  if (Array.isArray(value)) return value.map(escapeControlCharacters) as T;
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [visible(name), printable(part)])) as T;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, part]) => [visible(name), escapeControlCharacters(part)]),
+  ) as T;
 }

@@ -10,7 +10,7 @@ import { processIdentity } from '../../core/process.ts';
 import { timeoutSignal } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import { processSignal } from '../faults/process.ts';
-import type { RoleView } from '../planning/targets.ts';
+import type { RoleHolders } from '../planning/targets.ts';
 import type { OutstandingFault } from '../storage/fault-journal.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
 import { healFault } from './healing.ts';
@@ -24,7 +24,12 @@ const LEASES = ['kube-controller-manager', 'kube-scheduler'] as const;
  * Moves all roles to the machine with the virtual IP, and returns the new roles. Throws WAIT_TIMED_OUT, and
  * DRILL_NO_TARGET if that machine is not a control plane.
  */
-export async function gatherRoles(ctx: Context, tools: DrillTools, run: string, roles: RoleView): Promise<RoleView> {
+export async function colocateLeaders(
+  ctx: Context,
+  tools: DrillTools,
+  run: string,
+  roles: RoleHolders,
+): Promise<RoleHolders> {
   const { fleet } = tools;
   const name = fleet.controlPlanes.find((machine) => machine.name === roles.vipHolder)?.name;
   if (name === undefined)

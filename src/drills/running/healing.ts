@@ -34,7 +34,7 @@ export async function healFault(ctx: Context, tools: DrillTools, fault: Outstand
   }
 }
 
-export interface Healing {
+export interface HealResult {
   readonly healed: readonly OutstandingFault[];
   /** A DRILL_HEAL_FAILED for each fault that was not healed. These faults stay in the journal. */
   readonly failures: readonly unknown[];
@@ -44,7 +44,7 @@ export interface Healing {
  * Heals all journalled faults, newest first. Powered-off machines come before the rest, because no other fault can be
  * healed on them. Also works after Ctrl-C, with its own deadline. Throws DRILL_JOURNAL_DAMAGED.
  */
-export async function healOutstanding(ctx: Context, tools: DrillTools): Promise<Healing> {
+export async function healOutstanding(ctx: Context, tools: DrillTools): Promise<HealResult> {
   const own: Context = { ...ctx, signal: timeoutSignal(HEAL_DEADLINE_MS) };
   const outstanding = await tools.store.list();
   if (outstanding.length > 0) await startMachines(own, tools);

@@ -5,7 +5,7 @@ import type { HistoryRecord } from '../history/history.ts';
 import type { FileRecorder } from '../history/recorder.ts';
 
 /** Consecutive failures after which a series counts as not responding. */
-const SILENT_AFTER = 3;
+const FAILING_AFTER = 3;
 const EVERY_MS = 1_000;
 
 /** Reports until the returned function is called. */
@@ -14,7 +14,7 @@ export function reportProgress(
   recorder: Pick<FileRecorder, 'now' | 'subscribe'>,
   { scenario, repetition }: { readonly scenario: string; readonly repetition: number },
 ): () => void {
-  const picture = createPicture();
+  const picture = createProbeStats();
   let lastMs = 0;
   return recorder.subscribe((record) => {
     if (record.kind === 'fault') {
@@ -32,7 +32,7 @@ export function reportProgress(
 type ProbePicture = Pick<EventData['drill.progress'], 'operations' | 'failed' | 'silent'>;
 
 /** Counts operations, and how long series have not responded. */
-export function createPicture(): { add(record: HistoryRecord): void; at(nowMs: number): ProbePicture } {
+export function createProbeStats(): { add(record: HistoryRecord): void; at(nowMs: number): ProbePicture } {
   /** `sinceMs`: the end of the last success, or the first request. */
   const series = new Map<string, { failuresInARow: number; sinceMs: number }>();
   let operations = 0;
@@ -55,7 +55,7 @@ export function createPicture(): { add(record: HistoryRecord): void; at(nowMs: n
       operations,
       failed,
       silent: [...series]
-        .filter(([, { failuresInARow }]) => failuresInARow >= SILENT_AFTER)
+        .filter(([, { failuresInARow }]) => failuresInARow >= FAILING_AFTER)
         .map(([name, { sinceMs }]) => ({ series: name, sinceMs: Math.round(nowMs - sinceMs) })),
     }),
   };

@@ -13,24 +13,24 @@ import { faultNamed } from '../faults/index.ts';
 import { type FaultRecord, HISTORY_VERSION } from '../history/history.ts';
 import { createRecorder, type FileRecorder } from '../history/recorder.ts';
 import { sharesClock } from '../planning/select.ts';
-import { chooseAllTargets, createRandom, type RoleView, rolesOf } from '../planning/targets.ts';
-import { removeGuardedPod } from '../probes/guarded-pod.ts';
+import { chooseAllTargets, createRandom, type RoleHolders, roleHolders } from '../planning/targets.ts';
+import { removePolicyTestPod } from '../probes/guarded-pod.ts';
 import { startProbeProcess } from '../probes/probe-process.ts';
-import type { Probing } from '../probes/probes.ts';
+import type { RunningProbes } from '../probes/probes.ts';
 import { prepareWorkload } from '../probes/workload.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import type { OutstandingFault } from '../storage/fault-journal.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
-import { gatherRoles } from './gather-roles.ts';
+import { colocateLeaders } from './gather-roles.ts';
 import { healFault, healOutstanding } from './healing.ts';
 import { reportProgress } from './progress.ts';
 import {
+  awaitMeasurements,
+  awaitSteadyState,
   createLiveHistory,
   type LiveHistory,
-  QUIET_DEADLINE_MS,
-  untilMeasured,
-  untilQuiet,
-  watchOn,
+  observeRecovery,
+  STEADY_STATE_DEADLINE_MS,
 } from './watching.ts';
 
 export interface Repetition {
@@ -48,7 +48,7 @@ export interface Repetition {
 /** Between two repetitions the cluster may need this long to settle. */
 const STEADY_DEADLINE_MS = 60_000;
 /** A machine heals itself this long after quorate should have healed it, including delays before the injection. */
-const WATCHDOG_GRACE_SECONDS = 60 + (STEADY_DEADLINE_MS + QUIET_DEADLINE_MS) / 1000;
+const WATCHDOG_GRACE_SECONDS = 60 + (STEADY_DEADLINE_MS + STEADY_STATE_DEADLINE_MS) / 1000;
 
 interface PlannedFault {
   readonly call: FaultCall;
@@ -63,9 +63,9 @@ interface PlannedFault {
  * does not recover.
  */
 export async function runScenario(ctx: Context, tools: DrillTools, repetition: Repetition): Promise<void> {
-  const roles = rolesOf(tools.fleet.spec, await requireSteady(ctx, tools));
+  const roles = roleHolders(tools.fleet.spec, await requireSteady(ctx, tools));
   await prepareWorkload(ctx, tools);
-  if (tools.fleet.spec.networking.cni === 'cilium') await removeGuardedPod(await tools.kube(ctx));
+  if (tools.fleet.spec.networking.cni === 'cilium') await removePolicyTestPod(await tools.kube(ctx));
   const [result] = await Promise.allSettled([breakAndRecord(ctx, tools, repetition, roles)]);
   const { failures } = await healOutstanding(ctx, tools);
   // An unhealed fault matters more than the error that ended the repetition.
@@ -77,12 +77,12 @@ async function breakAndRecord(
   ctx: Context,
   tools: DrillTools,
   repetition: Repetition,
-  before: RoleView,
+  before: RoleHolders,
 ): Promise<void> {
   const { scenario, run } = repetition;
   let roles = before;
   if (scenario.prepare === 'gather-roles') {
-    roles = await gatherRoles(ctx, tools, run, roles);
+    roles = await colocateLeaders(ctx, tools, run, roles);
     // Former leaders were killed and have to restart.
     await requireSteady(ctx, tools);
   }
@@ -106,7 +106,7 @@ async function requireSteady(ctx: Context, { fleet }: DrillTools): Promise<Obser
 async function planFaults(
   tools: DrillTools,
   { scenario, run, repetition, seed, named }: Repetition,
-  roles: RoleView,
+  roles: RoleHolders,
 ): Promise<readonly PlannedFault[]> {
   const { fleet } = tools;
   const operator = await processIdentity(process.pid);
@@ -163,13 +163,13 @@ async function record(
     series: probes.series,
     ...(sharesClock(spec) ? { sharesClock: true } : {}),
   });
-  let probing: Probing | undefined;
+  let probing: RunningProbes | undefined;
   try {
     probing = await probes.start(recorder);
-    await untilQuiet(ctx, live);
+    await awaitSteadyState(ctx, live);
     mark(recorder, 'steady');
     await carryOutFaults(ctx, tools, { recorder, live, scenario }, planned);
-    await watchOn(ctx, live, scenario);
+    await observeRecovery(ctx, live, scenario);
     await readEnd(ctx, tools, recorder, probing);
   } finally {
     await probing?.stop().catch(() => {});
@@ -189,7 +189,7 @@ function mark(recorder: FileRecorder, word: 'steady' | 'healthy' | 'probing-ende
  * Waits for the cluster, then reads all data back, even if the cluster did not recover (that error is thrown
  * afterwards).
  */
-async function readEnd(ctx: Context, tools: DrillTools, recorder: FileRecorder, probing: Probing): Promise<void> {
+async function readEnd(ctx: Context, tools: DrillTools, recorder: FileRecorder, probing: RunningProbes): Promise<void> {
   const { problem } = await awaitHealthy(ctx, tools.fleet, { condition: 'the cluster is healthy after the drill' });
   if (problem === undefined) mark(recorder, 'healthy');
   try {
@@ -239,7 +239,7 @@ async function carryOutFault(
   write('injected');
   if (call.forMs === undefined) return;
   await sleep(call.forMs, ctx);
-  if (call.atMostMs !== undefined) await untilMeasured(ctx, live, scenario, call.atMostMs - call.forMs);
+  if (call.atMostMs !== undefined) await awaitMeasurements(ctx, live, scenario, call.atMostMs - call.forMs);
   write('healing');
   await healFault(ctx, tools, entry);
   write('healed');

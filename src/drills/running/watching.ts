@@ -13,7 +13,7 @@ export interface LiveHistory {
   /** The latest failure of any series. */
   lastFailure(): OperationRecord | undefined;
   /** Series without a single success. */
-  silentSeries(): readonly string[];
+  failingSeries(): readonly string[];
   history(): History;
   close(): void;
 }
@@ -21,20 +21,20 @@ export interface LiveHistory {
 /** Follows a recorder from its header on. */
 export function createLiveHistory(recorder: FileRecorder): LiveHistory {
   const records: HistoryRecord[] = [];
-  const silent = new Set<string>();
+  const failing = new Set<string>();
   let failure: OperationRecord | undefined;
   const close = recorder.subscribe((record) => {
     records.push(record);
     if (record.kind === 'header')
-      for (const { name, connection } of record.series) if (connection !== 'stream') silent.add(name);
+      for (const { name, connection } of record.series) if (connection !== 'stream') failing.add(name);
     if (record.kind !== 'op') return;
-    if (record.type === 'ok') silent.delete(record.series);
+    if (record.type === 'ok') failing.delete(record.series);
     else failure = record;
   });
   return {
     now: () => recorder.now(),
     lastFailure: () => failure,
-    silentSeries: () => [...silent],
+    failingSeries: () => [...failing],
     history: () => sortRecords(records),
     close,
   };
@@ -42,17 +42,17 @@ export function createLiveHistory(recorder: FileRecorder): LiveHistory {
 
 /** No series may fail for this long before the first fault. */
 const QUIET_MS = 1_500;
-export const QUIET_DEADLINE_MS = 60_000;
+export const STEADY_STATE_DEADLINE_MS = 60_000;
 
 /** Waits until all probes are connected and none fails. Throws WAIT_TIMED_OUT. */
-export async function untilQuiet(ctx: Context, live: LiveHistory): Promise<void> {
+export async function awaitSteadyState(ctx: Context, live: LiveHistory): Promise<void> {
   const start = live.now();
-  const wait = { condition: 'every probe succeeds', deadlineMs: QUIET_DEADLINE_MS, intervalMs: 250 };
+  const wait = { condition: 'every probe succeeds', deadlineMs: STEADY_STATE_DEADLINE_MS, intervalMs: 250 };
   await waitFor(ctx, wait, async () => {
     const failure = live.lastFailure();
-    const silent = live.silentSeries();
+    const failing = live.failingSeries();
     if (live.now() - Math.max(start, failure?.complete ?? 0) >= QUIET_MS)
-      return silent.length === 0 || `no response yet: ${silent.join(', ')}`;
+      return failing.length === 0 || `no response yet: ${failing.join(', ')}`;
     return failure === undefined
       ? 'the probes have just started'
       : `${failure.series}: ${failure.error ?? failure.type}`;
@@ -60,13 +60,18 @@ export async function untilQuiet(ctx: Context, live: LiveHistory): Promise<void>
 }
 
 /** Probes for `observeMs`, then until everything is measured, up to the scenario's deadline. */
-export async function watchOn(ctx: Context, live: LiveHistory, scenario: Scenario): Promise<void> {
+export async function observeRecovery(ctx: Context, live: LiveHistory, scenario: Scenario): Promise<void> {
   await sleep(scenario.observeMs, ctx);
-  await untilMeasured(ctx, live, scenario, scenario.deadlineMs - scenario.observeMs);
+  await awaitMeasurements(ctx, live, scenario, scenario.deadlineMs - scenario.observeMs);
 }
 
 /** Waits for at most `forMs`. Before the healing, metrics that count from the healing are not awaited. */
-export async function untilMeasured(ctx: Context, live: LiveHistory, scenario: Scenario, forMs: number): Promise<void> {
+export async function awaitMeasurements(
+  ctx: Context,
+  live: LiveHistory,
+  scenario: Scenario,
+  forMs: number,
+): Promise<void> {
   const end = live.now() + forMs;
   const isHealing = live.history().faults.some(({ phase }) => phase === 'healing');
   const metrics = scenario.expects

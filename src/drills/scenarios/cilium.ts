@@ -1,5 +1,5 @@
 // Scenarios for Cilium's components. eBPF programs keep working without the agent that loaded them.
-import { healthy, hit, NEVER_AWAY, newHolder, outage, outageMeanwhile, signal } from './common.ts';
+import { healthy, inject, newLeaseHolder, ONE_RETRY_SUFFICES, outage, outageDuringFault, signal } from './common.ts';
 import type { Scenario, Target } from './scenario.ts';
 
 const ONE: Target = { pick: 'one', of: 'worker' };
@@ -17,7 +17,7 @@ export const CILIUM_SCENARIOS: readonly Scenario[] = [
     proves: ['a Cilium agent fails, connections of its node continue'],
     needs: { podNetwork: 'cilium', workers: 1 },
     faults: [signal(ONE, 'cilium-agent', 'KILL')],
-    expects: [outage('nodeport-new', 1_500, IN_KERNEL), ...NEVER_AWAY, healthy(180_000)],
+    expects: [outage('nodeport-new', 1_500, IN_KERNEL), ...ONE_RETRY_SUFFICES, healthy(180_000)],
   },
   {
     ...base,
@@ -27,10 +27,10 @@ export const CILIUM_SCENARIOS: readonly Scenario[] = [
       'The agent of a worker hangs for 20 s and is then replaced. Meanwhile a NetworkPolicy for a pod there loses one of its ports. Until the new agent has applied that, the old policy is enforced. At no time may a connection get through that both versions forbid.',
     proves: ['a node without its Cilium agent keeps its policies, and then applies new ones'],
     needs: { podNetwork: 'cilium', workers: 1, controlPlanes: 1 },
-    faults: [hit('policy-change', ONE, { component: 'cilium-agent', signal: 'STOP' }, 20_000)],
+    faults: [inject('policy-change', ONE, { component: 'cilium-agent', signal: 'STOP' }, 20_000)],
     deadlineMs: 180_000,
     expects: [
-      outageMeanwhile('policy-old', 1_500, IN_KERNEL),
+      outageDuringFault('policy-old', 1_500, IN_KERNEL),
       outage('policy-allowed', 1_500, IN_KERNEL),
       {
         title: 'connections that got through although both policies forbid them',
@@ -58,12 +58,12 @@ export const CILIUM_SCENARIOS: readonly Scenario[] = [
     faults: [signal({ pick: 'leader', of: 'cilium-operator' }, 'cilium-operator', 'STOP', 25_000)],
     expects: [
       {
-        ...newHolder('cilium-operator', 'others'),
+        ...newLeaseHolder('cilium-operator', 'others'),
         atMost: 20_000,
         source: 'Cilium: a lease of 15 s, and a retry every 2 s',
       },
       outage('nodeport-new', 1_500, 'the operator is not in the data path'),
-      ...NEVER_AWAY,
+      ...ONE_RETRY_SUFFICES,
       healthy(120_000),
     ],
   },

@@ -1,8 +1,17 @@
 // Faults, prerequisites and limits that many scenarios share.
-import type { Elected, Expectation, FaultCall, Limit, Needs, Profile, ScenarioComponent, Target } from './scenario.ts';
+import type {
+  Expectation,
+  FaultCall,
+  LeaderElectedComponent,
+  Limit,
+  Prerequisites,
+  Profile,
+  ScenarioComponent,
+  Target,
+} from './scenario.ts';
 
 /** A fault that begins at once. Without `forMs` it heals itself. */
-export const hit = (fault: string, target: Target, options?: FaultCall['options'], forMs?: number): FaultCall => ({
+export const inject = (fault: string, target: Target, options?: FaultCall['options'], forMs?: number): FaultCall => ({
   fault,
   target,
   atMs: 0,
@@ -11,23 +20,26 @@ export const hit = (fault: string, target: Target, options?: FaultCall['options'
 });
 
 export const signal = (target: Target, component: ScenarioComponent, word: 'KILL' | 'TERM' | 'STOP', forMs?: number) =>
-  hit('process-signal', target, { component, signal: word }, forMs);
+  inject('process-signal', target, { component, signal: word }, forMs);
 
 export const stop = (target: Target, component: ScenarioComponent, forMs: number) =>
-  hit('process-stop', target, { component }, forMs);
+  inject('process-stop', target, { component }, forMs);
 
-export const powerOff = (target: Target, forMs: number) => hit('power-off', target, undefined, forMs);
+export const powerOff = (target: Target, forMs: number) => inject('power-off', target, undefined, forMs);
 
 export const LEADER: Target = { pick: 'leader', of: 'etcd' };
 export const FOLLOWER: Target = { pick: 'follower', of: 'etcd' };
 export const VIP_HOLDER: Target = { pick: 'vip-holder' };
-export const ONE_PLANE: Target = { pick: 'one', of: 'control-plane' };
+export const ONE_CONTROL_PLANE: Target = { pick: 'one', of: 'control-plane' };
 
 /** Whichever control plane fails, an API server and a quorum remain. */
-export const OTHERS_LEFT = { controlPlanes: 2, members: 3 } as const satisfies Needs;
+export const NEEDS_REDUNDANCY = { controlPlanes: 2, members: 3 } as const satisfies Prerequisites;
 
 /** One limit for each profile. */
-export const by = (defaults: number, fast: number): Readonly<Record<Profile, number>> => ({ default: defaults, fast });
+export const perProfile = (defaults: number, fast: number): Readonly<Record<Profile, number>> => ({
+  default: defaults,
+  fast,
+});
 
 const SERIES: Readonly<Record<string, string>> = {
   'api-write-new': 'writes through the VIP, new connections',
@@ -48,7 +60,7 @@ export const outage = (series: string, atMost: Limit, source: string): Expectati
   source,
 });
 
-export const outageMeanwhile = (series: string, atMost: Limit, source: string): Expectation => ({
+export const outageDuringFault = (series: string, atMost: Limit, source: string): Expectation => ({
   title: `longest outage during the fault: ${SERIES[series] ?? series}`,
   metric: { name: 'outage', series, during: 'fault' },
   atMost,
@@ -56,22 +68,22 @@ export const outageMeanwhile = (series: string, atMost: Limit, source: string): 
 });
 
 /** Machines that are not targets keep working. Each is probed directly, bypassing the load balancers. */
-export const OTHERS_GO_ON: readonly Expectation[] = ['server-read-*-new', 'etcd-write-*'].map((series) => ({
+export const OTHERS_UNAFFECTED: readonly Expectation[] = ['server-read-*-new', 'etcd-write-*'].map((series) => ({
   title: `longest outage of the other machines during the fault: ${SERIES[series]}`,
   metric: { name: 'outage', series, on: 'others', during: 'fault' },
-  atMost: by(5_000, 4_000),
+  atMost: perProfile(5_000, 4_000),
   source: 'one to two election timeouts, and two requests that time out after 1 s, sent once a second',
 }));
 
 /** Proof that the fault worked: its targets acknowledge nothing for this long. */
-export const leftOut = (atLeast: number, source: string): Expectation => ({
+export const targetsUnavailable = (atLeast: number, source: string): Expectation => ({
   title: `longest outage of the targets during the fault: ${SERIES['etcd-write-*']}`,
   metric: { name: 'outage', series: 'etcd-write-*', on: 'targets', during: 'fault' },
   atLeast,
   source,
 });
 
-export const outageOnReturn = (atMost: Limit): Expectation => ({
+export const outageOnRecovery = (atMost: Limit): Expectation => ({
   title: `longest outage while the machine comes back: ${SERIES['api-write-new']}`,
   metric: { name: 'outage', series: 'api-write-new', during: 'return' },
   atMost,
@@ -79,11 +91,11 @@ export const outageOnReturn = (atMost: Limit): Expectation => ({
 });
 
 /** Like apiOutage, with a separate limit for the time in which the machine comes back. */
-export const apiOutageMeanwhile = (newConnections: Limit, reused: Limit, source: string): readonly Expectation[] => [
-  outageMeanwhile('api-write-new', newConnections, source),
-  outageMeanwhile('api-read-new', newConnections, source),
-  outageMeanwhile('api-write-reused', reused, source),
-  outageOnReturn(5_000),
+export const apiOutageDuringFault = (newConnections: Limit, reused: Limit, source: string): readonly Expectation[] => [
+  outageDuringFault('api-write-new', newConnections, source),
+  outageDuringFault('api-read-new', newConnections, source),
+  outageDuringFault('api-write-reused', reused, source),
+  outageOnRecovery(5_000),
 ];
 
 export const apiOutage = (newConnections: Limit, reused: Limit, source: string): readonly Expectation[] => [
@@ -93,23 +105,27 @@ export const apiOutage = (newConnections: Limit, reused: Limit, source: string):
 ];
 
 /** A client that retries once notices nothing. */
-export const NEVER_AWAY: readonly Expectation[] = apiOutage(1_000, 1_000, 'quorate: one retry has to be enough');
+export const ONE_RETRY_SUFFICES: readonly Expectation[] = apiOutage(
+  1_000,
+  1_000,
+  'quorate: one retry has to be enough',
+);
 
 /**
  * Kubernetes' lease of 15 s and jittered retries give a failover of 13 to 24 s. A restarted leader may win again, under
  * a new identity; `others`: the new leader must run on another machine.
  */
-export const newHolder = (lease: Elected, on?: 'others'): Expectation => ({
+export const newLeaseHolder = (lease: LeaderElectedComponent, on?: 'others'): Expectation => ({
   title: on === undefined ? `another ${lease} leads` : `${lease} leads on another machine`,
   metric: { name: 'holder', lease, ...(on === undefined ? {} : { on }) },
-  atMost: by(20_000, 10_000),
+  atMost: perProfile(20_000, 10_000),
   source: 'Kubernetes: a lease of 15 s and a retry every 2 s; fast: 6 s and 1 s',
 });
 
 export const newEtcdLeader: Expectation = {
   title: 'another etcd member leads',
   metric: { name: 'leader' },
-  atMost: by(3_000, 2_200),
+  atMost: perProfile(3_000, 2_200),
   source: 'etcd tuning guide: one to two election timeouts',
 };
 
@@ -120,7 +136,7 @@ export const newVipHolder: Expectation = {
   source: 'three VRRP advertisements of 0.25 s, and a skew',
 };
 
-export const backendOut = (atMost: Limit): Expectation => ({
+export const backendRemoved = (atMost: Limit): Expectation => ({
   title: 'a load balancer has removed the API server',
   metric: { name: 'backend' },
   atMost,
@@ -161,14 +177,14 @@ export const NO_WRITES: readonly Expectation[] = ['api-write-new', 'api-write-re
   }),
 );
 
-export const writesBack = (atMost: Limit, source: string, from: 'healing' | 'healed' = 'healing'): Expectation => ({
+export const writesRecover = (atMost: Limit, source: string, from: 'healing' | 'healed' = 'healing'): Expectation => ({
   title: 'writes through the VIP work again',
   metric: { name: 'back', series: 'api-write-new', from },
   atMost,
   source,
 });
 
-export const workloadBack = (atMost: Limit, source: string): Expectation => ({
+export const workloadRecovers = (atMost: Limit, source: string): Expectation => ({
   title: 'the workload answers again',
   metric: { name: 'back', series: 'nodeport-new', from: 'healing' },
   atMost,

@@ -1,15 +1,15 @@
 // API servers, schedulers and controller-managers.
 import {
   apiOutage,
-  backendOut,
-  by,
+  backendRemoved,
   healthy,
-  hit,
-  NEVER_AWAY,
-  newHolder,
+  inject,
+  newLeaseHolder,
   noChanges,
-  ONE_PLANE,
+  ONE_CONTROL_PLANE,
+  ONE_RETRY_SUFFICES,
   outage,
+  perProfile,
   signal,
   stop,
 } from './common.ts';
@@ -28,10 +28,10 @@ const apiServers: readonly Scenario[] = [
     proves: [ONE_FAILS, 'load balancers detect a failed API server within seconds'],
     needs: { controlPlanes: 2, balancer: 'haproxy' },
     tags: ['ci', 'targets'],
-    faults: [signal(ONE_PLANE, 'kube-apiserver', 'KILL')],
+    faults: [signal(ONE_CONTROL_PLANE, 'kube-apiserver', 'KILL')],
     expects: [
       ...apiOutage(1_000, 2_000, 'a load balancer passes a refused connection on to the next API server'),
-      backendOut(5_000),
+      backendRemoved(5_000),
       healthy(90_000),
     ],
   },
@@ -43,10 +43,10 @@ const apiServers: readonly Scenario[] = [
       'SIGTERM: the API server reports that it is not ready, and serves for another 5 s (--shutdown-delay-duration). Load balancers then close their connections to it, so a request in flight may need a retry. What counts is how long retries fail, not how many requests do.',
     proves: [ONE_FAILS],
     tags: ['ci'],
-    faults: [signal(ONE_PLANE, 'kube-apiserver', 'TERM')],
+    faults: [signal(ONE_CONTROL_PLANE, 'kube-apiserver', 'TERM')],
     // The API server exits 6 s after the signal (measured).
     observeMs: 7_000,
-    expects: [...NEVER_AWAY, healthy(90_000)],
+    expects: [...ONE_RETRY_SUFFICES, healthy(90_000)],
   },
   {
     ...server,
@@ -55,12 +55,12 @@ const apiServers: readonly Scenario[] = [
     description:
       'SIGSTOP for 15 s: its kernel still accepts connections, but the API server does not respond. Health checks must time out, and load balancers must close the connections that they keep open.',
     proves: [ONE_FAILS],
-    faults: [signal(ONE_PLANE, 'kube-apiserver', 'STOP', 15_000)],
+    faults: [signal(ONE_CONTROL_PLANE, 'kube-apiserver', 'STOP', 15_000)],
     deadlineMs: 40_000,
     expects: [
       ...apiOutage(
-        by(5_000, 4_000),
-        by(6_000, 5_000),
+        perProfile(5_000, 4_000),
+        perProfile(6_000, 5_000),
         'two health checks that time out (default: 3.3 s), and a client timeout of 1 s',
       ),
       healthy(90_000),
@@ -73,9 +73,9 @@ const apiServers: readonly Scenario[] = [
     description:
       'The manifest is removed for 20 s, as an operator might do: the API server shuts down and is not restarted.',
     proves: [ONE_FAILS],
-    faults: [stop(ONE_PLANE, 'kube-apiserver', 20_000)],
+    faults: [stop(ONE_CONTROL_PLANE, 'kube-apiserver', 20_000)],
     deadlineMs: 60_000,
-    expects: [...NEVER_AWAY, healthy(90_000)],
+    expects: [...ONE_RETRY_SUFFICES, healthy(90_000)],
   },
   {
     ...server,
@@ -102,7 +102,7 @@ const apiServers: readonly Scenario[] = [
     description:
       'Eight clients list everything as fast as one API server answers, for 15 s. API Priority and Fairness must keep leases and small requests going.',
     proves: ['API servers share the load'],
-    faults: [hit('api-flood', ONE_PLANE, { clients: 8 }, 15_000)],
+    faults: [inject('api-flood', ONE_CONTROL_PLANE, { clients: 8 }, 15_000)],
     deadlineMs: 40_000,
     expects: [...apiOutage(5_000, 5_000, 'slower, but available'), healthy(90_000)],
   },
@@ -114,7 +114,7 @@ const apiServers: readonly Scenario[] = [
     description:
       'One API server gets a certificate that expired a year ago, as if it had not been renewed. Load balancers verify certificates in their checks, so no client sees it.',
     proves: ['an expired certificate of one API server does not reach clients'],
-    faults: [hit('certificate-expired', ONE_PLANE, { component: 'kube-apiserver' }, 25_000)],
+    faults: [inject('certificate-expired', ONE_CONTROL_PLANE, { component: 'kube-apiserver' }, 25_000)],
     deadlineMs: 60_000,
     expects: [...apiOutage(3_000, 5_000, 'a restart, then one API server fewer'), healthy(120_000)],
   },
@@ -125,14 +125,14 @@ const ON_TERM = {
   'kube-scheduler': {
     lease: 'the leader releases its lease, and another instance takes it on its next try.',
     expected: {
-      ...newHolder('kube-scheduler'),
-      atMost: by(5_000, 3_000),
+      ...newLeaseHolder('kube-scheduler'),
+      atMost: perProfile(5_000, 3_000),
       source: 'client-go: a retry every 2 s with jitter, 4.4 s at most; fast: every 1 s',
     },
   },
   'kube-controller-manager': {
     lease: 'the leader keeps its lease (releasing it is an alpha feature of v1.36), so this takes as long as a kill.',
-    expected: newHolder('kube-controller-manager'),
+    expected: newLeaseHolder('kube-controller-manager'),
   },
 } as const;
 
@@ -154,7 +154,7 @@ function leaders(component: keyof typeof ON_TERM): readonly Scenario[] {
       description: `SIGKILL: ${component} does not release its lease, so another instance leads once the lease has expired. Its kubelet restarts it meanwhile, and it may lead again.`,
       tags: ['ci', 'targets'],
       faults: [signal(leader, component, 'KILL')],
-      expects: [newHolder(component), ...NEVER_AWAY, healthy(90_000)],
+      expects: [newLeaseHolder(component), ...ONE_RETRY_SUFFICES, healthy(90_000)],
     },
     {
       ...base,
@@ -162,7 +162,7 @@ function leaders(component: keyof typeof ON_TERM): readonly Scenario[] {
       title: `The leading ${short} shuts down`,
       description: `SIGTERM: ${ON_TERM[component].lease}`,
       faults: [signal(leader, component, 'TERM')],
-      expects: [ON_TERM[component].expected, ...NEVER_AWAY, healthy(90_000)],
+      expects: [ON_TERM[component].expected, ...ONE_RETRY_SUFFICES, healthy(90_000)],
     },
     {
       ...base,
@@ -172,7 +172,7 @@ function leaders(component: keyof typeof ON_TERM): readonly Scenario[] {
         'SIGSTOP for longer than the lease: a standby on another machine takes over. When the old leader resumes, it must notice that it no longer leads, and exit. The Lease is checked: nobody may take it early. The drill does not check what the old leader does before it exits.',
       proves: [`the active ${short} fails, a standby becomes leader`],
       faults: [signal(leader, component, 'STOP', 25_000)],
-      expects: [newHolder(component, 'others'), ...NEVER_AWAY, healthy(120_000)],
+      expects: [newLeaseHolder(component, 'others'), ...ONE_RETRY_SUFFICES, healthy(120_000)],
     },
     {
       ...base,
@@ -181,7 +181,7 @@ function leaders(component: keyof typeof ON_TERM): readonly Scenario[] {
       description: 'The leader continues, and the kubelet restarts the standby.',
       proves: [`the ${short} runs as active and standby`],
       faults: [signal({ pick: 'follower', of: component }, component, 'KILL')],
-      expects: [...noChanges('lease'), ...NEVER_AWAY, healthy(90_000)],
+      expects: [...noChanges('lease'), ...ONE_RETRY_SUFFICES, healthy(90_000)],
     },
   ];
 }

@@ -1,19 +1,19 @@
 // Killed, hung and damaged etcd members, and maintenance under load.
 import {
   apiOutage,
-  by,
   changes,
   FOLLOWER,
   healthy,
-  hit,
+  inject,
   LEADER,
-  leftOut,
   NO_WRITES,
   newEtcdLeader,
-  OTHERS_GO_ON,
+  OTHERS_UNAFFECTED,
   outage,
+  perProfile,
   signal,
-  writesBack,
+  targetsUnavailable,
+  writesRecover,
 } from './common.ts';
 import type { Expectation, Scenario } from './scenario.ts';
 
@@ -28,12 +28,12 @@ const FOLLOWER_GONE = apiOutage(2_500, 4_000, 'one API server fails with its mem
 const LEADER_GONE = [
   outage(
     'api-write-new',
-    by(4_000, 2_200),
+    perProfile(4_000, 2_200),
     'etcd tuning guide: one to two election timeouts, and a client that retries',
   ),
   outage(
     'api-write-reused',
-    by(5_000, 4_000),
+    perProfile(5_000, 4_000),
     'one to two election timeouts, and a client that retries on a reused connection',
   ),
 ];
@@ -80,7 +80,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     expects: [
       {
         ...newEtcdLeader,
-        atMost: by(10_000, 9_000),
+        atMost: perProfile(10_000, 9_000),
         source: 'etcd waits for its clients for 5 s and two election timeouts (ReqTimeout)',
       },
       ...FOLLOWER_GONE,
@@ -97,7 +97,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     faults: [signal(LEADER, 'etcd', 'STOP', 8_000)],
     expects: [
       newEtcdLeader,
-      ...OTHERS_GO_ON,
+      ...OTHERS_UNAFFECTED,
       outage('api-write-new', 8_000, 'an election, and health checks of an API server whose etcd member hangs'),
       healthy(90_000),
     ],
@@ -111,7 +111,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     proves: [ONE_FAILS],
     faults: [signal(FOLLOWER, 'etcd', 'STOP', 8_000)],
     expects: [
-      ...OTHERS_GO_ON,
+      ...OTHERS_UNAFFECTED,
       ...apiOutage(8_000, 9_000, 'health checks of an API server whose etcd member hangs'),
       healthy(90_000),
     ],
@@ -139,7 +139,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     needs: { members: 3, quorumLoss: true },
     beyondTolerance: true,
     faults: [signal({ pick: 'majority', of: 'etcd' }, 'etcd', 'STOP', 10_000)],
-    expects: [...NO_WRITES, writesBack(30_000, 'quorate'), healthy(120_000)],
+    expects: [...NO_WRITES, writesRecover(30_000, 'quorate'), healthy(120_000)],
   },
   {
     ...base,
@@ -148,7 +148,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     description:
       'The data of one member is deleted, and the member restarts. It must not rejoin as if nothing had happened: the others refuse it, and `quorate etcd member replace` replaces it.',
     proves: ['a lost etcd member is replaced', RECOVERY],
-    faults: [hit('data-damage', FOLLOWER, { what: 'all' }, 10_000)],
+    faults: [inject('data-damage', FOLLOWER, { what: 'all' }, 10_000)],
     deadlineMs: 120_000,
     expects: [...FOLLOWER_GONE, healthy(240_000)],
   },
@@ -159,7 +159,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     description:
       'Random bytes overwrite the two meta pages of its database. Their checksums do not match at the next start: the member does not start, and is replaced.',
     proves: [RECOVERY],
-    faults: [hit('data-damage', FOLLOWER, { what: 'db' }, 10_000)],
+    faults: [inject('data-damage', FOLLOWER, { what: 'db' }, 10_000)],
     deadlineMs: 120_000,
     expects: [...FOLLOWER_GONE, healthy(240_000)],
   },
@@ -171,11 +171,11 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
       'etcd raises this alarm when its quota is full, and refuses writes until the alarm is disarmed. Reads still work.',
     proves: [RECOVERY],
     beyondTolerance: true,
-    faults: [hit('etcd-no-space', LEADER, undefined, 6_000)],
+    faults: [inject('etcd-no-space', LEADER, undefined, 6_000)],
     expects: [
       ...NO_WRITES,
       outage('api-read-new', 1_500, 'reads still work'),
-      writesBack(5_000, 'quorate'),
+      writesRecover(5_000, 'quorate'),
       healthy(90_000),
     ],
   },
@@ -186,7 +186,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     description:
       'The worst case of maintenance: a member does not answer while its database is rewritten. quorate itself defragments the leader last, after it has transferred its leadership.',
     proves: ['etcd can be defragmented while it serves'],
-    faults: [hit('etcd-operation', LEADER, { operation: 'defrag' })],
+    faults: [inject('etcd-operation', LEADER, { operation: 'defrag' })],
     expects: [...REWRITE, healthy(60_000)],
   },
   {
@@ -196,7 +196,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
     description:
       'All revisions up to now are compacted, then the member is defragmented: watches that lag behind have to list again, and must not miss anything.',
     proves: [RECOVERY],
-    faults: [hit('etcd-operation', FOLLOWER, { operation: 'compact' })],
+    faults: [inject('etcd-operation', FOLLOWER, { operation: 'compact' })],
     expects: [...REWRITE, healthy(60_000)],
   },
   {
@@ -207,7 +207,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
       'A planned change of leader with `etcdctl move-leader`, which fails if the other member does not take over. There is no election timeout to wait for.',
     proves: [ONE_FAILS],
     tags: ['ci'],
-    faults: [hit('etcd-operation', LEADER, { operation: 'move-leader' })],
+    faults: [inject('etcd-operation', LEADER, { operation: 'move-leader' })],
     expects: [
       newEtcdLeader,
       ...apiOutage(1_500, 1_500, 'etcd drops writes during the transfer, and a client waits 1 s for its answer'),
@@ -222,10 +222,10 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
       'Both of its certificates, for clients and for peers, expired a year ago: its peers and its API server refuse it. The others keep the quorum.',
     proves: ['an expired certificate of one etcd member does not stop etcd'],
     family: 'certificates',
-    faults: [hit('certificate-expired', FOLLOWER, { component: 'etcd' }, 25_000)],
+    faults: [inject('certificate-expired', FOLLOWER, { component: 'etcd' }, 25_000)],
     deadlineMs: 60_000,
     expects: [
-      leftOut(25_000, 'clients reject the member while its certificate is expired'),
+      targetsUnavailable(25_000, 'clients reject the member while its certificate is expired'),
       ...FOLLOWER_GONE,
       healthy(120_000),
     ],
@@ -238,7 +238,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
       'The data of one member moves to a small filesystem, which is then filled to the last block. The member exits when it cannot write its log; the others continue. Afterwards it is replaced.',
     proves: [RECOVERY],
     family: 'disk',
-    faults: [hit('disk-full', FOLLOWER, undefined, 15_000)],
+    faults: [inject('disk-full', FOLLOWER, undefined, 15_000)],
     deadlineMs: 60_000,
     expects: [...FOLLOWER_GONE, healthy(180_000)],
   },
@@ -250,7 +250,7 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
       'The follower is throttled to ten writes per second, so each fsync takes at least 100 ms. The leader and the other follower are a quorum: writes stay fast.',
     proves: ['one slow disk does not slow down etcd'],
     family: 'disk',
-    faults: [hit('disk-slow', FOLLOWER, { iops: 10 }, 12_000)],
+    faults: [inject('disk-slow', FOLLOWER, { iops: 10 }, 12_000)],
     expects: [SLOW_DISK, ...apiOutage(2_500, 3_000, 'the other members are a quorum'), healthy(90_000)],
   },
   {
@@ -261,10 +261,10 @@ export const ETCD_SCENARIOS: readonly Scenario[] = [
       'The leader is throttled to ten writes per second, and every write waits for it. No write is lost. Late heartbeats may cost it the leadership, but must not cause one election after another.',
     proves: ['a slow disk of the leader slows etcd down, and loses nothing'],
     family: 'disk',
-    faults: [hit('disk-slow', LEADER, { iops: 10 }, 12_000)],
+    faults: [inject('disk-slow', LEADER, { iops: 10 }, 12_000)],
     expects: [
       SLOW_DISK,
-      outage('api-write-new', by(6_000, 5_000), 'an election, and an API server that fails with its member'),
+      outage('api-write-new', perProfile(6_000, 5_000), 'an election, and an API server that fails with its member'),
       changes('etcd-leader', 2, 'quorate: the leader may lose the leadership once, and regain it'),
       healthy(90_000),
     ],

@@ -1,20 +1,20 @@
 // HAProxy, keepalived and the virtual IP.
 import {
   apiOutage,
-  by,
   changes,
   healthy,
-  hit,
+  inject,
   newVipHolder,
   noChanges,
   outage,
-  outageMeanwhile,
-  outageOnReturn,
+  outageDuringFault,
+  outageOnRecovery,
+  perProfile,
   powerOff,
   signal,
   stop,
   VIP_HOLDER,
-  writesBack,
+  writesRecover,
 } from './common.ts';
 import type { Expectation, Scenario } from './scenario.ts';
 
@@ -48,9 +48,9 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     faults: [powerOff(VIP_HOLDER, 8_000)],
     observeMs: 3_000,
     expects: [
-      outageMeanwhile('api-read-new', 2_000, VRRP),
-      outageMeanwhile('api-write-new', by(4_000, 3_000), 'the machine may also be the etcd leader'),
-      outageOnReturn(5_000),
+      outageDuringFault('api-read-new', 2_000, VRRP),
+      outageDuringFault('api-write-new', perProfile(4_000, 3_000), 'the machine may also be the etcd leader'),
+      outageOnRecovery(5_000),
       newVipHolder,
       healthy(120_000),
     ],
@@ -105,10 +105,10 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
         atMost: 0,
         source: 'no load balancer runs',
       },
-      outageMeanwhile('server-read-*-new', 1_500, 'API servers are not affected'),
+      outageDuringFault('server-read-*-new', 1_500, 'API servers are not affected'),
       changes('lease', 0, 'client-go: a lease that cannot be renewed for 10 s is released'),
       outage('nodeport-new', 1_500, 'running pods are not affected'),
-      writesBack(10_000, 'quorate: HAProxy starts, keepalived checks it twice and takes the address'),
+      writesRecover(10_000, 'quorate: HAProxy starts, keepalived checks it twice and takes the address'),
       healthy(60_000),
     ],
   },
@@ -137,7 +137,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     title: 'A second machine takes the virtual IP',
     description:
       'A second machine adds and announces the address for 8 s. Its own load balancer serves the clients that arrive: they should see no more than a reset.',
-    faults: [hit('vip-conflict', { pick: 'vip-backup' }, undefined, 8_000)],
+    faults: [inject('vip-conflict', { pick: 'vip-backup' }, undefined, 8_000)],
     expects: [...apiOutage(3_000, 4_000, 'a reset, two announcements, and a client timeout of 1 s'), healthy(60_000)],
   },
   {
@@ -145,7 +145,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     name: 'vip-removed',
     title: 'The virtual IP is removed from its machine',
     description: 'keepalived notices that the address is missing, and it comes back: on this machine or another.',
-    faults: [hit('vip-removed', VIP_HOLDER)],
+    faults: [inject('vip-removed', VIP_HOLDER)],
     expects: [...apiOutage(3_000, 4_000, 'as if the machine had failed'), healthy(60_000)],
   },
   {
@@ -155,7 +155,7 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     description:
       'Eight busy loops run on the machine for 15 s. keepalived has a higher priority: the address must stay where it is.',
     family: 'load',
-    faults: [hit('cpu-hog', VIP_HOLDER, { workers: 8 }, 15_000)],
+    faults: [inject('cpu-hog', VIP_HOLDER, { workers: 8 }, 15_000)],
     expects: [...apiOutage(3_000, 3_000, 'slower, but available'), ...noChanges('vip'), healthy(60_000)],
   },
 ];

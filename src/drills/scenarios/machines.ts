@@ -1,23 +1,23 @@
 // Control planes as whole machines, and zones.
 import {
   apiOutage,
-  apiOutageMeanwhile,
-  backendOut,
-  by,
+  apiOutageDuringFault,
+  backendRemoved,
   healthy,
-  hit,
+  inject,
   LEADER,
+  NEEDS_REDUNDANCY,
   NO_WRITES,
   newEtcdLeader,
-  newHolder,
+  newLeaseHolder,
   newVipHolder,
-  ONE_PLANE,
-  OTHERS_LEFT,
+  ONE_CONTROL_PLANE,
   outage,
-  outageMeanwhile,
+  outageDuringFault,
+  perProfile,
   powerOff,
   VIP_HOLDER,
-  writesBack,
+  writesRecover,
 } from './common.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -43,16 +43,16 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     faults: [{ ...powerOff(VIP_HOLDER, 6_000), atMostMs: 25_000 }],
     observeMs: 3_000,
     expects: [
-      ...apiOutageMeanwhile(
-        by(4_000, 3_000),
-        by(6_000, 5_000),
+      ...apiOutageDuringFault(
+        perProfile(4_000, 3_000),
+        perProfile(6_000, 5_000),
         'VRRP (1 s), one to two election timeouts of etcd, and a client timeout of 1 s',
       ),
       newVipHolder,
       newEtcdLeader,
-      newHolder('kube-scheduler', 'others'),
-      newHolder('kube-controller-manager', 'others'),
-      backendOut(5_000),
+      newLeaseHolder('kube-scheduler', 'others'),
+      newLeaseHolder('kube-controller-manager', 'others'),
+      backendRemoved(5_000),
       healthy(120_000),
     ],
   },
@@ -63,11 +63,11 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     description:
       'etcd needs no election. Clients lose their requests to its API server. If it held the virtual IP or a lease, others take over.',
     proves: [ONE_FAILS, RECOVERS],
-    needs: OTHERS_LEFT,
+    needs: NEEDS_REDUNDANCY,
     faults: [powerOff({ pick: 'follower', of: 'etcd', on: 'control-plane' }, 8_000)],
     observeMs: 3_000,
     expects: [
-      ...apiOutageMeanwhile(2_500, 5_000, 'a health check that times out, and a client timeout of 1 s'),
+      ...apiOutageDuringFault(2_500, 5_000, 'a health check that times out, and a client timeout of 1 s'),
       healthy(120_000),
     ],
   },
@@ -78,8 +78,8 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     description:
       'All of its processes are frozen for 15 s, while its kernel answers pings and accepts connections, as with a disk that hangs. VRRP and health checks must notice that nothing above the network answers.',
     proves: [ONE_FAILS],
-    needs: { ...OTHERS_LEFT, vip: 'control-plane' },
-    faults: [hit('machine-hang', VIP_HOLDER, undefined, 15_000)],
+    needs: { ...NEEDS_REDUNDANCY, vip: 'control-plane' },
+    faults: [inject('machine-hang', VIP_HOLDER, undefined, 15_000)],
     expects: [
       ...apiOutage(6_000, 8_000, 'an election, and connections that are accepted but not answered'),
       newVipHolder,
@@ -92,10 +92,10 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     title: 'A control plane is rebooted',
     description: 'The machine is shut down gracefully, and started again after 5 s.',
     proves: [ONE_FAILS],
-    needs: OTHERS_LEFT,
-    faults: [hit('power-cycle', ONE_PLANE, undefined, 5_000)],
+    needs: NEEDS_REDUNDANCY,
+    faults: [inject('power-cycle', ONE_CONTROL_PLANE, undefined, 5_000)],
     observeMs: 3_000,
-    expects: [...apiOutageMeanwhile(3_000, 5_000, 'a clean shutdown, and perhaps an election'), healthy(120_000)],
+    expects: [...apiOutageDuringFault(3_000, 5_000, 'a clean shutdown, and perhaps an election'), healthy(120_000)],
   },
   {
     ...base,
@@ -112,7 +112,7 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     expects: [
       ...NO_WRITES,
       outage('nodeport-new', 1_500, 'running pods are not affected'),
-      writesBack(60_000, 'quorate: boot, kubelet, etcd and API server on a busy host'),
+      writesRecover(60_000, 'quorate: boot, kubelet, etcd and API server on a busy host'),
       healthy(150_000),
     ],
   },
@@ -125,12 +125,12 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     needs: { members: 3, quorumLoss: true },
     beyondTolerance: true,
     tags: ['targets'],
-    faults: [hit('network-drop', { pick: 'majority', of: 'control-plane' }, { peers: 'all' }, 12_000)],
+    faults: [inject('network-drop', { pick: 'majority', of: 'control-plane' }, { peers: 'all' }, 12_000)],
     observeMs: 3_000,
     deadlineMs: 90_000,
     expects: [
       ...NO_WRITES,
-      writesBack(5_000, 'an election, and API servers that reconnect to etcd', 'healed'),
+      writesRecover(5_000, 'an election, and API servers that reconnect to etcd', 'healed'),
       healthy(150_000),
     ],
   },
@@ -153,7 +153,11 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     expects: [
       ...NO_WRITES,
       // The other machines are back 87 s after the quorum was lost, or later.
-      outageMeanwhile('api-write-new', 75_000, 'quorate: 15 s without power, then as long as if all came back at once'),
+      outageDuringFault(
+        'api-write-new',
+        75_000,
+        'quorate: 15 s without power, then as long as if all came back at once',
+      ),
       healthy(150_000),
     ],
   },
@@ -169,7 +173,10 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     faults: [powerOff({ pick: 'all', of: 'control-plane' }, 5_000), powerOff({ pick: 'all', of: 'worker' }, 5_000)],
     deadlineMs: 150_000,
     expects: [
-      writesBack(120_000, 'quorate: 50 s for five machines on an idle host (measured), and twice that on a busy one'),
+      writesRecover(
+        120_000,
+        'quorate: 50 s for five machines on an idle host (measured), and twice that on a busy one',
+      ),
       healthy(240_000),
     ],
   },
@@ -179,12 +186,12 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     title: 'A zone loses power',
     description: 'All machines of one zone fail at the same moment. The other zones have a quorum and continue.',
     proves: [ONE_ZONE],
-    needs: { ...OTHERS_LEFT, zones: 3 },
+    needs: { ...NEEDS_REDUNDANCY, zones: 3 },
     tags: ['ci'],
     faults: [powerOff({ pick: 'zones', count: 1 }, 6_000)],
     observeMs: 3_000,
     expects: [
-      ...apiOutageMeanwhile(by(4_000, 3_000), by(6_000, 5_000), 'same as losing one control plane'),
+      ...apiOutageDuringFault(perProfile(4_000, 3_000), perProfile(6_000, 5_000), 'same as losing one control plane'),
       healthy(150_000),
     ],
   },
@@ -199,6 +206,6 @@ export const MACHINE_SCENARIOS: readonly Scenario[] = [
     faults: [powerOff({ pick: 'zones', count: 2 }, 12_000)],
     observeMs: 3_000,
     deadlineMs: 90_000,
-    expects: [...NO_WRITES, writesBack(60_000, 'quorate: boot, kubelet, etcd and API server'), healthy(180_000)],
+    expects: [...NO_WRITES, writesRecover(60_000, 'quorate: boot, kubelet, etcd and API server'), healthy(180_000)],
   },
 ];

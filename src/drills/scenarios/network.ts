@@ -1,17 +1,17 @@
 // Partitions, lost packets and delay, between clients and API servers and between etcd members.
 import {
   apiOutage,
-  by,
   FOLLOWER,
   healthy,
-  hit,
+  inject,
   LEADER,
-  leftOut,
-  NEVER_AWAY,
+  NEEDS_REDUNDANCY,
   newEtcdLeader,
-  ONE_PLANE,
-  OTHERS_GO_ON,
-  OTHERS_LEFT,
+  ONE_CONTROL_PLANE,
+  ONE_RETRY_SUFFICES,
+  OTHERS_UNAFFECTED,
+  perProfile,
+  targetsUnavailable,
 } from './common.ts';
 import type { FaultCall, Scenario, Target } from './scenario.ts';
 
@@ -19,8 +19,8 @@ const MAJORITY = 'after a network partition the majority keeps working';
 
 /** Drops packets to and from the other machines; clients still get through. */
 const drop = (target: Target, options: FaultCall['options'], forMs = 12_000) =>
-  hit('network-drop', target, { peers: 'others', ...options }, forMs);
-const isolate = (target: Target, forMs: number) => hit('network-drop', target, { peers: 'all' }, forMs);
+  inject('network-drop', target, { peers: 'others', ...options }, forMs);
+const isolate = (target: Target, forMs: number) => inject('network-drop', target, { peers: 'all' }, forMs);
 
 /**
  * Two machines may hold the virtual IP until the partitioned machine gives it up: within 4 s (measured with `fast`,
@@ -28,10 +28,10 @@ const isolate = (target: Target, forMs: number) => hit('network-drop', target, {
  * s.
  */
 const CUT_OFF = [
-  ...OTHERS_GO_ON,
+  ...OTHERS_UNAFFECTED,
   ...apiOutage(
-    by(8_000, 6_000),
-    by(10_000, 8_000),
+    perProfile(8_000, 6_000),
+    perProfile(10_000, 8_000),
     'quorate: two machines hold the VIP for 6 s (fast: 4 s), and it is announced again 2 s later',
   ),
   healthy(120_000),
@@ -50,12 +50,12 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     name: 'network-isolate-follower',
     title: 'A control plane is cut off',
     description: 'All packets to and from the machine are dropped for 12 s. The others are a quorum.',
-    needs: OTHERS_LEFT,
+    needs: NEEDS_REDUNDANCY,
     faults: [isolate({ pick: 'follower', of: 'etcd', on: 'control-plane' }, 12_000)],
     expects: [
       ...apiOutage(
-        by(4_000, 3_000),
-        by(6_000, 5_000),
+        perProfile(4_000, 3_000),
+        perProfile(6_000, 5_000),
         'a health check that times out; VRRP (1 s) if the machine holds the virtual IP',
       ),
       healthy(120_000),
@@ -71,8 +71,8 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     faults: [isolate(LEADER, 8_000)],
     expects: [
       ...apiOutage(
-        by(5_000, 4_000),
-        by(7_000, 6_000),
+        perProfile(5_000, 4_000),
+        perProfile(7_000, 6_000),
         'one to two election timeouts; VRRP (1 s) if the machine holds the virtual IP',
       ),
       newEtcdLeader,
@@ -96,7 +96,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
       'One of three members, or two of five: they reach each other and their clients. The others are a quorum and continue; the minority must not acknowledge writes.',
     proves: [MAJORITY, 'three etcd members tolerate one failure, five tolerate two'],
     faults: [drop({ pick: 'minority', of: 'etcd' }, {})],
-    expects: [leftOut(10_000, 'etcd: a write needs a quorum'), ...CUT_OFF],
+    expects: [targetsUnavailable(10_000, 'etcd: a write needs a quorum'), ...CUT_OFF],
   },
   {
     ...base,
@@ -104,7 +104,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     title: 'A zone is cut off from the others',
     description: 'The machines of one zone reach each other and their clients, but not the other zones.',
     proves: ['one of three zones fails, the cluster keeps working', MAJORITY],
-    needs: { ...OTHERS_LEFT, zones: 3 },
+    needs: { ...NEEDS_REDUNDANCY, zones: 3 },
     faults: [drop({ pick: 'zones', count: 1 }, {})],
     expects: CUT_OFF,
   },
@@ -141,7 +141,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     description:
       'Outgoing packets are delayed by 75 ms with 50 ms of jitter, as between regions (etcd robustness tests: DelayPeerNetwork). Needs a kernel with netem.',
     proves: ['etcd tolerates the latency between regions'],
-    faults: [hit('network-delay', LEADER, { ms: 75, jitterMs: 50 }, 15_000)],
+    faults: [inject('network-delay', LEADER, { ms: 75, jitterMs: 50 }, 15_000)],
     expects: [...apiOutage(3_000, 3_000, 'slower, perhaps an election'), healthy(120_000)],
   },
   {
@@ -153,7 +153,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     proves: ['etcd recovers from an unhealthy member'],
     faults: [drop(FOLLOWER, { port: 2380 })],
     expects: [
-      ...OTHERS_GO_ON,
+      ...OTHERS_UNAFFECTED,
       ...apiOutage(8_000, 9_000, 'load balancers remove an API server whose member has no leader'),
       healthy(120_000),
     ],
@@ -166,7 +166,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
       'TCP to port 6443 of one control plane is blocked for the other machines. The API server is healthy, but only the load balancer on its own machine can still reach it.',
     proves: ['load balancers send requests only to API servers that they can reach'],
     needs: { controlPlanes: 2 },
-    faults: [drop(ONE_PLANE, { port: 6443, direction: 'input' })],
+    faults: [drop(ONE_CONTROL_PLANE, { port: 6443, direction: 'input' })],
     expects: [...apiOutage(2_500, 4_000, 'health checks'), healthy(90_000)],
   },
   {
@@ -177,6 +177,6 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     proves: ['a short outage of one worker moves no pods'],
     needs: { workers: 2 },
     faults: [drop({ pick: 'one', of: 'worker' }, {})],
-    expects: [...NEVER_AWAY, healthy(90_000)],
+    expects: [...ONE_RETRY_SUFFICES, healthy(90_000)],
   },
 ];

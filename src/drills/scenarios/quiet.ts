@@ -1,5 +1,5 @@
 // No fault at all, or a wrong clock: no role may move.
-import { apiOutage, healthy, hit, NEVER_AWAY, noChanges } from './common.ts';
+import { apiOutage, healthy, inject, noChanges, ONE_RETRY_SUFFICES } from './common.ts';
 import type { Scenario } from './scenario.ts';
 
 const MINUTE_MS = 60_000;
@@ -13,7 +13,7 @@ const clock = {
   deadlineMs: MINUTE_MS,
 } as const;
 const wrongClock = (options: Readonly<Record<string, number>>) =>
-  hit('clock-step', { pick: 'leader', of: 'kube-scheduler' }, options, 20_000);
+  inject('clock-step', { pick: 'leader', of: 'kube-scheduler' }, options, 20_000);
 const JUMP = [
   ...apiOutage(3_000, 5_000, 'client-go times leases itself; connections to that machine are made again'),
   healthy(120_000),
@@ -29,7 +29,7 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
     faults: [],
     observeMs: 30 * MINUTE_MS,
     deadlineMs: 30 * MINUTE_MS,
-    expects: [...noChanges('etcd-leader', 'lease', 'vip'), ...NEVER_AWAY],
+    expects: [...noChanges('etcd-leader', 'lease', 'vip'), ...ONE_RETRY_SUFFICES],
   },
   {
     ...soak,
@@ -38,7 +38,7 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
     description:
       'A client on each control plane lists everything as fast as the API responds. Higher latency is acceptable.',
     proves: ['no false failover in 10 minutes under load'],
-    faults: [hit('api-flood', { pick: 'all', of: 'control-plane' }, { clients: 1 }, 10 * MINUTE_MS)],
+    faults: [inject('api-flood', { pick: 'all', of: 'control-plane' }, { clients: 1 }, 10 * MINUTE_MS)],
     observeMs: 4_000,
     deadlineMs: 11 * MINUTE_MS,
     expects: [...noChanges('etcd-leader', 'lease', 'vip'), healthy(60_000)],
@@ -67,6 +67,6 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
     description:
       'By 5 % for 20 s, hundreds of times more than a bad crystal. The leader renews its lease that much later, which leases allow for: the lease duration is 1.5 times the renew deadline.',
     faults: [wrongClock({ percent: -5 })],
-    expects: [...noChanges('etcd-leader', 'lease', 'vip'), ...NEVER_AWAY, healthy(120_000)],
+    expects: [...noChanges('etcd-leader', 'lease', 'vip'), ...ONE_RETRY_SUFFICES, healthy(120_000)],
   },
 ];

@@ -19,7 +19,7 @@ export type ScenarioComponent =
   | 'cilium-operator';
 
 /** Components that use leader election. */
-export type Elected = 'kube-scheduler' | 'kube-controller-manager' | 'cilium-operator';
+export type LeaderElectedComponent = 'kube-scheduler' | 'kube-controller-manager' | 'cilium-operator';
 
 /**
  * Which machines a fault hits. Decided just before the injection, using the seed for random choices. A fault never
@@ -32,11 +32,11 @@ export type Target =
       readonly of: 'control-plane' | 'worker' | 'etcd' | 'loadbalancer';
     }
   /** The machine of the etcd leader, or of the holder of a lease. */
-  | { readonly pick: 'leader'; readonly of: 'etcd' | Elected }
+  | { readonly pick: 'leader'; readonly of: 'etcd' | LeaderElectedComponent }
   /** A machine that is not the leader. `on`: a control plane, even with external etcd. */
   | {
       readonly pick: 'follower';
-      readonly of: 'etcd' | Elected;
+      readonly of: 'etcd' | LeaderElectedComponent;
       readonly on?: 'control-plane';
     }
   | { readonly pick: 'vip-holder' | 'vip-backup' }
@@ -72,7 +72,7 @@ export interface Expectation {
 export type Family = keyof typeof FAMILIES;
 
 /** What a cluster needs for a scenario to make sense. */
-export interface Needs {
+export interface Prerequisites {
   readonly controlPlanes?: number;
   /** etcd members, stacked or external. */
   readonly members?: number;
@@ -101,7 +101,7 @@ export interface Scenario {
   readonly description: string;
   /** Claims that a pass proves: `one API server fails, requests still work`. */
   readonly proves: readonly string[];
-  readonly needs: Needs;
+  readonly needs: Prerequisites;
   /** Causes more failures than any cluster tolerates: runs only with --beyond-tolerance. */
   readonly beyondTolerance?: boolean;
   /** gather-roles: the virtual IP, the etcd leader and both leases are moved to one machine first. */

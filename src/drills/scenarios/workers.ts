@@ -1,15 +1,15 @@
 // Workers as whole machines, and the components that run their pods.
 import {
-  apiOutageMeanwhile,
-  by,
+  apiOutageDuringFault,
   healthy,
-  hit,
+  inject,
   outage,
-  outageMeanwhile,
+  outageDuringFault,
+  perProfile,
   powerOff,
   signal,
   stop,
-  workloadBack,
+  workloadRecovers,
 } from './common.ts';
 import type { Scenario, Target } from './scenario.ts';
 
@@ -17,16 +17,16 @@ const ONE: Target = { pick: 'one', of: 'worker' };
 const NOT_READY = {
   title: 'the node is NotReady',
   metric: { name: 'node' },
-  atMost: by(60_000, 25_000),
+  atMost: perProfile(60_000, 25_000),
   source: 'Kubernetes: 50 s without a heartbeat, checked every 5 s; fast: 20 s, checked every 2 s',
 } as const;
 const PODS_ELSEWHERE = {
   title: 'as many pods as before are ready on other nodes',
   metric: { name: 'pods' },
-  atMost: by(420_000, 60_000),
+  atMost: perProfile(420_000, 60_000),
   source: 'Kubernetes: NotReady after 50 s, evicted 300 s later; fast: 20 s and 30 s',
 } as const;
-const PLANES_UNAFFECTED = apiOutageMeanwhile(1_000, 1_000, 'control planes are not affected');
+const PLANES_UNAFFECTED = apiOutageDuringFault(1_000, 1_000, 'control planes are not affected');
 
 const base = {
   family: 'machine',
@@ -50,9 +50,9 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     expects: [
       NOT_READY,
       PODS_ELSEWHERE,
-      outageMeanwhile(
+      outageDuringFault(
         'nodeport-new',
-        by(65_000, 30_000),
+        perProfile(65_000, 30_000),
         'Services send connections to its pods until the node is NotReady; and requests that time out after 1 s',
       ),
       healthy(150_000),
@@ -65,7 +65,7 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     description:
       'The worker is shut down and started again. Its kubelet terminates the pods gracefully, and other pods serve the workload.',
     needs: { workers: 2 },
-    faults: [hit('power-cycle', ONE, undefined, 5_000)],
+    faults: [inject('power-cycle', ONE, undefined, 5_000)],
     observeMs: 3_000,
     expects: [
       outage(
@@ -93,7 +93,7 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
         source: 'no worker runs',
       },
       ...PLANES_UNAFFECTED,
-      workloadBack(60_000, 'quorate: boot, kubelet, and pods that restart on the same node'),
+      workloadRecovers(60_000, 'quorate: boot, kubelet, and pods that restart on the same node'),
       healthy(150_000),
     ],
   },

@@ -46,7 +46,7 @@ export function openFaultJournal(cluster: string): FaultJournal {
       inTurn(async () => {
         const faults = await read(path);
         const same = faults.find(({ id }) => id === fault.id);
-        if (same !== undefined && same.run !== fault.run) throw faultsLeft([same]);
+        if (same !== undefined && same.run !== fault.run) throw outstandingFaultsError([same]);
         await write(path, [...faults.filter(({ id }) => id !== fault.id), fault]);
       }),
     remove: (id) =>
@@ -62,7 +62,7 @@ export function openFaultJournal(cluster: string): FaultJournal {
 /** `kube-apiserver of cp2 gets SIGSTOP (since 2026-11-21T21:36:00Z)` */
 export const faultLine = ({ title, since }: Pick<OutstandingFault, 'title' | 'since'>) => `${title} (since ${since})`;
 
-export function faultsLeft(faults: readonly OutstandingFault[]): QuorateError {
+export function outstandingFaultsError(faults: readonly OutstandingFault[]): QuorateError {
   const lines = ['faults of an earlier drill are not healed:', ...faults.map(faultLine)];
   return new QuorateError('DRILL_FAULTS_LEFT', lines.join('\n'), { data: { faults } });
 }

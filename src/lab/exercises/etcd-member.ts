@@ -1,12 +1,12 @@
 import { createToolbox } from '../../change/engine/toolbox.ts';
 import { failed, ok } from '../../cluster/health/condition.ts';
 import { dataDamage } from '../../drills/faults/etcd-data.ts';
-import { directory } from '../../drills/faults/script-fault.ts';
+import { faultDirectory } from '../../drills/faults/script-fault.ts';
 import { initialCluster, peerURL } from '../../node/etcd.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST } from '../../node/paths.ts';
 import { controlPlanes } from '../../spec/types.ts';
-import type { Exercise, Goal, Workshop } from '../exercise.ts';
-import { ordersKept, WHOLE_CLUSTER } from '../goals.ts';
+import type { Exercise, Goal, LabTools } from '../exercise.ts';
+import { HEALTHY_CLUSTER_GOALS, ordersPreserved } from '../goals.ts';
 import { memberId } from '../kubeadm/solution.ts';
 import { machineOf } from '../scene.ts';
 
@@ -24,13 +24,13 @@ const found: Goal = {
 };
 
 /** The drill's script leaves the data damaged, and healing removes only its own traces. */
-async function damage({ ctx, fleet }: Workshop, name: string): Promise<void> {
+async function damage({ ctx, fleet }: LabTools, name: string): Promise<void> {
   const tools = createToolbox(fleet);
   const targets = [machineOf(fleet.spec, name)];
   const fault = { id: 'lab-etcd-member', targets, options: { what: 'db' }, watchdogSeconds: 600 };
   await dataDamage.prepare?.(ctx, tools, fault);
   await dataDamage.inject(ctx, tools, fault);
-  await fleet.machine(name).exec(ctx, ['sh', `${directory(fault)}/heal.sh`, 'heal']);
+  await fleet.machine(name).exec(ctx, ['sh', `${faultDirectory(fault)}/heal.sh`, 'heal']);
 }
 
 export const etcdMember: Exercise = {
@@ -83,5 +83,5 @@ sed -i 's|^\\( *- \\)--name=.*|&\\n\\1--initial-cluster=${initialCluster(control
 systemctl start kubelet`,
     },
   ],
-  goals: [found, ...WHOLE_CLUSTER, ordersKept],
+  goals: [found, ...HEALTHY_CLUSTER_GOALS, ordersPreserved],
 };

@@ -1,6 +1,6 @@
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import type { Exercise } from '../exercise.ts';
-import { WHOLE_CLUSTER } from '../goals.ts';
+import { HEALTHY_CLUSTER_GOALS } from '../goals.ts';
 import { removeBalancer } from '../kubeadm/balancer.ts';
 import { configureBalancer } from '../kubeadm/solution.ts';
 import { avoidsUnreachableServers, balancerRestarts } from '../trials.ts';
@@ -36,5 +36,5 @@ The check stops API servers for a moment and restarts lb1. It takes a few minute
       run: `curl --silent --show-error --retry 10 --retry-all-errors --cacert /etc/kubernetes/pki/ca.crt ${spec.endpoint.url}/readyz`,
     },
   ],
-  goals: [...WHOLE_CLUSTER, avoidsUnreachableServers, balancerRestarts],
+  goals: [...HEALTHY_CLUSTER_GOALS, avoidsUnreachableServers, balancerRestarts],
 };

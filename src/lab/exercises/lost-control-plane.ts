@@ -1,5 +1,5 @@
 import type { Exercise } from '../exercise.ts';
-import { ordersKept, WHOLE_CLUSTER } from '../goals.ts';
+import { HEALTHY_CLUSTER_GOALS, ordersPreserved } from '../goals.ts';
 import { prepareForKubeadm } from '../kubeadm/machine.ts';
 import { joinCommand, joinWith, memberId } from '../kubeadm/solution.ts';
 import { machineOf } from '../scene.ts';
@@ -41,5 +41,5 @@ kubectl delete node cp3`,
     joinCommand('cp1'),
     joinWith('cp3'),
   ],
-  goals: [...WHOLE_CLUSTER, ordersKept],
+  goals: [...HEALTHY_CLUSTER_GOALS, ordersPreserved],
 };

@@ -2,7 +2,7 @@ import { initialCluster } from '../../node/etcd.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST } from '../../node/paths.ts';
 import { controlPlanes } from '../../spec/types.ts';
 import type { Exercise } from '../exercise.ts';
-import { ORDERS, ordersKept, WHOLE_CLUSTER } from '../goals.ts';
+import { HEALTHY_CLUSTER_GOALS, ORDERS_CONFIG_MAP, ordersPreserved } from '../goals.ts';
 import { runOn } from '../kubeadm/machine.ts';
 
 const SNAPSHOT = '/root/etcd-snapshot.db';
@@ -18,10 +18,10 @@ export const restoreEtcd: Exercise = {
     const content = (await fleet.machine('cp1').readFile(ctx, SNAPSHOT)) ?? '';
     const files = [{ path: SNAPSHOT, content, mode: 0o600 }];
     for (const name of ['cp2', 'cp3']) await fleet.machine(name).writeFiles(ctx, files);
-    await runOn(ctx, fleet, 'cp1', `kubectl delete configmap ${ORDERS}`);
+    await runOn(ctx, fleet, 'cp1', `kubectl delete configmap ${ORDERS_CONFIG_MAP}`);
     return {};
   },
-  task: () => `Someone has deleted the ConfigMap ${ORDERS} in the namespace default. The last snapshot of etcd still
+  task: () => `Someone has deleted the ConfigMap ${ORDERS_CONFIG_MAP} in the namespace default. The last snapshot of etcd still
 has it. All three control planes have a copy: ${SNAPSHOT}
 
 Restore etcd from the snapshot. Afterwards the cluster has three healthy etcd members again.`,
@@ -56,5 +56,5 @@ rmdir ${ETCD_DATA_DIR}/restored`,
       run: 'systemctl start kubelet',
     },
   ],
-  goals: [...WHOLE_CLUSTER, ordersKept],
+  goals: [...HEALTHY_CLUSTER_GOALS, ordersPreserved],
 };

@@ -1,6 +1,6 @@
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Exercise } from '../exercise.ts';
-import { WHOLE_CLUSTER } from '../goals.ts';
+import { HEALTHY_CLUSTER_GOALS } from '../goals.ts';
 import { podNetworkYaml } from '../kubeadm/commands.ts';
 import { initConfig } from '../kubeadm/config.ts';
 import { joinCommand, joinWith } from '../kubeadm/solution.ts';
@@ -52,5 +52,5 @@ kubeadm init --config ${CONFIG} --upload-certs`,
     joinCommand('cp1'),
     joinWith('cp2', 'cp3'),
   ],
-  goals: WHOLE_CLUSTER,
+  goals: HEALTHY_CLUSTER_GOALS,
 };

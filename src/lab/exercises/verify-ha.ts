@@ -1,7 +1,7 @@
 import { MANIFESTS_DIR } from '../../node/paths.ts';
 import type { Exercise } from '../exercise.ts';
-import { WHOLE_CLUSTER } from '../goals.ts';
-import { balance } from '../kubeadm/balancer.ts';
+import { HEALTHY_CLUSTER_GOALS } from '../goals.ts';
+import { startBalancer } from '../kubeadm/balancer.ts';
 import { runOn } from '../kubeadm/machine.ts';
 import { configureBalancer } from '../kubeadm/solution.ts';
 import { survivesPowerCuts } from '../trials.ts';
@@ -16,7 +16,7 @@ export const verifyHa: Exercise = {
   setUp: async ({ ctx, fleet }) => {
     const park = `mkdir ${PARKED}\nmv ${MANIFESTS_DIR}/kube-controller-manager.yaml ${MANIFESTS_DIR}/kube-scheduler.yaml ${PARKED}`;
     for (const name of ['cp2', 'cp3']) await runOn(ctx, fleet, name, park);
-    await balance(ctx, fleet, ['cp1']);
+    await startBalancer(ctx, fleet, ['cp1']);
     return {};
   },
   task: ({ spec }) => `This cluster has three control planes, and all of them are Ready. Even so, nothing worked when
@@ -44,5 +44,5 @@ The check cuts the power of each control plane, one after the other. It takes a 
     },
     configureBalancer(spec),
   ],
-  goals: [...WHOLE_CLUSTER, survivesPowerCuts],
+  goals: [...HEALTHY_CLUSTER_GOALS, survivesPowerCuts],
 };

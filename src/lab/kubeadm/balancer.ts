@@ -36,7 +36,7 @@ ${servers.map(({ name, address }) => `    server ${name} ${address}:${API_SERVER
 }
 
 /** Starts HAProxy on the load balancer with this configuration. */
-export async function balance(ctx: Context, { spec, machine }: Fleet, names?: readonly string[]): Promise<void> {
+export async function startBalancer(ctx: Context, { spec, machine }: Fleet, names?: readonly string[]): Promise<void> {
   const host = machine(balancerOf(spec).name);
   await host.exec(ctx, ['sh', '-c', '[ -e "$2" ] || cp "$1" "$2"', 'keep', HAPROXY_CONFIG, PACKAGE_CONFIG]);
   await host.writeFiles(ctx, [{ path: HAPROXY_CONFIG, content: haproxyConfig(spec, names), mode: 0o644 }]);

@@ -7,7 +7,7 @@ import { flannelObjects } from '../../node/addons/flannel.ts';
 import { toYaml } from '../../node/object.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { initConfig, type JoinSecrets, joinConfig } from './config.ts';
-import { COMMAND_MS, runOn } from './machine.ts';
+import { COMMAND_TIMEOUT_MS, runOn } from './machine.ts';
 
 /** Holds secrets, so it is removed once kubeadm has succeeded. */
 const CONFIG = '/root/kubeadm.yaml';
@@ -51,6 +51,6 @@ export function podNetworkYaml(spec: ClusterSpec): string {
 
 export async function installPodNetwork(ctx: Context, fleet: Fleet, { name }: MachineSpec): Promise<void> {
   const kubectl = ['kubectl', '--kubeconfig=/etc/kubernetes/admin.conf', 'apply', '-f', '-'];
-  const options = { stdin: podNetworkYaml(fleet.spec), timeoutMs: COMMAND_MS };
+  const options = { stdin: podNetworkYaml(fleet.spec), timeoutMs: COMMAND_TIMEOUT_MS };
   await fleet.machine(name).exec(ctx, kubectl, options);
 }

@@ -13,7 +13,7 @@ import { UNITS_DIR } from '../../node/paths.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 
 /** A busy host needs many times the minute that kubeadm usually takes. */
-export const COMMAND_MS = 600_000;
+export const COMMAND_TIMEOUT_MS = 600_000;
 
 /** Installs quorate's own files for kubeadm's prerequisites. kubeadm writes the kubelet's configuration itself. */
 export async function prepareForKubeadm(
@@ -31,7 +31,7 @@ export async function prepareForKubeadm(
     ...(kubeletUnits ?? filesOf(kubelet, input).filter(({ path }) => path.startsWith(UNITS_DIR))),
     { path: '/etc/default/kubelet', content: `KUBELET_EXTRA_ARGS=--node-ip=${about.address}\n`, mode: 0o644 },
   ]);
-  const options = { timeoutMs: COMMAND_MS };
+  const options = { timeoutMs: COMMAND_TIMEOUT_MS };
   await host.exec(ctx, ['systemctl', 'daemon-reload'], options);
   const units = [network, podNetwork, containerd].flatMap((component) => component.units ?? []);
   await host.exec(ctx, ['systemctl', 'enable', '--now', ...units], options);
@@ -42,5 +42,5 @@ export async function prepareForKubeadm(
 /** Runs a script in a login shell, and returns its output without the last line break. */
 export async function runOn(ctx: Context, fleet: Fleet, name: string, script: string): Promise<string> {
   const argv = ['bash', '-lc', `set -e\n${script}`];
-  return (await fleet.machine(name).exec(ctx, argv, { timeoutMs: COMMAND_MS })).stdout.trimEnd();
+  return (await fleet.machine(name).exec(ctx, argv, { timeoutMs: COMMAND_TIMEOUT_MS })).stdout.trimEnd();
 }

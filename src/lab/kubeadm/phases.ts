@@ -5,11 +5,11 @@ import type { Phase, Step } from '../../change/step.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { controlPlanes, type MachineSpec } from '../../spec/types.ts';
-import type { Notes } from '../exercise.ts';
-import { ORDERS } from '../goals.ts';
+import type { InitialFacts } from '../exercise.ts';
+import { ORDERS_CONFIG_MAP } from '../goals.ts';
 import { balancerOf } from '../scene.ts';
-import { awaitWhole } from '../trials.ts';
-import { balance } from './balancer.ts';
+import { awaitControlPlane } from '../trials.ts';
+import { startBalancer } from './balancer.ts';
 import { installPodNetwork, kubeadmInit, kubeadmJoin, writeInitConfig } from './commands.ts';
 import { newJoinSecrets } from './config.ts';
 import { prepareForKubeadm, runOn } from './machine.ts';
@@ -27,7 +27,7 @@ export const PREPARED_MACHINES: readonly Phase[] = [
           prepareForKubeadm(ctx, fleet, machine),
         ),
       ),
-      stepOn(balancerOf(spec), 'balancer', 'start HAProxy', (ctx, { fleet }) => balance(ctx, fleet)),
+      stepOn(balancerOf(spec), 'balancer', 'start HAProxy', (ctx, { fleet }) => startBalancer(ctx, fleet)),
     ],
   },
 ];
@@ -55,7 +55,7 @@ export function kubeadmCluster(): Phase {
           }),
         ),
         stepOn(first, lane, 'store some data', async (ctx, { fleet }) => {
-          await awaitWhole({ ctx, fleet });
+          await awaitControlPlane({ ctx, fleet });
           return storeOrders(ctx, fleet, first);
         }),
       ];
@@ -69,8 +69,8 @@ function stepOn<T>({ name }: MachineSpec, lane: string, title: string, run: Step
 
 type StepRun<T> = Step<T>['run'];
 
-async function storeOrders(ctx: Context, fleet: Fleet, { name }: MachineSpec): Promise<Notes> {
-  const create = `kubectl create configmap ${ORDERS} --from-literal=1=apples --from-literal=2=pears >/dev/null`;
-  const read = `kubectl get configmap ${ORDERS} -o jsonpath='{.metadata.uid}'`;
-  return { [ORDERS]: await runOn(ctx, fleet, name, `${create}\n${read}`) };
+async function storeOrders(ctx: Context, fleet: Fleet, { name }: MachineSpec): Promise<InitialFacts> {
+  const create = `kubectl create configmap ${ORDERS_CONFIG_MAP} --from-literal=1=apples --from-literal=2=pears >/dev/null`;
+  const read = `kubectl get configmap ${ORDERS_CONFIG_MAP} -o jsonpath='{.metadata.uid}'`;
+  return { [ORDERS_CONFIG_MAP]: await runOn(ctx, fleet, name, `${create}\n${read}`) };
 }

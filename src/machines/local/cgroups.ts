@@ -19,7 +19,7 @@ export function unitName(cluster: string, machine: string): string {
  * Groups that quorate makes for a machine. Where systemd is PID 1, it owns the `systemd` and `unified` trees, and the
  * machine's unit has a delegated group there.
  */
-export function ownGroups(facts: HostFacts, cluster: string, machine?: string): readonly string[] {
+export function managedCgroups(facts: HostFacts, cluster: string, machine?: string): readonly string[] {
   const below = machine === undefined ? [PARENT, cluster] : [PARENT, cluster, machine];
   const { cgroup, hasSystemd } = facts;
   if (cgroup.version === 'v2') return hasSystemd ? [] : [join(cgroup.root, ...below)];
@@ -29,8 +29,8 @@ export function ownGroups(facts: HostFacts, cluster: string, machine?: string): 
 }
 
 /** Every cgroup that may contain processes of the machine, including its systemd unit's cgroup. */
-export function allGroups(facts: HostFacts, cluster: string, machine: string): readonly string[] {
-  const own = ownGroups(facts, cluster, machine);
+export function allCgroups(facts: HostFacts, cluster: string, machine: string): readonly string[] {
+  const own = managedCgroups(facts, cluster, machine);
   if (!facts.hasSystemd) return own;
   const unit = join('machine.slice', unitName(cluster, machine));
   return [...own, ...systemdTrees(facts.cgroup).map((root) => join(root, unit))];
@@ -51,12 +51,12 @@ const SHARES_OF_ALL = {
 } as const;
 
 /** Makes the machine's groups and sets its limits. Idempotent. */
-export async function makeGroups(facts: HostFacts, cluster: string, machine: MachineSpec): Promise<void> {
-  for (const group of ownGroups(facts, cluster, machine.name)) {
+export async function createCgroups(facts: HostFacts, cluster: string, machine: MachineSpec): Promise<void> {
+  for (const group of managedCgroups(facts, cluster, machine.name)) {
     await mkdir(group, { recursive: true });
     if (facts.cgroup.version === 'v2') await delegateControllers(facts.cgroup.root, group);
     else await inheritCpuset(group);
-    for (const { file, value } of limitFiles(facts.cgroup.version, machine.local ?? {}))
+    for (const { file, value } of cgroupLimitFiles(facts.cgroup.version, machine.local ?? {}))
       await writeFile(join(group, file), value).catch(ignoreMissing);
     const { file, value } = SHARES_OF_ALL[facts.cgroup.version];
     for (const parent of [dirname(group), dirname(dirname(group))])
@@ -65,7 +65,7 @@ export async function makeGroups(facts: HostFacts, cluster: string, machine: Mac
 }
 
 /** Control files and their values. A group may lack some of the files. */
-export function limitFiles(
+export function cgroupLimitFiles(
   version: 'v1' | 'v2',
   limits: { readonly memoryBytes?: number; readonly cpus?: number },
 ): readonly { readonly file: string; readonly value: string }[] {
@@ -110,10 +110,10 @@ async function delegateControllers(root: string, group: string): Promise<void> {
 }
 
 /** Process ids of this host in a group and below it. */
-export async function pidsBelow(group: string): Promise<readonly number[]> {
+export async function cgroupPids(group: string): Promise<readonly number[]> {
   const own = ((await readTextOrUndefined(join(group, 'cgroup.procs')).catch(() => '')) ?? '').split('\n');
   const pids = own.filter((line) => line !== '').map(Number);
-  for (const child of await subgroups(group)) pids.push(...(await pidsBelow(child)));
+  for (const child of await subgroups(group)) pids.push(...(await cgroupPids(child)));
   // 0 is a process that this PID namespace cannot see.
   return pids.filter((pid) => pid > 0);
 }
@@ -122,11 +122,11 @@ export async function pidsBelow(group: string): Promise<readonly number[]> {
  * Sends SIGKILL to all processes of the groups, with `cgroup.kill` from Linux 5.14 on. Returns the processes that
  * were there. Repeat it until there are none.
  */
-export async function killGroups(groups: readonly string[]): Promise<readonly number[]> {
+export async function killCgroups(groups: readonly string[]): Promise<readonly number[]> {
   const alive = new Set<number>();
   for (const group of groups) {
     await writeFile(join(group, 'cgroup.kill'), '1').catch(() => {});
-    for (const pid of await pidsBelow(group)) alive.add(pid);
+    for (const pid of await cgroupPids(group)) alive.add(pid);
   }
   for (const pid of alive) signalQuietly(pid, 'SIGKILL');
   return [...alive];
@@ -140,9 +140,9 @@ export function signalQuietly(pid: number, signal: number | 'SIGKILL'): void {
 }
 
 /** Removes empty groups with everything below. Idempotent. */
-export async function removeGroups(groups: readonly string[]): Promise<void> {
+export async function removeCgroups(groups: readonly string[]): Promise<void> {
   for (const group of groups) {
-    await removeGroups(await subgroups(group));
+    await removeCgroups(await subgroups(group));
     await rmdir(group).catch(() => {});
   }
 }
@@ -153,9 +153,9 @@ async function subgroups(group: string): Promise<string[]> {
 }
 
 /** Also removes the parent of all groups if no other cluster uses it. */
-export async function removeClusterGroups(facts: HostFacts, cluster: string): Promise<void> {
-  const groups = ownGroups(facts, cluster);
-  await removeGroups(groups);
+export async function removeClusterCgroups(facts: HostFacts, cluster: string): Promise<void> {
+  const groups = managedCgroups(facts, cluster);
+  await removeCgroups(groups);
   for (const group of groups)
     if ((await readdirOrEmpty(dirname(group))).length > 0) await rmdir(dirname(group)).catch(() => {});
 }

@@ -8,20 +8,20 @@ import { QuorateError } from '../../core/errors.ts';
 import { exists, readTextOrUndefined } from '../../core/file.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { releaseOf } from '../debian.ts';
+import { debianCodename } from '../debian.ts';
 import { type LogOptions, reportLog } from '../log.ts';
 import type { MachineDriver, MachineProvider, MachineStatus } from '../machine.ts';
-import { allGroups, pidsBelow } from './cgroups.ts';
+import { allCgroups, cgroupPids } from './cgroups.ts';
 import { makeDisk, removeTree } from './disk.ts';
-import { isHostSetUp, requireFitHost, setUpHost, tearDownHost } from './host.ts';
+import { isHostSetUp, requireHostPrerequisites, setUpHost, tearDownHost } from './host.ts';
 import { readHostFacts } from './host-facts.ts';
 import { layersOf, prepareImages } from './images.ts';
-import { keepImage, releaseImages } from './kept-images.ts';
+import { releaseImages, retainImage } from './kept-images.ts';
 import { machineLayout } from './layout.ts';
-import { enterArgv, joinArgv, leaderOf, localMachine } from './local-machine.ts';
+import { initPid, joinCgroupArgv, localMachine, nsenterArgv } from './local-machine.ts';
 import { isNetworkReady } from './network.ts';
 import type { NodeImage } from './node-image.ts';
-import { bootMachine, pullPlug, shutDown } from './power.ts';
+import { bootMachine, forcePowerOff, shutDown } from './power.ts';
 import {
   type LocalClusterRecord,
   listMachineDirs,
@@ -53,28 +53,28 @@ function createProvider(options: LocalOptions): MachineProvider {
   };
   return {
     prepareHost: async (ctx, spec) => {
-      await requireFitHost();
+      await requireHostPrerequisites();
       await setUpHost(ctx, spec);
       await prepareImages(ctx, spec, nodeImage);
     },
     isHostPrepared: isHostSetUp,
     create: async (ctx, spec, machine) => {
       if ((await readMachineRecord(spec.name, machine.name)) !== undefined) return;
-      await requireFitHost();
-      const release = await releaseOf(machine.local?.os);
+      await requireHostPrerequisites();
+      const release = await debianCodename(machine.local?.os);
       const [rootfs, image] = [await ensureBaseImage(ctx, release), await nodeImage()];
-      await pullPlug(ctx, spec.name, machine.name);
-      await keepImage(ctx, await makeDisk(ctx, spec.name, machine.name, { rootfs, release }, image));
+      await forcePowerOff(ctx, spec.name, machine.name);
+      await retainImage(ctx, await makeDisk(ctx, spec.name, machine.name, { rootfs, release }, image));
       ctx.emit('machine.changed', { machine: machine.name, state: 'made' });
     },
     start: async (ctx, spec, machine) => {
-      await requireFitHost();
+      await requireHostPrerequisites();
       const record = await requireRecord(spec, machine);
       const { bridge } = await readyHost(ctx, spec);
       await bootMachine(ctx, spec, machine, await layersOf(ctx, record, nodeImage), bridge);
     },
     stop: (ctx, spec, machine, timeoutMs = STOP_DEADLINE_MS) => shutDown(ctx, spec.name, machine.name, timeoutMs),
-    kill: (ctx, spec, machine) => pullPlug(ctx, spec.name, machine.name),
+    kill: (ctx, spec, machine) => forcePowerOff(ctx, spec.name, machine.name),
     destroy: (ctx, spec, machine) => destroy(ctx, spec.name, machine.name),
     status: (_ctx, spec) => {
       const local = spec.machines.filter(({ driver }) => driver === 'local');
@@ -88,9 +88,9 @@ function createProvider(options: LocalOptions): MachineProvider {
     },
     logs: (ctx, spec, machine, logOptions) => reportLogs(ctx, spec.name, machine, logOptions),
     shellArgv: async (_ctx, spec, machine) => {
-      const leader = await leaderOf(spec.name, machine.name);
+      const leader = await initPid(spec.name, machine.name);
       const options = { cwd: '/root', terminal: process.env.TERM ?? 'dumb' };
-      return [...(await joinArgv(spec, leader)), ...enterArgv(leader, ['/bin/bash', '--login'], options)];
+      return [...(await joinCgroupArgv(spec, leader)), ...nsenterArgv(leader, ['/bin/bash', '--login'], options)];
     },
   };
 }
@@ -104,7 +104,7 @@ async function repairHost(ctx: Context, spec: ClusterSpec): Promise<LocalCluster
 
 /** An image that no other machine uses moves back to the cache. */
 async function destroy(ctx: Context, cluster: string, machine: string): Promise<void> {
-  await pullPlug(ctx, cluster, machine);
+  await forcePowerOff(ctx, cluster, machine);
   await removeTree(ctx, machineLayout(cluster, machine).dir);
   await releaseImages(ctx);
 }
@@ -129,8 +129,8 @@ async function statusOf(cluster: string, { name, address }: MachineSpec): Promis
 /** If only systemd-nspawn was killed, the processes of its machine run on until it is started or killed. */
 async function orphans(cluster: string, machine: string, supervisorFile: string): Promise<string | undefined> {
   if ((await readTextOrUndefined(supervisorFile)) === undefined) return undefined;
-  const groups = allGroups(await readHostFacts(), cluster, machine);
-  const pids = new Set((await Promise.all(groups.map(pidsBelow))).flat());
+  const groups = allCgroups(await readHostFacts(), cluster, machine);
+  const pids = new Set((await Promise.all(groups.map(cgroupPids))).flat());
   return pids.size === 0
     ? undefined
     : `${count(pids.size, 'process', 'processes')} without a supervisor; start or kill the machine`;

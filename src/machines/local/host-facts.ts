@@ -18,7 +18,7 @@ interface CgroupHierarchy {
 }
 
 /** Mount source of the cgroup v2 tree that quorate mounts on hosts without one. */
-export const OWN_TREE = 'quorate';
+export const CGROUP_MOUNT_SOURCE = 'quorate';
 
 export interface HostFacts {
   readonly cgroup: CgroupLayout;
@@ -40,9 +40,9 @@ export async function readHostFacts(): Promise<HostFacts> {
 }
 
 /** Where the v2 tree is mounted. Undefined on hosts with v1 alone. */
-export function v2Root(cgroup: CgroupLayout): string | undefined {
+export function cgroupV2Root(cgroup: CgroupLayout): string | undefined {
   if (cgroup.version === 'v2') return cgroup.root;
-  return cgroup.hierarchies.find(({ name }) => name === 'unified' || name === OWN_TREE)?.path;
+  return cgroup.hierarchies.find(({ name }) => name === 'unified' || name === CGROUP_MOUNT_SOURCE)?.path;
 }
 
 /** From /proc/self/mounts and /proc/cgroups. The host has v2 only if no v1 controller is mounted. */
@@ -59,7 +59,8 @@ export function parseCgroupLayout(mounts: string, controllers: string): CgroupLa
   let unified: CgroupHierarchy | undefined;
   for (const line of mounts.split('\n')) {
     const [source = '', path = '', type = '', options = ''] = line.split(' ');
-    if (type === 'cgroup2') unified ??= { name: source === OWN_TREE ? OWN_TREE : 'unified', path };
+    if (type === 'cgroup2')
+      unified ??= { name: source === CGROUP_MOUNT_SOURCE ? CGROUP_MOUNT_SOURCE : 'unified', path };
     if (type !== 'cgroup') continue;
     const names = options.split(',');
     const name = names.includes('name=systemd') ? 'systemd' : names.find((option) => enabled.has(option));

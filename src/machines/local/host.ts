@@ -9,9 +9,9 @@ import { QuorateError } from '../../core/errors.ts';
 import { withLock } from '../../core/lock.ts';
 import { runtimeDir } from '../../core/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { removeClusterGroups } from './cgroups.ts';
+import { removeClusterCgroups } from './cgroups.ts';
 import { removeTree } from './disk.ts';
-import { OWN_TREE, readHostFacts, v2Root } from './host-facts.ts';
+import { CGROUP_MOUNT_SOURCE, cgroupV2Root, readHostFacts } from './host-facts.ts';
 import {
   hostModules,
   isRoot,
@@ -23,7 +23,7 @@ import {
 } from './host-needs.ts';
 import { areImagesReady } from './images.ts';
 import { bridgeName, clusterDir } from './layout.ts';
-import { ensureNetwork, interfaceNames, isNetworkReady, refuseClash, removeNetwork } from './network.ts';
+import { ensureNetwork, interfaceNames, isNetworkReady, refuseNetworkConflict, removeNetwork } from './network.ts';
 import {
   type LocalClusterRecord,
   listLocalClusters,
@@ -34,7 +34,7 @@ import {
 } from './records.ts';
 
 /** Throws NOT_ROOT, or HOST_TOOL_MISSING with the command that installs missing programs. */
-export async function requireFitHost(): Promise<void> {
+export async function requireHostPrerequisites(): Promise<void> {
   if (!isRoot())
     throw new QuorateError('NOT_ROOT', 'local machines need root: they are containers with networks of their own');
   const missing = await missingTools();
@@ -63,7 +63,7 @@ export async function setUpHost(ctx: Context, spec: ClusterSpec): Promise<LocalC
       () => {},
     );
     await raiseSysctls(ctx);
-    await mountTree(ctx);
+    await mountCgroupV2(ctx);
     if (await willLockBpf(spec))
       ctx.emit('note', {
         text: 'Cilium sets kernel.unprivileged_bpf_disabled to 1 on this host, until the host reboots',
@@ -76,7 +76,7 @@ export async function setUpHost(ctx: Context, spec: ClusterSpec): Promise<LocalC
 async function newBridgeName(ctx: Context, spec: ClusterSpec): Promise<string> {
   const others = (await listLocalClusters()).map((cluster) => cluster.bridge);
   const bridge = bridgeName(spec.name, new Set([...(await interfaceNames()), ...others]));
-  await refuseClash(ctx, spec, bridge);
+  await refuseNetworkConflict(ctx, spec, bridge);
   return bridge;
 }
 
@@ -102,26 +102,26 @@ export async function tearDownHost(ctx: Context, cluster: string): Promise<void>
   await withHostLock(ctx, async () => {
     const record = await readClusterRecord(cluster);
     if (record !== undefined) await removeNetwork(ctx, record.bridge);
-    await removeClusterGroups(await readHostFacts(), cluster);
+    await removeClusterCgroups(await readHostFacts(), cluster);
     await removeTree(ctx, clusterDir(cluster));
     if ((await listLocalClusters()).length > 0) return;
     await restoreSysctls(ctx);
-    await unmountTree(ctx);
+    await unmountCgroupV2(ctx);
   });
 }
 
 const treePath = () => join(runtimeDir(), 'cgroup');
 
 /** Idempotent. Kernels without cgroup v2 stay as they are; `doctor` refuses Cilium there. */
-export async function mountTree(ctx: Context): Promise<void> {
-  if (v2Root((await readHostFacts()).cgroup) !== undefined) return;
+export async function mountCgroupV2(ctx: Context): Promise<void> {
+  if (cgroupV2Root((await readHostFacts()).cgroup) !== undefined) return;
   await mkdir(treePath(), { recursive: true });
-  await runCommand(ctx, ['mount', '-t', 'cgroup2', OWN_TREE, treePath()], { allowFailure: true });
+  await runCommand(ctx, ['mount', '-t', 'cgroup2', CGROUP_MOUNT_SOURCE, treePath()], { allowFailure: true });
 }
 
 /** Idempotent. */
-export async function unmountTree(ctx: Context): Promise<void> {
+export async function unmountCgroupV2(ctx: Context): Promise<void> {
   const { cgroup } = await readHostFacts();
-  if (cgroup.version === 'v1' && cgroup.hierarchies.some(({ name }) => name === OWN_TREE))
+  if (cgroup.version === 'v1' && cgroup.hierarchies.some(({ name }) => name === CGROUP_MOUNT_SOURCE))
     await runCommand(ctx, ['umount', treePath()], { allowFailure: true });
 }

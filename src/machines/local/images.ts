@@ -2,8 +2,8 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec, LocalSystem, MachineSpec } from '../../spec/types.ts';
-import { releaseOf } from '../debian.ts';
-import { keepImage, keptLayers } from './kept-images.ts';
+import { debianCodename } from '../debian.ts';
+import { machineLayers, retainImage } from './kept-images.ts';
 import type { NodeImage } from './node-image.ts';
 import { type MachineRecord, readMachineRecord, writeMachineRecord } from './records.ts';
 import { ensureBaseImage, hasBaseImage } from './rootfs.ts';
@@ -20,7 +20,7 @@ function localMachines(spec: ClusterSpec): Promise<readonly (readonly [MachineSp
 /** True if prepareImages has nothing to do, except for the node image of new machines. */
 export async function areImagesReady(spec: ClusterSpec): Promise<boolean> {
   const ready = (await localMachines(spec)).map(async ([{ local }, record]) =>
-    record === undefined ? hasBaseImage(await releaseOf(local?.os)) : (await keptLayers(record)) !== undefined,
+    record === undefined ? hasBaseImage(await debianCodename(local?.os)) : (await machineLayers(record)) !== undefined,
   );
   return !(await Promise.all(ready)).includes(false);
 }
@@ -29,7 +29,7 @@ export async function areImagesReady(spec: ClusterSpec): Promise<boolean> {
 export async function prepareImages(ctx: Context, spec: ClusterSpec, nodeImage: MakeNodeImage): Promise<void> {
   const machines = await localMachines(spec);
   for (const [{ local }, record] of machines) {
-    if (record === undefined) await ensureBaseImage(ctx, await releaseOf(local?.os));
+    if (record === undefined) await ensureBaseImage(ctx, await debianCodename(local?.os));
     else await layersOf(ctx, record, nodeImage);
     if (record !== undefined && local?.os !== undefined) await warnOfOtherRelease(ctx, record, local.os);
   }
@@ -46,8 +46,8 @@ export async function layersOf(
   nodeImage: MakeNodeImage,
 ): Promise<readonly string[]> {
   const { name } = record;
-  const missing = await keepImage(ctx, record);
-  if (missing.length === 0) return (await keptLayers(record)) ?? [];
+  const missing = await retainImage(ctx, record);
+  if (missing.length === 0) return (await machineLayers(record)) ?? [];
   ctx.emit('warning', {
     text: `the image of machine ${name} was deleted; rebuilding it. The machine keeps its data`,
   });
@@ -55,8 +55,8 @@ export async function layersOf(
   const image = missing.includes('layers') ? (await nodeImage())?.id : record.image;
   const complete = { ...record, rootfs, ...(image === undefined ? {} : { image }) };
   await writeMachineRecord(complete);
-  await keepImage(ctx, complete);
-  const layers = await keptLayers(complete);
+  await retainImage(ctx, complete);
+  const layers = await machineLayers(complete);
   if (layers !== undefined) return layers;
   throw new QuorateError('MACHINE_FAILED', `the image of machine ${name} was deleted and could not be rebuilt`, {
     hint: 'rebuild the image and start the machine with: quorate up',
@@ -64,7 +64,7 @@ export async function layersOf(
 }
 
 async function warnOfOtherRelease(ctx: Context, record: MachineRecord, os: LocalSystem): Promise<void> {
-  if ((await releaseFor(record)) === (await releaseOf(os))) return;
+  if ((await releaseFor(record)) === (await debianCodename(os))) return;
   const { name } = record;
   ctx.emit('warning', {
     text: `${name} does not run ${os} yet; to recreate the machine: quorate machine replace ${name}`,
@@ -72,5 +72,5 @@ async function warnOfOtherRelease(ctx: Context, record: MachineRecord, os: Local
 }
 
 async function releaseFor({ release }: MachineRecord): Promise<string> {
-  return release ?? releaseOf(undefined);
+  return release ?? debianCodename(undefined);
 }

@@ -30,7 +30,7 @@ function withImagesLock<T>(ctx: Context, work: () => Promise<T>): Promise<T> {
 }
 
 /** Undefined if the image has to be built. */
-export async function findPart(part: Part, id: string): Promise<string | undefined> {
+export async function findImagePart(part: Part, id: string): Promise<string | undefined> {
   for (const path of [keptDir(part, id), CACHED[part](id)]) if (await exists(path)) return path;
   return undefined;
 }
@@ -41,14 +41,14 @@ function partsOf({ rootfs, image }: Pick<MachineRecord, 'rootfs' | 'image'>): re
 }
 
 /** The directories that a machine mounts, topmost first. Undefined if one of them is not in the state directory. */
-export async function keptLayers(record: MachineRecord): Promise<readonly string[] | undefined> {
+export async function machineLayers(record: MachineRecord): Promise<readonly string[] | undefined> {
   const paths = partsOf(record).map(([part, id]) => keptDir(part, id));
   return (await Promise.all(paths.map(exists))).includes(false) ? undefined : paths;
 }
 
 /** Moves a machine's image out of the cache, even while it runs. Returns the missing parts. */
-export async function keepImage(ctx: Context, record: MachineRecord): Promise<readonly Part[]> {
-  if ((await keptLayers(record)) !== undefined) return [];
+export async function retainImage(ctx: Context, record: MachineRecord): Promise<readonly Part[]> {
+  if ((await machineLayers(record)) !== undefined) return [];
   return withImagesLock(ctx, async () => {
     const gone: Part[] = [];
     for (const [part, id] of partsOf(record)) {

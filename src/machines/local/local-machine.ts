@@ -7,23 +7,23 @@ import { readTextOrUndefined } from '../../core/file.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { cleanEnvironment, requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
-import { type Exec, machineOver } from '../remote-files.ts';
-import { readHostFacts, v2Root } from './host-facts.ts';
+import { type Exec, machineFromExec } from '../remote-files.ts';
+import { cgroupV2Root, readHostFacts } from './host-facts.ts';
 import { machineLayout } from './layout.ts';
-import { findLeader, liveSupervisor } from './supervisor.ts';
+import { findInitPid, liveSupervisor } from './supervisor.ts';
 
 /** For commands with a stream: if this process is killed, the kernel sends SIGTERM to the shell outside. */
 const DIE_WITH_QUORATE: readonly string[] = ['setpriv', '--pdeathsig', 'TERM'];
 
 export function localMachine(spec: ClusterSpec, machine: MachineSpec): Machine {
   const exec: Exec = (ctx, argv, options = {}) => execIn(ctx, spec, machine.name, argv, options);
-  return machineOver(exec, machine);
+  return machineFromExec(exec, machine);
 }
 
 /** The process id of the machine's init on this host. Throws MACHINE_UNREACHABLE. */
-export async function leaderOf(cluster: string, machine: string): Promise<number> {
+export async function initPid(cluster: string, machine: string): Promise<number> {
   const supervisor = await liveSupervisor(machineLayout(cluster, machine).supervisor);
-  const leader = supervisor === undefined ? undefined : await findLeader(supervisor);
+  const leader = supervisor === undefined ? undefined : await findInitPid(supervisor);
   if (leader !== undefined) return leader;
   const how = supervisor === undefined ? 'is not running' : 'is starting or stopping';
   throw new QuorateError('MACHINE_UNREACHABLE', `machine ${machine} ${how}`, {
@@ -39,8 +39,8 @@ async function execIn(
   argv: readonly string[],
   options: ExecOptions,
 ): Promise<ExecResult> {
-  const leader = await leaderOf(spec.name, machine);
-  const entering = [...(await joinArgv(spec, leader)), ...enterArgv(leader, argv, options)];
+  const leader = await initPid(spec.name, machine);
+  const entering = [...(await joinCgroupArgv(spec, leader)), ...nsenterArgv(leader, argv, options)];
   const { env: _env, cwd: _cwd, allowFailure, ...passed } = options;
   let result: ExecResult;
   try {
@@ -54,19 +54,19 @@ async function execIn(
     });
   }
   // If the machine has stopped meanwhile, report that instead of a command failure.
-  if (result.exitCode !== 0) await leaderOf(spec.name, machine);
+  if (result.exitCode !== 0) await initPid(spec.name, machine);
   return requireSuccess(ctx, result, allowFailure);
 }
 
 const JOIN_GROUP = 'echo 0 > "$1/cgroup.procs"; shift; exec "$@"';
 
 /**
- * A prefix for enterArgv that joins the machine's cgroup. Without kube-proxy, Cilium translates Service addresses at
+ * A prefix for nsenterArgv that joins the machine's cgroup. Without kube-proxy, Cilium translates Service addresses at
  * connect(), and only for processes in that cgroup.
  */
-export async function joinArgv({ networking }: ClusterSpec, leader: number): Promise<readonly string[]> {
+export async function joinCgroupArgv({ networking }: ClusterSpec, leader: number): Promise<readonly string[]> {
   if (!networking.cilium?.kubeProxyReplacement) return [];
-  const root = v2Root((await readHostFacts()).cgroup);
+  const root = cgroupV2Root((await readHostFacts()).cgroup);
   const group = /^0::(.*)$/m.exec((await readTextOrUndefined(`/proc/${leader}/cgroup`)) ?? '')?.[1];
   return root === undefined || group === undefined ? [] : ['sh', '-c', JOIN_GROUP, 'sh', join(root, group)];
 }
@@ -88,7 +88,7 @@ const DIE_WITH_SHELL: readonly string[] = [
 ];
 
 /** argv that runs a command in the machine whose init is process `leader` of this host. */
-export function enterArgv(
+export function nsenterArgv(
   leader: number,
   argv: readonly string[],
   options: Pick<ExecOptions, 'env' | 'cwd' | 'stdio'> & { readonly terminal?: string } = {},

@@ -19,7 +19,7 @@ export async function interfaceNames(): Promise<ReadonlySet<string>> {
 }
 
 /** Throws NETWORK_CLASH with the interface or cluster that already uses the subnet. */
-export async function refuseClash(ctx: Context, spec: ClusterSpec, ownBridge: string): Promise<void> {
+export async function refuseNetworkConflict(ctx: Context, spec: ClusterSpec, ownBridge: string): Promise<void> {
   const { subnet } = machineNetworkOf(spec);
   const [routes, addresses] = await Promise.all([
     runCommand(ctx, ['ip', '-json', '-4', 'route', 'show', 'table', 'all']),
@@ -33,7 +33,7 @@ export async function refuseClash(ctx: Context, spec: ClusterSpec, ownBridge: st
     .flatMap(({ spec: { name, machineNetwork } }) =>
       machineNetwork ? [{ subnet: machineNetwork.subnet, owner: `cluster ${name}` }] : [],
     );
-  const clash = findClash(subnet, [...clusterUses, ...hostUses]);
+  const clash = findNetworkConflict(subnet, [...clusterUses, ...hostUses]);
   if (clash === undefined) return;
   throw new QuorateError('NETWORK_CLASH', `subnet ${subnet} is in use: ${clash.owner} has ${clash.subnet}`, {
     data: { subnet, usedBy: clash.owner, usedSubnet: clash.subnet },
@@ -47,7 +47,7 @@ interface SubnetInUse {
 }
 
 /** Ignores default routes, which overlap everything. */
-export function findClash(wanted: string, uses: readonly SubnetInUse[]): SubnetInUse | undefined {
+export function findNetworkConflict(wanted: string, uses: readonly SubnetInUse[]): SubnetInUse | undefined {
   const subnet = parseSubnet(wanted);
   if (subnet === undefined) return undefined;
   return uses.find((use) => {
@@ -83,7 +83,7 @@ function parseList(text: string): unknown[] {
 export async function ensureNetwork(ctx: Context, spec: ClusterSpec, bridge: string): Promise<void> {
   const { subnet, gateway, prefixLength } = machineNetworkOf(spec);
   if (!(await linkExists(bridge))) {
-    await refuseClash(ctx, spec, bridge);
+    await refuseNetworkConflict(ctx, spec, bridge);
     // Without spanning tree and multicast snooping, which would delay packets of VRRP and flannel.
     await runCommand(ctx, ['ip', 'link', 'add', bridge, 'type', 'bridge', 'stp_state', '0', 'forward_delay', '0']);
   }
@@ -117,7 +117,7 @@ export async function removeLink(ctx: Context, name: string): Promise<void> {
 }
 
 /** Takes an interface down, so that nothing leaves through it. */
-export async function silenceLink(ctx: Context, name: string): Promise<void> {
+export async function setLinkDown(ctx: Context, name: string): Promise<void> {
   if (await linkExists(name)) await runCommand(ctx, ['ip', 'link', 'set', name, 'down'], { allowFailure: true });
 }
 

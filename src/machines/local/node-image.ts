@@ -11,7 +11,7 @@ import { cacheDir } from '../../core/paths.ts';
 import { count } from '../../core/terminal/format.ts';
 import { BINARIES_STAMP } from '../../node/facts.ts';
 import { buildStore, type CachedImage, type ImportTools } from './images-store.ts';
-import { findPart } from './kept-images.ts';
+import { findImagePart } from './kept-images.ts';
 import { digest, imagesStoreDir, layerDir } from './layout.ts';
 import { deleteTrees, deleteUnfinished } from './trees.ts';
 
@@ -51,7 +51,7 @@ export async function bakeNodeImage(ctx: Context, cached: readonly CachedArtifac
 /** The layer is renamed into place last. It can outlive the store, which is deleted with the cache. */
 async function findImage(id: string): Promise<NodeImage | undefined> {
   const image = { id, storeDir: imagesStoreDir(id) };
-  const isWhole = (await exists(image.storeDir)) && (await findPart('layers', id)) !== undefined;
+  const isWhole = (await exists(image.storeDir)) && (await findImagePart('layers', id)) !== undefined;
   return isWhole ? image : undefined;
 }
 
@@ -68,7 +68,7 @@ async function bake(ctx: Context, id: string, cached: readonly CachedArtifact[])
     await fillLayer(layer, cached.filter(isBinary));
     if (images.length > 0) await importImages(ctx, toolsFrom(cached), images, store);
     await rename(store, storeDir);
-    if ((await findPart('layers', id)) === undefined) await rename(layer, layerDir(id));
+    if ((await findImagePart('layers', id)) === undefined) await rename(layer, layerDir(id));
   } finally {
     for (const path of [layer, store]) await rm(path, { recursive: true, force: true });
   }

@@ -7,16 +7,16 @@ import { exists, readTextOrUndefined } from '../../core/file.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { formatDuration, sleep, throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { SAY_SHUTTING_DOWN } from '../systemd.ts';
-import { allGroups, killGroups, makeGroups, removeGroups, signalQuietly, unitName } from './cgroups.ts';
+import { SHUTDOWN_CHECK_SCRIPT } from '../systemd.ts';
+import { allCgroups, createCgroups, killCgroups, removeCgroups, signalQuietly, unitName } from './cgroups.ts';
 import { unmountLeftovers } from './disk.ts';
 import { writeGuestFiles } from './guest-files.ts';
 import { readHostFacts } from './host-facts.ts';
 import { linkName, type MachineLayout, machineLayout } from './layout.ts';
-import { enterArgv } from './local-machine.ts';
-import { removeLink, silenceLink } from './network.ts';
+import { nsenterArgv } from './local-machine.ts';
+import { removeLink, setLinkDown } from './network.ts';
 import { STOP_DEADLINE_MS, startArgv } from './start-plan.ts';
-import { findLeader, liveSupervisor } from './supervisor.ts';
+import { findInitPid, liveSupervisor } from './supervisor.ts';
 
 /** A machine boots in half a second; during a build it has taken twenty times as long. */
 const BOOT_DEADLINE_MS = 90_000;
@@ -62,7 +62,7 @@ async function launch(
   const layout = machineLayout(spec.name, machine.name);
   const facts = await readHostFacts();
   await writeGuestFiles(spec, machine, layout.upper);
-  await makeGroups(facts, spec.name, machine);
+  await createCgroups(facts, spec.name, machine);
   try {
     await runCommand(ctx, startArgv({ facts, cluster: spec.name, machine, layout, bridge, lowerDirs }));
   } catch (cause) {
@@ -100,18 +100,18 @@ async function bootState(ctx: Context, layout: MachineLayout): Promise<BootState
     const hasBegun = (await readTextOrUndefined(layout.supervisor)) !== undefined;
     return hasBegun ? { is: 'failed', detail: 'exited during boot' } : { is: 'booting', detail: 'is being launched' };
   }
-  const leader = await findLeader(supervisor);
+  const leader = await findInitPid(supervisor);
   if (leader === undefined) return { is: 'booting', detail: 'has no init process yet' };
   // systemctl needs this socket; checking for it is cheaper than a failed call.
   if (!(await exists(`/proc/${leader}/root/run/systemd/private`)))
     return { is: 'booting', detail: 'its init is not responding yet' };
-  const argv = enterArgv(leader, ['systemctl', 'is-system-running', '--wait']);
+  const argv = nsenterArgv(leader, ['systemctl', 'is-system-running', '--wait']);
   const { stdout, stderr } = await runCommand(ctx, argv, { allowFailure: true, timeoutMs: BOOT_DEADLINE_MS });
   const word = stdout.trim();
   if (word === 'running' || word === 'degraded') return { is: 'up', detail: word };
   if (word === 'maintenance') return { is: 'failed', detail: 'is in rescue mode' };
-  const isSilent = word === '' || word === 'offline';
-  return { is: 'booting', detail: isSilent ? `its init is not responding: ${stderr.trim()}` : word };
+  const isUnresponsive = word === '' || word === 'offline';
+  return { is: 'booting', detail: isUnresponsive ? `its init is not responding: ${stderr.trim()}` : word };
 }
 
 async function bootError(
@@ -136,7 +136,7 @@ async function bootError(
 export async function shutDown(ctx: Context, cluster: string, machine: string, timeoutMs: number): Promise<void> {
   throwIfAborted(ctx);
   const leader = await runningLeader(machineLayout(cluster, machine));
-  if (leader === undefined) return pullPlug(ctx, cluster, machine);
+  if (leader === undefined) return forcePowerOff(ctx, cluster, machine);
   ctx.emit('machine.changed', { machine, state: 'stopping' });
   // Ctrl-C does not interrupt this: the next start asks the machine whether it is shutting down.
   const own = { ...ctx, signal: new AbortController().signal };
@@ -147,19 +147,19 @@ export async function shutDown(ctx: Context, cluster: string, machine: string, t
 
 async function runningLeader(layout: MachineLayout): Promise<number | undefined> {
   const supervisor = await liveSupervisor(layout.supervisor);
-  return supervisor && (await findLeader(supervisor));
+  return supervisor && (await findInitPid(supervisor));
 }
 
 async function isShuttingDown(ctx: Context, layout: MachineLayout): Promise<boolean> {
   const leader = await runningLeader(layout);
-  const answer = leader === undefined ? undefined : await ask(ctx, leader, ['sh', '-c', SAY_SHUTTING_DOWN]);
+  const answer = leader === undefined ? undefined : await ask(ctx, leader, ['sh', '-c', SHUTDOWN_CHECK_SCRIPT]);
   return answer !== undefined && answer.stdout !== '';
 }
 
 /** Runs a command in a machine that may be booting or hanging. Undefined if it does not respond in time. */
 async function ask(ctx: Context, leader: number, argv: readonly string[]): Promise<ExecResult | undefined> {
   try {
-    return await runCommand(ctx, enterArgv(leader, argv), { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
+    return await runCommand(ctx, nsenterArgv(leader, argv), { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
   } catch (error) {
     if (hasCode(error, 'COMMAND_TIMED_OUT')) return undefined;
     throw error;
@@ -175,16 +175,16 @@ async function untilOff(ctx: Context, cluster: string, machine: string, timeoutM
     ctx.emit('warning', {
       text: `machine ${machine} did not shut down within ${formatDuration(scaled(timeoutMs))} and was killed`,
     });
-  await pullPlug(ctx, cluster, machine);
+  await forcePowerOff(ctx, cluster, machine);
 }
 
 /**
  * Takes the machine's link down, then kills its processes: its peers get no response, as after a power cut. Leaves no
  * process, link or control group. Idempotent.
  */
-export async function pullPlug(ctx: Context, cluster: string, machine: string): Promise<void> {
+export async function forcePowerOff(ctx: Context, cluster: string, machine: string): Promise<void> {
   const { supervisor: file } = machineLayout(cluster, machine);
-  await silenceLink(ctx, linkName(cluster, machine));
+  await setLinkDown(ctx, linkName(cluster, machine));
   const wasAlive = (await liveSupervisor(file)) !== undefined;
   await clearRemains(ctx, cluster, machine);
   if (wasAlive) ctx.emit('machine.changed', { machine, state: 'stopped' });
@@ -193,7 +193,7 @@ export async function pullPlug(ctx: Context, cluster: string, machine: string): 
 async function clearRemains(ctx: Context, cluster: string, machine: string): Promise<void> {
   const layout = machineLayout(cluster, machine);
   const facts = await readHostFacts();
-  const groups = allGroups(facts, cluster, machine);
+  const groups = allCgroups(facts, cluster, machine);
   const deadline = Date.now() + scaled(KILL_DEADLINE_MS);
   for (;;) {
     const alive = await killEverything(layout.supervisor, groups);
@@ -202,7 +202,7 @@ async function clearRemains(ctx: Context, cluster: string, machine: string): Pro
       throw new QuorateError('MACHINE_FAILED', `processes ${alive.join(', ')} of machine ${machine} cannot be killed`);
     await sleep(10, ctx);
   }
-  await removeGroupsPatiently(ctx, groups);
+  await removeCgroupsWithRetries(ctx, groups);
   await removeLink(ctx, linkName(cluster, machine));
   await unmountLeftovers(ctx, layout);
   await rm(layout.supervisor, { force: true });
@@ -212,9 +212,9 @@ async function clearRemains(ctx: Context, cluster: string, machine: string): Pro
 
 async function killEverything(supervisorFile: string, groups: readonly string[]): Promise<readonly number[]> {
   const supervisor = await liveSupervisor(supervisorFile);
-  const alive = [...(await killGroups(groups))];
+  const alive = [...(await killCgroups(groups))];
   if (supervisor !== undefined) {
-    for (const pid of [await findLeader(supervisor), supervisor.pid])
+    for (const pid of [await findInitPid(supervisor), supervisor.pid])
       if (pid !== undefined) {
         signalQuietly(pid, 'SIGKILL');
         alive.push(pid);
@@ -224,9 +224,9 @@ async function killEverything(supervisorFile: string, groups: readonly string[])
 }
 
 /** The kernel releases a group a moment after its last process. */
-async function removeGroupsPatiently(ctx: Context, groups: readonly string[]): Promise<void> {
+async function removeCgroupsWithRetries(ctx: Context, groups: readonly string[]): Promise<void> {
   for (let attempt = 0; attempt < scaled(100); attempt += 1) {
-    await removeGroups(groups);
+    await removeCgroups(groups);
     const left = await Promise.all(groups.map((group) => exists(group)));
     if (!left.includes(true)) return;
     await sleep(20, ctx);

@@ -9,7 +9,7 @@ import { readdirOrEmpty } from '../../core/file.ts';
 import { withLock } from '../../core/lock.ts';
 import { cacheDir } from '../../core/paths.ts';
 import { lowerCaseProxies } from '../../core/proxy.ts';
-import { writeSources } from '../debian.ts';
+import { writeAptSources } from '../debian.ts';
 import {
   BASE_FILES,
   BASE_PACKAGES,
@@ -18,7 +18,7 @@ import {
   EXCLUDED_PATHS,
   MASKED_UNITS,
 } from './base-packages.ts';
-import { findPart } from './kept-images.ts';
+import { findImagePart } from './kept-images.ts';
 import { digest, rootfsDir } from './layout.ts';
 import { deleteUnfinished } from './trees.ts';
 
@@ -41,7 +41,7 @@ function baseImageId(codename: string): string {
 }
 
 export async function hasBaseImage(codename: string): Promise<boolean> {
-  return (await findPart('rootfs', baseImageId(codename))) !== undefined;
+  return (await findImagePart('rootfs', baseImageId(codename))) !== undefined;
 }
 
 /**
@@ -94,7 +94,7 @@ async function runBootstrap(
   config: string,
   update: (state: ProgressState) => void,
 ): Promise<void> {
-  const sources = await writeSources(codename, config);
+  const sources = await writeAptSources(codename, config);
   const aptOptions = join(config, 'apt.conf');
   await writeFile(aptOptions, await hostAptOptions(ctx));
   await runCommand(

@@ -4,7 +4,7 @@ import { renderScript } from '../../node/script.ts';
 import detach from '../../node/scripts/detach.sh';
 import launchMachine from '../../node/scripts/launch-machine.sh';
 import type { MachineSpec } from '../../spec/types.ts';
-import { ownGroups, unitName } from './cgroups.ts';
+import { managedCgroups, unitName } from './cgroups.ts';
 import type { HostFacts } from './host-facts.ts';
 import { hostMachineName, type MachineLayout } from './layout.ts';
 
@@ -30,7 +30,7 @@ export function startArgv(input: StartInput): readonly string[] {
   const { facts, cluster, machine, layout } = input;
   const launch = [
     ...['unshare', '--mount', '--propagation', 'slave', 'sh', '-c', LAUNCH_SCRIPT, 'sh'],
-    ...[...ownGroups(facts, cluster, machine.name), '--'],
+    ...[...managedCgroups(facts, cluster, machine.name), '--'],
     ...[layout.supervisor, overlayOptions(input), layout.root],
     ...nspawnArgv(input),
   ];

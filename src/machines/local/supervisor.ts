@@ -20,7 +20,7 @@ export async function liveSupervisor(file: string): Promise<Supervisor | undefin
 }
 
 /** The machine's init; undefined until init starts. Until then that process is systemd-nspawn, in this host's root. */
-export async function findLeader(supervisor: Supervisor): Promise<number | undefined> {
+export async function findInitPid(supervisor: Supervisor): Promise<number | undefined> {
   for (const pid of await childrenOf(supervisor.pid))
     if (isInit((await readTextOrUndefined(`/proc/${pid}/status`)) ?? '')) return pid;
   return undefined;

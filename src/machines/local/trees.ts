@@ -4,13 +4,13 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { readdirOrEmpty } from '../../core/file.ts';
-import { canDeleteCommand, deleteCommand } from '../../node/delete.ts';
+import { deleteCommand, deleteDryRunCommand } from '../../node/delete.ts';
 
 const DEADLINE_MS = 10 * 60_000;
 
 /** Throws DELETE_REFUSED while anything is mounted in them. */
 export async function requireDeletable(ctx: Context, ...paths: readonly string[]): Promise<void> {
-  const { exitCode, stderr } = await runCommand(ctx, canDeleteCommand(...absolute(paths)), { allowFailure: true });
+  const { exitCode, stderr } = await runCommand(ctx, deleteDryRunCommand(...absolute(paths)), { allowFailure: true });
   if (exitCode !== 0) throw new QuorateError('DELETE_REFUSED', `${paths[0]} was not deleted:\n${stderr.trim()}`);
 }
 

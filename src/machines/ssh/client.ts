@@ -69,7 +69,7 @@ export function configArgv(target: SshTarget): readonly string[] {
 }
 
 /** True if `ssh -G` prints StrictHostKeyChecking=yes. */
-export function isStrict(settings: string): boolean {
+export function hasStrictHostKeyChecking(settings: string): boolean {
   return /^stricthostkeychecking (yes|true)$/m.test(settings);
 }
 

@@ -7,9 +7,9 @@ import { Semaphore } from '../../core/semaphore.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { CONNECT_TIMEOUT_S, configArgv, controlArgv, isStrict, sshArgv } from './client.ts';
-import { loginError, unreachable } from './failures.ts';
-import { LOGIN_PROBE, SSH_FAILED, START_MARK } from './remote-command.ts';
+import { CONNECT_TIMEOUT_S, configArgv, controlArgv, hasStrictHostKeyChecking, sshArgv } from './client.ts';
+import { loginError, unreachableError } from './failures.ts';
+import { LOGIN_PROBE, SSH_ERROR_EXIT_CODE, START_MARK } from './remote-command.ts';
 import { makeSocketDirectory, type SshTarget, socketPath } from './target.ts';
 
 /** sshd allows 10 sessions on a connection (sshd_config(5)), and another quorate may share it. */
@@ -94,13 +94,15 @@ export class Connection {
 
   async #logIn(ctx: Context): Promise<void> {
     await makeSocketDirectory(socketPath(this.target));
-    this.#knownHostsOnly ??= isStrict((await this.#ask(ctx, configArgv(this.target), LOCAL_DEADLINE_MS)).stdout);
+    this.#knownHostsOnly ??= hasStrictHostKeyChecking(
+      (await this.#ask(ctx, configArgv(this.target), LOCAL_DEADLINE_MS)).stdout,
+    );
     const argv = sshArgv(this.target, { sharing: 'auto', ...this.#strictness() }, LOGIN_PROBE);
     let result = await this.#ask(ctx, argv, LOGIN_DEADLINE_MS);
     // An earlier command may have left a dead connection: close it and try again.
-    if (result.exitCode === SSH_FAILED && (await this.#drop(ctx)))
+    if (result.exitCode === SSH_ERROR_EXIT_CODE && (await this.#drop(ctx)))
       result = await this.#ask(ctx, argv, LOGIN_DEADLINE_MS);
-    if (result.exitCode === SSH_FAILED) throw loginError(this.target, result.stderr);
+    if (result.exitCode === SSH_ERROR_EXIT_CODE) throw loginError(this.target, result.stderr);
     if (result.exitCode !== 0 || !result.stdout.includes(START_MARK)) throw shellRefused(this.target, result);
     this.markAnswered();
   }
@@ -117,7 +119,7 @@ export class Connection {
     } catch (error) {
       if (hasCode(error, 'COMMAND_NOT_FOUND')) throw sshMissing(error);
       if (hasCode(error, 'COMMAND_TIMED_OUT'))
-        throw unreachable(this.target, `no login within ${scaled(timeoutMs) / 1000} s`);
+        throw unreachableError(this.target, `no login within ${scaled(timeoutMs) / 1000} s`);
       throw error;
     }
   }

@@ -39,13 +39,13 @@ export function loginError(target: SshTarget, stderr: string): QuorateError {
   const { machine, host } = target;
   const data = { machine, host };
   const failure = FAILURES.find(({ words }) => words.test(stderr));
-  if (failure === undefined) return unreachable(target, lastLine(stderr) || 'ssh failed without a message');
+  if (failure === undefined) return unreachableError(target, lastLine(stderr) || 'ssh failed without a message');
   const { code, message, hint } = failure;
   const said = code === 'SSH_AUTH_FAILED' ? `: ${lastLine(stderr)}` : '';
   return new QuorateError(code, `${message(target)}${said}`, { data, hint: hint?.(target) });
 }
 
-export function unreachable(target: SshTarget, reason: string): QuorateError {
+export function unreachableError(target: SshTarget, reason: string): QuorateError {
   const { machine, host } = target;
   return new QuorateError('MACHINE_UNREACHABLE', `${machine} (${host}) is unreachable over SSH: ${reason}`, {
     hint: `test the connection: ${byHand(target)}`,
@@ -53,7 +53,7 @@ export function unreachable(target: SshTarget, reason: string): QuorateError {
   });
 }
 
-export function sudoRefused({ machine, host, user }: SshTarget, stderr: string): QuorateError {
+export function sudoRefusedError({ machine, host, user }: SshTarget, stderr: string): QuorateError {
   return new QuorateError('SUDO_REFUSED', `${user} may not run commands as root on ${machine}: ${lastLine(stderr)}`, {
     hint: `on ${host}, as root: echo '${user} ALL=(root) NOPASSWD: ALL' > /etc/sudoers.d/quorate`,
     data: { machine, host },

@@ -6,15 +6,15 @@ import { Socket } from 'node:net';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 
-export type Input = string | Uint8Array | { readonly file: string };
+export type StdinData = string | Uint8Array | { readonly file: string };
 
-export function inputBytes(input: Input = ''): number {
+export function inputBytes(input: StdinData = ''): number {
   if (typeof input === 'string') return Buffer.byteLength(input);
   return input instanceof Uint8Array ? input.length : statSync(input.file).size;
 }
 
 /** The pipe of one command. It must always be closed. */
-export class Lifeline {
+export class StdinPipe {
   /** A FIFO to open for reading before `feed`. */
   readonly path: string;
   readonly #socket: Socket;
@@ -29,14 +29,14 @@ export class Lifeline {
   }
 
   /** `directory` must belong to this user alone. */
-  static async open(ctx: Context, directory: string): Promise<Lifeline> {
+  static async open(ctx: Context, directory: string): Promise<StdinPipe> {
     const path = `${directory}/${randomBytes(6).toString('hex')}.in`;
     await runCommand({ ...ctx, emit: () => {} }, ['mkfifo', '-m', '600', path]);
-    return new Lifeline(path);
+    return new StdinPipe(path);
   }
 
   /** Writes the first `bytes` of the input, and keeps the pipe open. The reader has already opened the path. */
-  feed(input: Input, bytes: number): void {
+  feed(input: StdinData, bytes: number): void {
     rmSync(this.path, { force: true });
     if (bytes === 0) return;
     if (typeof input === 'string' || input instanceof Uint8Array) {

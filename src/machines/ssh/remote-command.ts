@@ -7,7 +7,7 @@ import superviseScript from './supervise.sh';
 import terminalScript from './terminal.sh';
 
 /** ssh's exit code for its own failures (ssh(1)). */
-export const SSH_FAILED = 255;
+export const SSH_ERROR_EXIT_CODE = 255;
 /** Marks the start of the output. Anything before the mark comes from the login shell, such as a greeting. */
 export const START_MARK = '\u0001quorate: start\u0001';
 /** Reads no startup files, and takes no functions from the environment. */
@@ -16,7 +16,7 @@ const PLAIN_BASH: readonly string[] = ['bash', '--norc', '-p', '-c'];
 const OWN_255 = '\u0001quorate: the command itself exited with code 255\u0001\n';
 /** Control characters are escaped, because argv is text. */
 const escaped = (mark: string) => mark.replaceAll('\u0001', '\\001').replaceAll('\n', '\\n');
-const MARKS = { START_MARK: escaped(START_MARK), OWN_CODE_MARK: escaped(OWN_255), SSH_FAILED };
+const MARKS = { START_MARK: escaped(START_MARK), OWN_CODE_MARK: escaped(OWN_255), SSH_FAILED: SSH_ERROR_EXIT_CODE };
 const SUPERVISE_SCRIPT = renderScript(superviseScript, MARKS);
 const TERMINAL_SCRIPT = renderScript(terminalScript, MARKS);
 
@@ -63,13 +63,13 @@ export function rootProbeArgv(user: string): readonly string[] {
 }
 
 /** Distinguishes failures of ssh from failures of the command. */
-export function readEnd(result: ExecResult): { readonly result: ExecResult; readonly isLost: boolean } {
-  if (result.exitCode !== SSH_FAILED) return { result, isLost: false };
+export function classifyExit(result: ExecResult): { readonly result: ExecResult; readonly isLost: boolean } {
+  if (result.exitCode !== SSH_ERROR_EXIT_CODE) return { result, isLost: false };
   const isOwn = result.stderr.includes(OWN_255);
-  return { result: { ...result, stderr: withoutMark(result.stderr) }, isLost: !isOwn };
+  return { result: { ...result, stderr: stripStartMark(result.stderr) }, isLost: !isOwn };
 }
 
-export function withoutMark(text: string): string {
+export function stripStartMark(text: string): string {
   return text.replace(OWN_255, '');
 }
 

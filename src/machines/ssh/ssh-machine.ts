@@ -4,18 +4,18 @@ import type { Context } from '../../core/context.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
-import { type Exec, machineOver } from '../remote-files.ts';
+import { type Exec, machineFromExec } from '../remote-files.ts';
 import type { Connection } from './connection.ts';
-import { sudoRefused, unreachable } from './failures.ts';
-import { inputBytes, Lifeline } from './lifeline.ts';
+import { sudoRefusedError, unreachableError } from './failures.ts';
+import { inputBytes, StdinPipe } from './lifeline.ts';
 import {
-  readEnd,
+  classifyExit,
   remoteArgv,
   rootProbeArgv,
-  SSH_FAILED,
+  SSH_ERROR_EXIT_CODE,
   START_MARK,
+  stripStartMark,
   terminalArgv,
-  withoutMark,
 } from './remote-command.ts';
 
 /** The remote side also needs the default timeout (core/command.ts). */
@@ -23,7 +23,7 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 /** sudo refuses with 1 (sudo(8)); a shell reports a missing sudo with 127. */
 const SUDO_CODES: readonly number[] = [1, 127];
 
-type End = ReturnType<typeof readEnd>;
+type End = ReturnType<typeof classifyExit>;
 
 /** Connects when it is used. */
 export function sshMachine(machine: MachineSpec, connection: Connection): Machine {
@@ -33,13 +33,13 @@ export function sshMachine(machine: MachineSpec, connection: Connection): Machin
       const { result, isLost } = await run(ctx, connection, argv, options);
       if (isLost) {
         connection.markLost();
-        throw unreachable(connection.target, `the connection was lost while ${argv[0]} was running`);
+        throw unreachableError(connection.target, `the connection was lost while ${argv[0]} was running`);
       }
       connection.markAnswered();
       if (result.exitCode !== 0) await refuseWithoutRoot(ctx, connection, result, options);
       return requireSuccess(ctx, result, options.allowFailure);
     });
-  return machineOver(exec, { ...machine, isDistant: true });
+  return machineFromExec(exec, { ...machine, isDistant: true });
 }
 
 async function runCaptured(
@@ -51,21 +51,21 @@ async function runCaptured(
   const { user, machine } = connection.target;
   const bytes = inputBytes(stdin);
   const remote = remoteArgv(argv, { user, timeoutMs, inputBytes: bytes, env, cwd });
-  const lifeline = await Lifeline.open(ctx, connection.directory);
+  const lifeline = await StdinPipe.open(ctx, connection.directory);
   const local: ExecOptions = {
     stdin: { file: lifeline.path },
     timeoutMs,
     allowFailure: true,
     startMark: START_MARK,
     env: { LC_ALL: 'C' },
-    onOutput: onOutput && ((text) => onOutput(withoutMark(text))),
+    onOutput: onOutput && ((text) => onOutput(stripStartMark(text))),
     isEndless,
     stdoutFile,
   };
   try {
     const running = runCommand(ctx, connection.argv(remote), local, { machine, argv });
     lifeline.feed(stdin, bytes);
-    return readEnd(await running);
+    return classifyExit(await running);
   } finally {
     lifeline.close();
   }
@@ -87,7 +87,7 @@ async function runConnected(
     env: { LC_ALL: 'C' },
     connect,
   };
-  return readEnd(await runCommand(ctx, connection.argv(remote), local, { machine, argv }));
+  return classifyExit(await runCommand(ctx, connection.argv(remote), local, { machine, argv }));
 }
 
 async function runOnTerminal(
@@ -101,7 +101,7 @@ async function runOnTerminal(
   const local: ExecOptions = { stdio: 'inherit', startMark: START_MARK, allowFailure: true, timeoutMs };
   const result = await runCommand(ctx, connection.argv(remote, true), local, { machine, argv });
   // No output was captured. If the connection is still open, 255 is the command's exit code.
-  return { result, isLost: result.exitCode === SSH_FAILED && !(await connection.isOpen(ctx)) };
+  return { result, isLost: result.exitCode === SSH_ERROR_EXIT_CODE && !(await connection.isOpen(ctx)) };
 }
 
 /** Throws SUDO_REFUSED if sudo may have caused the failure and also refuses a harmless command. */
@@ -118,5 +118,5 @@ async function refuseWithoutRoot(
   const { exitCode, stderr } = await runCommand(quiet, connection.argv(rootProbeArgv(target.user)), {
     allowFailure: true,
   });
-  if (SUDO_CODES.includes(exitCode)) throw sudoRefused(target, stderr);
+  if (SUDO_CODES.includes(exitCode)) throw sudoRefusedError(target, stderr);
 }

@@ -4,7 +4,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
 import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from './rbac.ts';
-import { addonTolerations, copies, disruptionBudget, ONE_AT_A_TIME, spread } from './replicated.ts';
+import { addonTolerations, disruptionBudget, NO_SURGE_STRATEGY, replicaCount, spreadReplicas } from './replicated.ts';
 
 const NAMESPACE = 'kube-system';
 const LABELS = { 'k8s-app': 'kube-dns' };
@@ -62,13 +62,13 @@ function deployment(spec: ClusterSpec): KubeObject {
     kind: 'Deployment',
     metadata: { name: 'coredns', namespace: NAMESPACE, labels: LABELS },
     spec: {
-      replicas: copies(spec),
+      replicas: replicaCount(spec),
       selector: { matchLabels: LABELS },
-      strategy: ONE_AT_A_TIME,
+      strategy: NO_SURGE_STRATEGY,
       template: {
         metadata: { labels: LABELS },
         spec: {
-          ...spread(LABELS),
+          ...spreadReplicas(LABELS),
           containers: [container(spec)],
           dnsPolicy: 'Default',
           nodeSelector: { 'kubernetes.io/os': 'linux' },

@@ -22,7 +22,7 @@ const COMMAND = `until [ -s ${FLANNEL_LEASE_PATH} ]; do sleep 1; done
 sh ${FILES_DIR}/write-cni-conflist && nft -f ${FILES_DIR}/masquerade.nft && exec sleep infinity`;
 
 /** `nodes`: their names. */
-export function flannelGuestObjects(spec: ClusterSpec, nodes: readonly string[]): readonly KubeObject[] {
+export function unmanagedNodeFlannelObjects(spec: ClusterSpec, nodes: readonly string[]): readonly KubeObject[] {
   return [
     configMap(NAMESPACE, NAME, {
       'write-cni-conflist': renderScript(writeConflist),

@@ -2,7 +2,7 @@
 import { imageReference } from '../../artifacts/catalog.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { merged } from '../../spec/values.ts';
+import { deepMerge } from '../../spec/values.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import { sha256 } from '../monitoring/alertmanager.ts';
 import { type KubeObject, toYaml } from '../object.ts';
@@ -55,11 +55,11 @@ function proxyConfiguration(spec: ClusterSpec): object {
     // CIS 4.3.1: metrics on the machine itself only.
     metricsBindAddress: '127.0.0.1:10249',
   };
-  return merged(own, settingsOf(spec));
+  return deepMerge(own, settingsOf(spec));
 }
 
 function settingsOf({ featureGates, kubeProxy }: ClusterSpec): ConfigFields {
-  return merged(featureGates === undefined ? {} : { featureGates }, kubeProxy);
+  return deepMerge(featureGates === undefined ? {} : { featureGates }, kubeProxy);
 }
 
 /** kube-proxy reads its configuration once, so a change has to roll the pods. */

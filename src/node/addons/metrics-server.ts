@@ -5,7 +5,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
 import { clusterRole, clusterRoleBinding, roleBinding, type Subject, serviceAccount } from './rbac.ts';
-import { addonTolerations, copies, disruptionBudget, ONE_AT_A_TIME, spread } from './replicated.ts';
+import { addonTolerations, disruptionBudget, NO_SURGE_STRATEGY, replicaCount, spreadReplicas } from './replicated.ts';
 
 const NAMESPACE = 'kube-system';
 const NAME = 'metrics-server';
@@ -16,7 +16,7 @@ const SUBJECT: Subject = { kind: 'ServiceAccount', name: NAME, namespace: NAMESP
 export function metricsServerObjects(spec: ClusterSpec): readonly KubeObject[] {
   return [
     serviceAccount(NAMESPACE, NAME),
-    ...rights(),
+    ...rbacObjects(),
     deployment(spec),
     ...disruptionBudget(spec, NAME, LABELS),
     {
@@ -45,7 +45,7 @@ export function metricsServerObjects(spec: ClusterSpec): readonly KubeObject[] {
   ];
 }
 
-function rights(): readonly KubeObject[] {
+function rbacObjects(): readonly KubeObject[] {
   const aggregate = (role: string) => [`rbac.authorization.k8s.io/aggregate-to-${role}`, 'true'];
   return [
     clusterRole(
@@ -69,13 +69,13 @@ function deployment(spec: ClusterSpec): KubeObject {
     kind: 'Deployment',
     metadata: { name: NAME, namespace: NAMESPACE, labels: LABELS },
     spec: {
-      replicas: copies(spec),
+      replicas: replicaCount(spec),
       selector: { matchLabels: LABELS },
-      strategy: ONE_AT_A_TIME,
+      strategy: NO_SURGE_STRATEGY,
       template: {
         metadata: { labels: LABELS },
         spec: {
-          ...spread(LABELS),
+          ...spreadReplicas(LABELS),
           containers: [container(spec)],
           nodeSelector: { 'kubernetes.io/os': 'linux' },
           priorityClassName: 'system-cluster-critical',

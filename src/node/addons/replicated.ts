@@ -4,10 +4,10 @@ import type { KubeObject } from '../object.ts';
 
 const COPIES = 2;
 /** A replica leaves a lost node after 30 s, not after 5 min: everything else needs DNS to recover. */
-export const LEAVES_LOST_NODE = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 30 } as const;
+export const NODE_FAILURE_TOLERATIONS = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 30 } as const;
 
 /** The replica count: two, or one in a single-node cluster. */
-export function copies(spec: ClusterSpec): number {
+export function replicaCount(spec: ClusterSpec): number {
   const nodes = spec.machines.filter(({ role }) => role === 'control-plane' || role === 'worker');
   return Math.min(COPIES, nodes.length);
 }
@@ -16,7 +16,7 @@ export function copies(spec: ClusterSpec): number {
  * Never two on one machine, and if possible not in one zone. Required, because the first Ready node would otherwise
  * get both and keep them (kubeadm #1931).
  */
-export function spread(labels: Readonly<Record<string, string>>): Record<string, unknown> {
+export function spreadReplicas(labels: Readonly<Record<string, string>>): Record<string, unknown> {
   const labelSelector = { matchLabels: labels };
   return {
     affinity: {
@@ -37,8 +37,8 @@ export function addonTolerations({ cloud }: Pick<ClusterSpec, 'cloud'>): readonl
     ...(cloud?.provider === 'external' ? [{ key, operator: 'Exists', effect: 'NoSchedule' }] : []),
     { key: 'CriticalAddonsOnly', operator: 'Exists' },
     { key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' },
-    { key: 'node.kubernetes.io/not-ready', ...LEAVES_LOST_NODE },
-    { key: 'node.kubernetes.io/unreachable', ...LEAVES_LOST_NODE },
+    { key: 'node.kubernetes.io/not-ready', ...NODE_FAILURE_TOLERATIONS },
+    { key: 'node.kubernetes.io/unreachable', ...NODE_FAILURE_TOLERATIONS },
   ];
 }
 
@@ -49,7 +49,7 @@ export function disruptionBudget(
   labels: Readonly<Record<string, string>>,
   namespace = 'kube-system',
 ): readonly KubeObject[] {
-  if (copies(spec) < COPIES) return [];
+  if (replicaCount(spec) < COPIES) return [];
   return [
     {
       apiVersion: 'policy/v1',
@@ -61,4 +61,4 @@ export function disruptionBudget(
 }
 
 /** No surge: with two machines, a third replica could not be scheduled. */
-export const ONE_AT_A_TIME = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } } as const;
+export const NO_SURGE_STRATEGY = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } } as const;

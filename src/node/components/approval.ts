@@ -1,7 +1,7 @@
 // Kubernetes signs the CSRs for kubelet serving certificates but never approves them. A control plane timer does.
 import { parseIPv4 } from '../../spec/cidr.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { type Component, PLACES, timerUnit, unitPath } from '../component.ts';
+import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { MACHINES_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
@@ -48,11 +48,11 @@ const TIMER = 'quorate-approve-kubelet-serving.timer';
 
 const KUBECTL_CACHE_DIR = '/run/quorate/kubectl-cache';
 
-export const approval: Component = {
+export const csrApproval: Component = {
   id: 'approval',
   what: 'kubelet certificate approver',
   about: 'Approves the serving certificates that kubelets request, if the names and addresses belong to the node.',
-  runsOn: PLACES.controlPlanes,
+  runsOn: PLACEMENTS.controlPlanes,
   files: [
     textFile(MACHINES_PATH, ({ spec, guests }) => machineList(spec, guests)),
     scriptFile(APPROVE_PATH, () => renderScript(approve)),

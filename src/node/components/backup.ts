@@ -1,6 +1,6 @@
 // Backups that control planes make by themselves (ADR 0012).
 import { imageReference } from '../../artifacts/catalog.ts';
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';
 import { certificatePath, keyPath } from '../../pki/names.ts';
 import { sharedPathsOf } from '../../pki/shared.ts';
@@ -9,13 +9,13 @@ import { clusterFileText } from '../../spec/export.ts';
 import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec, type S3Spec } from '../../spec/types.ts';
 import { BACKUP_PATH, BACKUP_SERVICE, BACKUP_TIMER, backupTimer, backupUnit } from '../backup-units.ts';
-import { type Component, PLACES, unitPath } from '../component.ts';
-import { CONTENT_AWK, CONTENT_QUERY } from '../etcd-keys.ts';
+import { type Component, PLACEMENTS, unitPath } from '../component.ts';
+import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../etcd-keys.ts';
 import { type RenderedFile, rootFile, scriptFile, textFile } from '../file.ts';
 import {
   BACKUP_CONFIG_DIR,
   CLUSTER_FILE_PATH,
-  LOCKED_IDENTITY_PATH,
+  ENCRYPTED_IDENTITY_PATH,
   RECIPIENTS_PATH,
   S3_CA_PATH,
   TEXTFILE_METRICS_DIR,
@@ -27,7 +27,7 @@ export const backup: Component = {
   id: 'backup',
   what: 'backup configuration',
   about: 'Backs the cluster up on schedule, encrypts the archive and copies it to a bucket.',
-  runsOn: PLACES.controlPlanes,
+  runsOn: PLACEMENTS.controlPlanes,
   // Other steps write what cluster.yaml does not contain: the recipients of quorate's own key, the locked identity,
   // and the bucket's credentials.
   files: [
@@ -55,7 +55,7 @@ export const backup: Component = {
 };
 
 /** The same on every control plane. */
-const clusterFile = perObject(clusterFileText);
+const clusterFile = memoizeByObject(clusterFileText);
 
 export function recipientsFile(recipients: readonly string[]): RenderedFile {
   return textFile(RECIPIENTS_PATH, recipientsText(recipients));
@@ -66,19 +66,19 @@ function recipientsText(recipients: readonly string[]): string {
 }
 
 /** One path per encryption format, so that no label carries a key of the wrong kind. */
-export function lockedIdentityPath(spec: ClusterSpec): string {
-  return { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
+export function encryptedIdentityPath(spec: ClusterSpec): string {
+  return { age: ENCRYPTED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
 }
 
 function backupScript(spec: ClusterSpec): string {
-  const seal = cipherNameOf(spec);
+  const cipher = cipherNameOf(spec);
   return renderScript(script, {
-    CONTENT_AWK,
-    CONTENT_QUERY,
-    SEAL: seal,
-    SUFFIX: CIPHER_FORMATS[seal].suffix,
-    RECIPIENT_PREFIX: CIPHER_FORMATS[seal].recipientPrefix,
-    LOCKED_IDENTITY: lockedIdentityPath(spec),
+    CONTENT_AWK: KEYSPACE_SUMMARY_AWK,
+    CONTENT_QUERY: KEYSPACE_QUERY,
+    SEAL: cipher,
+    SUFFIX: CIPHER_FORMATS[cipher].suffix,
+    RECIPIENT_PREFIX: CIPHER_FORMATS[cipher].recipientPrefix,
+    LOCKED_IDENTITY: encryptedIdentityPath(spec),
     ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' '),
   });
 }

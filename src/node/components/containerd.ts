@@ -1,11 +1,11 @@
 // containerd and the command-line tools that speak to it.
 import { imageReference } from '../../artifacts/catalog.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { rootFile, textFile } from '../file.ts';
 import { CONTAINERD_SOCKET, PROXY_PATH } from '../paths.ts';
-import { assignments, proxyVariables } from '../proxy.ts';
+import { envAssignments, proxyVariables } from '../proxy.ts';
 
 const RUNTIME = "plugins.'io.containerd.cri.v1.runtime'";
 const IMAGES = "plugins.'io.containerd.cri.v1.images'";
@@ -16,7 +16,7 @@ export const containerd: Component = {
   id: 'containerd',
   what: 'containerd configuration',
   about: 'Runs containers. A new version or configuration drains the node first.',
-  runsOn: PLACES.nodes,
+  runsOn: PLACEMENTS.nodes,
   files: [
     textFile('/etc/containerd/config.toml', ({ spec, facts }) => containerdConfig(spec, facts), { restarts: UNIT }),
     textFile(unitPath(UNIT), ({ facts, spec }) => containerdUnit(facts, spec.proxy !== undefined)),
@@ -69,7 +69,7 @@ state = '/run/containerd'
 /** Overwrites the file when the proxy is removed from cluster.yaml, so that its password does not remain. */
 function proxyFile({ spec, facts }: NodeInput): string | undefined {
   const variables = proxyVariables(spec);
-  if (variables !== undefined) return assignments(variables);
+  if (variables !== undefined) return envAssignments(variables);
   return facts.files[PROXY_PATH] === undefined ? undefined : '# cluster.yaml has no proxy.\n';
 }
 

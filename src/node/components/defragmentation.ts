@@ -1,10 +1,10 @@
 // Weekly defragmentation frees the space of deleted keys in etcd's database. `quorate etcd defrag` runs it now.
-import { type Component, PLACES, timerUnit, unitPath } from '../component.ts';
+import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/defragment-etcd.sh';
-import { scaledFor } from '../slow-machines.ts';
+import { scaleTimeoutFor } from '../slow-machines.ts';
 
 /**
  * Smaller databases are not worth blocking a member for. Both values are those of OpenShift's controller
@@ -23,10 +23,14 @@ export const defragmentation: Component = {
   id: 'defragmentation',
   what: 'etcd defragmentation',
   about: `Once a week, frees the unused space of etcd members whose file is larger than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB and more than ${DEFRAG_MIN_PERCENT} % unused.`,
-  runsOn: PLACES.members,
+  runsOn: PLACEMENTS.members,
   files: [
     scriptFile(SCRIPT_PATH, ({ spec }) =>
-      renderScript(script, { DEFRAG_MIN_BYTES, DEFRAG_MIN_PERCENT, DEFRAG_DEADLINE_S: scaledFor(spec, DEADLINE_S) }),
+      renderScript(script, {
+        DEFRAG_MIN_BYTES,
+        DEFRAG_MIN_PERCENT,
+        DEFRAG_DEADLINE_S: scaleTimeoutFor(spec, DEADLINE_S),
+      }),
     ),
     textFile(unitPath('quorate-defragment-etcd.service'), service),
     textFile(unitPath(TIMER), timer),

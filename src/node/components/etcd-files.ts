@@ -1,6 +1,6 @@
 // The user that etcd runs as, and what that user has to read.
 import { ETCD_PKI_DIR } from '../../pki/names.ts';
-import { type Component, PLACES, unitPath } from '../component.ts';
+import { type Component, PLACEMENTS, unitPath } from '../component.ts';
 import { ETCD_ID } from '../etcd.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { ETCD_DATA_DIR, ETCD_KEYS_DIR, PREPARE_ETCD_PATH } from '../paths.ts';
@@ -15,7 +15,7 @@ export const etcdFiles: Component = {
   id: 'etcd-files',
   what: "etcd's user",
   about: 'The user that etcd runs as, and copies of the certificates and keys that it reads.',
-  runsOn: PLACES.members,
+  runsOn: PLACEMENTS.members,
   files: [
     scriptFile(PREPARE_ETCD_PATH, () => renderScript(prepare, { ETCD_PKI_DIR }), EFFECT),
     textFile(unitPath(ETCD_FILES_SERVICE), service, EFFECT),

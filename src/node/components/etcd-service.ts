@@ -1,6 +1,6 @@
 // etcd as a systemd service, with the static pod's flags except for the certificate paths.
 import { certificatePath } from '../../pki/names.ts';
-import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { etcdFlags } from '../etcd.ts';
 import { textFile } from '../file.ts';
 import { ETCD_DATA_DIR, ETCD_KEYS_DIR, PREPARE_ETCD_PATH } from '../paths.ts';
@@ -16,7 +16,7 @@ export const etcdService: Component = {
   id: 'etcd',
   what: 'etcd service',
   about: 'Runs an etcd member as a systemd service. A leader transfers leadership before it restarts.',
-  runsOn: PLACES.etcdMachines,
+  runsOn: PLACEMENTS.etcdMachines,
   files: [textFile(unitPath(UNIT), etcdUnit)],
   units: [UNIT],
   programs: ['etcd'],

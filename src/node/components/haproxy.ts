@@ -4,7 +4,7 @@ import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT, HAPROXY_METRICS_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { balancerDropIn, CONNECT_TIMEOUT_MS, maxConnections, virtualIp } from '../balancing.ts';
-import { type Component, dropInPath, PLACES } from '../component.ts';
+import { type Component, dropInPath, PLACEMENTS } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { failoverTimings } from '../failover.ts';
 import { scriptFile, textFile } from '../file.ts';
@@ -21,8 +21,8 @@ export const haproxy: Component = {
   what: 'HAProxy configuration',
   about: 'Spreads connections to the virtual IP over the API servers that are ready.',
   runsOn: {
-    name: `${PLACES.balancers.name}, with type haproxy`,
-    has: (spec, machine) => spec.loadBalancer.type === 'haproxy' && PLACES.balancers.has(spec, machine),
+    name: `${PLACEMENTS.balancers.name}, with type haproxy`,
+    has: (spec, machine) => spec.loadBalancer.type === 'haproxy' && PLACEMENTS.balancers.has(spec, machine),
   },
   files: [
     textFile(

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { virtualIp } from '../balancing.ts';
-import { type Component, dropInPath, PLACES } from '../component.ts';
+import { type Component, dropInPath, PLACEMENTS } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
@@ -28,7 +28,7 @@ export const keepalived: Component = {
   id: 'keepalived',
   what: 'keepalived configuration',
   about: 'Keeps the virtual IP on a machine whose load balancer works.',
-  runsOn: PLACES.balancers,
+  runsOn: PLACEMENTS.balancers,
   files: [
     scriptFile(VIRTUAL_IP_METRICS_PATH, ({ spec }) =>
       spec.monitoring.enabled ? renderScript(virtualIpMetrics) : undefined,

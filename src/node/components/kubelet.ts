@@ -8,14 +8,14 @@ import {
   KUBELET_SERVER_LINK,
 } from '../../pki/names.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
-import { KUBELET_SHUTDOWN, SHARED_DISK } from '../../spec/kubelet-values.ts';
+import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../spec/kubelet-values.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { merged } from '../../spec/values.ts';
+import { deepMerge } from '../../spec/values.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { CIPHER_SUITES } from '../cipher-suites.ts';
-import { type Component, PLACES, unitPath } from '../component.ts';
+import { type Component, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { failoverTimings, HTTP2_KEEPALIVE } from '../failover.ts';
 import { rootFile } from '../file.ts';
@@ -43,7 +43,7 @@ export const kubelet: Component = {
   what: 'kubelet configuration',
   about:
     'Runs the pods of its node, and the static pods of a control plane. A new version or CPU or memory policy drains the node first.',
-  runsOn: PLACES.nodes,
+  runsOn: PLACEMENTS.nodes,
   files: [
     rootFile(
       KUBELET_CONFIG_PATH,
@@ -76,18 +76,18 @@ export function kubeletConfiguration(spec: ClusterSpec, machine: MachineSpec, fa
     ...(facts.hasCapSysResource ? {} : { featureGates: { KubeletInUserNamespace: true } }),
     // Swap that is off now may be on after the next boot. Containers still get none.
     failSwapOn: false,
-    ...(differsIn('disk', machine) ? SHARED_DISK : {}),
+    ...(differsIn('disk', machine) ? SHARED_DISK_SETTINGS : {}),
     ...(machine.role === 'control-plane' ? controlPlaneSettings(spec) : {}),
     ...(taints.length > 0 ? { registerWithTaints: taints } : {}),
     // Cloud controller managers delete a new node if they cannot find its instance.
     ...(spec.cloud && machine.providerID ? { providerID: machine.providerID } : {}),
   };
-  return merged(own, settingsOf(spec), withDefaults(machine.kubelet));
+  return deepMerge(own, settingsOf(spec), withDefaults(machine.kubelet));
 }
 
 /** What cluster.yaml sets for all kubelets. */
 function settingsOf({ featureGates, kubelet: settings }: ClusterSpec): ConfigFields {
-  return merged(featureGates === undefined ? {} : { featureGates }, withDefaults(settings));
+  return deepMerge(featureGates === undefined ? {} : { featureGates }, withDefaults(settings));
 }
 
 /** Without this, the kubelet would ignore full disks as soon as another threshold is set. */
@@ -97,7 +97,7 @@ function withDefaults(settings: ConfigFields = {}): ConfigFields {
 
 /** The part that all kubelets share, also in the ConfigMap kubelet-config for `kubeadm join`. */
 export function clusterKubeletConfiguration(spec: ClusterSpec): ConfigFields {
-  return merged(ownClusterConfiguration(spec), settingsOf(spec));
+  return deepMerge(ownClusterConfiguration(spec), settingsOf(spec));
 }
 
 function ownClusterConfiguration(spec: ClusterSpec): ConfigFields {

@@ -2,7 +2,7 @@
 // address, where Prometheus reads metrics. TLS and authorization stay with the programs.
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { textFile } from '../file.ts';
 
 export const controllerManagerMetrics: Component = passOn(
@@ -21,8 +21,8 @@ function passOn(name: string, section: 'controllerManager' | 'scheduler', port: 
     what: `${name} metrics socket`,
     about: `Forwards port ${port} of the machine's address to the ${name}, which listens on 127.0.0.1.`,
     runsOn: {
-      name: `${PLACES.controlPlanes.name}, unless cluster.yaml sets its bind-address`,
-      has: (spec, machine) => PLACES.controlPlanes.has(spec, machine) && !hasOwnAddress(spec),
+      name: `${PLACEMENTS.controlPlanes.name}, unless cluster.yaml sets its bind-address`,
+      has: (spec, machine) => PLACEMENTS.controlPlanes.has(spec, machine) && !hasOwnAddress(spec),
     },
     files: [
       textFile(unitPath(`${unit}.service`), () => serviceUnit(name, socket, port), { restarts: socket }),

@@ -1,6 +1,6 @@
 // Two nftables tables: a firewall, and masquerading for pod egress. They do not depend on kube-proxy's tables.
 import { basename } from 'node:path/posix';
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import {
   CONTROLLER_MANAGER_PORT,
   ETCD_CLIENT_PORT,
@@ -22,7 +22,7 @@ import {
   type MachineSpec,
 } from '../../spec/types.ts';
 import { FLANNEL_NODES, podNetworkOf } from '../cni.ts';
-import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import {
@@ -34,7 +34,7 @@ import {
   sysctlSettings,
 } from '../kernel-settings.ts';
 import { replaceTable } from '../masquerade.ts';
-import { CLUSTER_PATH, FORMER_SETTINGS_PATH, LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { CLUSTER_PATH, LOADED_TABLES_DIR, ORIGINAL_SYSCTLS_PATH, SCRIPTS_DIR } from '../paths.ts';
 
 const FIREWALL_PATH = '/etc/quorate/nftables/firewall.nft';
 /** Pods reach the outside with their node's address. flannel does not masquerade (addons/flannel.ts). */
@@ -49,7 +49,7 @@ export const network: Component = {
   id: 'network',
   what: 'network rules',
   about: 'Kernel settings, and a firewall that closes internal ports to machines outside the cluster.',
-  runsOn: PLACES.all,
+  runsOn: PLACEMENTS.all,
   files: [
     textFile(KERNEL_MODULES_PATH, modulesFile, EFFECT),
     scriptFile(PREPARE_KERNEL_PATH, ({ machine }) => prepareKernelScript(machine), EFFECT),
@@ -109,7 +109,7 @@ const keepListing = (family: string, table: string): string =>
   `ExecStartPost=-/bin/sh -c 'nft -s list table ${family} ${table} > ${LOADED_TABLES_DIR}/${family}-${table}'\n`;
 
 /** The same on every machine. */
-const firewall = perObject(firewallRules);
+const firewall = memoizeByObject(firewallRules);
 
 const INTERNAL_PORTS = [
   ETCD_METRICS_PORT,
@@ -198,7 +198,7 @@ Type=oneshot
 RemainAfterExit=yes
 RuntimeDirectory=${basename(LOADED_TABLES_DIR)}
 ExecStartPre=-/lib/systemd/systemd-modules-load
-ExecStartPre=-${PREPARE_KERNEL_PATH} ${FORMER_SETTINGS_PATH}
+ExecStartPre=-${PREPARE_KERNEL_PATH} ${ORIGINAL_SYSCTLS_PATH}
 ExecStartPre=-/lib/systemd/systemd-sysctl ${SYSCTL_PATH}
 ExecStart=/usr/sbin/nft -f ${FIREWALL_PATH}
 ${more.join('')}

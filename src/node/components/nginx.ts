@@ -11,7 +11,7 @@ import {
   SPARE_DESCRIPTORS,
   virtualIp,
 } from '../balancing.ts';
-import { type Component, dropInPath, PLACES } from '../component.ts';
+import { type Component, dropInPath, PLACEMENTS } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
@@ -32,8 +32,8 @@ export const nginx: Component = {
   what: 'NGINX configuration',
   about: 'Spreads connections to the virtual IP over the API servers.',
   runsOn: {
-    name: `${PLACES.balancers.name}, with type nginx`,
-    has: (spec, machine) => spec.loadBalancer.type === 'nginx' && PLACES.balancers.has(spec, machine),
+    name: `${PLACEMENTS.balancers.name}, with type nginx`,
+    has: (spec, machine) => spec.loadBalancer.type === 'nginx' && PLACEMENTS.balancers.has(spec, machine),
   },
   files: [
     textFile('/etc/nginx/nginx.conf', ({ whole, facts }) => nginxConfig(whole, facts), {

@@ -1,7 +1,7 @@
 // The node exporter is a systemd service, because it has to report machines whose kubelet or API server is down.
 import { nodeExporter } from '../../artifacts/catalog.ts';
 import { NODE_EXPORTER_PORT } from '../../spec/ports.ts';
-import { type Component, type NodeInput, PLACES, timerUnit, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { MACHINE_METRICS_DIR, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
@@ -30,7 +30,7 @@ export const exporter: Component = {
   id: 'exporter',
   what: 'node exporter',
   about: 'Exports machine metrics to Prometheus: load, disks, certificates, backups, the virtual IP.',
-  runsOn: { name: `${PLACES.all.name}, with monitoring`, has: ({ monitoring }) => monitoring.enabled },
+  runsOn: { name: `${PLACEMENTS.all.name}, with monitoring`, has: ({ monitoring }) => monitoring.enabled },
   files: [
     scriptFile(MACHINE_METRICS_PATH, () => renderScript(machineMetrics)),
     textFile(unitPath(MACHINE_METRICS_SERVICE), metricsUnit),
@@ -45,7 +45,7 @@ export const exporter: Component = {
 };
 
 function metricsUnit({ spec, machine }: NodeInput): string {
-  const virtualIp = PLACES.balancers.has(spec, machine) ? spec.endpoint.vip : undefined;
+  const virtualIp = PLACEMENTS.balancers.has(spec, machine) ? spec.endpoint.vip : undefined;
   return `[Unit]
 Description=quorate: what this machine tells monitoring of itself
 

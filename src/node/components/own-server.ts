@@ -3,7 +3,7 @@
 // scheduler have the address of their own API server anyway.
 import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
-import { type Component, type NodeInput, PLACES, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
@@ -12,16 +12,16 @@ import preferOwnServer from '../scripts/prefer-own-server.sh';
 const SCRIPT_PATH = `${SCRIPTS_DIR}/prefer-own-server`;
 const UNIT = 'quorate-own-server.service';
 
-export const ownServer: Component = {
+export const localApiServerRouting: Component = {
   id: 'own-server',
   what: 'redirect to the local API server',
   about: 'Redirects connections for the endpoint to the local API server while it is ready.',
   runsOn: {
-    name: `${PLACES.controlPlanes.name}, with loadBalancer.preferLocal`,
+    name: `${PLACEMENTS.controlPlanes.name}, with loadBalancer.preferLocal`,
     has: (spec, machine) =>
       spec.loadBalancer.type === 'external' &&
       spec.loadBalancer.preferLocal === true &&
-      PLACES.controlPlanes.has(spec, machine),
+      PLACEMENTS.controlPlanes.has(spec, machine),
   },
   files: [scriptFile(SCRIPT_PATH, script, { restarts: UNIT }), textFile(unitPath(UNIT), unit)],
   units: [UNIT],

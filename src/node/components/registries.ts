@@ -1,24 +1,24 @@
 // Mirrors, certificates and credentials of registries. containerd and the kubelet read them when they pull an image.
 import { upstreamRegistries } from '../../artifacts/catalog.ts';
 import type { RegistryAccess } from '../../artifacts/download/registry-access.ts';
-import { perObject } from '../../core/per-object.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import { DOCKER_HUB, mirrorsOf, registryOf } from '../../spec/registries.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { type Component, PLACES } from '../component.ts';
+import { type Component, PLACEMENTS } from '../component.ts';
 import { rootFile, textFile } from '../file.ts';
 
 /** A directory for each registry; see docs/hosts.md of containerd. */
 const HOSTS_DIR = '/etc/containerd/certs.d';
 /** The kubelet reads it every five minutes (k8s.io/kubernetes pkg/credentialprovider, NewDefaultDockerKeyring). */
-const LOGINS_PATH = '/var/lib/kubelet/config.json';
+const CREDENTIALS_PATH = '/var/lib/kubelet/config.json';
 
 export const registries: Component = {
   id: 'registries',
   what: 'registry settings',
   about: 'Mirrors, credentials and CA certificates of container registries. The next pull uses them.',
-  runsOn: PLACES.nodes,
+  runsOn: PLACEMENTS.nodes,
   files: [],
-  chosen: { places: [`${HOSTS_DIR}/`, LOGINS_PATH], files: perObject(registryFiles) },
+  chosen: { places: [`${HOSTS_DIR}/`, CREDENTIALS_PATH], files: memoizeByObject(registryFiles) },
   change: 'in place',
 };
 
@@ -27,7 +27,7 @@ function registryFiles(spec: ClusterSpec) {
   return [
     // CA files are written before the files that refer to them.
     ...Object.keys(caFiles).map((name) =>
-      textFile(authorityPath(name), ({ registryAccess }: Input) => registryAccess?.authorities.get(name)),
+      textFile(caPath(name), ({ registryAccess }: Input) => registryAccess?.caBundles.get(name)),
     ),
     ...[...mirrored(spec)].map(([name, mirrors]) =>
       rootFile(
@@ -37,7 +37,12 @@ function registryFiles(spec: ClusterSpec) {
     ),
     ...(credentialsFile === undefined
       ? []
-      : [rootFile(LOGINS_PATH, ({ registryAccess }: Input) => registryAccess && loginsFile(spec, registryAccess))]),
+      : [
+          rootFile(
+            CREDENTIALS_PATH,
+            ({ registryAccess }: Input) => registryAccess && credentialsConfig(spec, registryAccess),
+          ),
+        ]),
   ];
 }
 
@@ -45,7 +50,7 @@ interface Input {
   readonly registryAccess?: RegistryAccess;
 }
 
-function authorityPath(registry: string): string {
+function caPath(registry: string): string {
   return `${HOSTS_DIR}/${registry}/ca.crt`;
 }
 
@@ -66,7 +71,7 @@ function mirrored({
 function hostsFile(registry: string, mirrors: readonly string[], access: RegistryAccess): string {
   return [
     '# Written by quorate from registries in cluster.yaml.',
-    ...authorityLines(registry, access),
+    ...caLines(registry, access),
     ...headerLines('header', registry, access),
     ...mirrors.flatMap((root) => {
       const [url, name] = [root.replace(/\/v2$/, ''), registryOf(root)];
@@ -76,7 +81,7 @@ function hostsFile(registry: string, mirrors: readonly string[], access: Registr
         "capabilities = ['pull', 'resolve']",
         // Otherwise containerd adds /v2.
         ...(url === root ? ['override_path = true'] : []),
-        ...authorityLines(name, access),
+        ...caLines(name, access),
         ...headerLines(`host.'${url}'.header`, name, access),
       ];
     }),
@@ -84,18 +89,18 @@ function hostsFile(registry: string, mirrors: readonly string[], access: Registr
   ].join('\n');
 }
 
-function authorityLines(registry: string, { authorities }: RegistryAccess): readonly string[] {
-  return authorities.has(registry) ? [`ca = '${authorityPath(registry)}'`] : [];
+function caLines(registry: string, { caBundles }: RegistryAccess): readonly string[] {
+  return caBundles.has(registry) ? [`ca = '${caPath(registry)}'`] : [];
 }
 
-function headerLines(table: string, registry: string, { logins }: RegistryAccess): readonly string[] {
-  const login = logins.get(registry);
-  return login === undefined ? [] : ['', `[${table}]`, `Authorization = 'Basic ${login}'`];
+function headerLines(table: string, registry: string, { credentials }: RegistryAccess): readonly string[] {
+  const credential = credentials.get(registry);
+  return credential === undefined ? [] : ['', `[${table}]`, `Authorization = 'Basic ${credential}'`];
 }
 
 /** Docker's format, without the credentials that hostsFile has. */
-function loginsFile(spec: ClusterSpec, { logins }: RegistryAccess): string {
-  const others = [...logins].filter(([name]) => !mirrored(spec).has(name)).sort(([a], [b]) => (a < b ? -1 : 1));
+function credentialsConfig(spec: ClusterSpec, { credentials }: RegistryAccess): string {
+  const others = [...credentials].filter(([name]) => !mirrored(spec).has(name)).sort(([a], [b]) => (a < b ? -1 : 1));
   const auths = Object.fromEntries(
     others.map(([name, auth]) => [name === DOCKER_HUB ? 'https://index.docker.io/v1/' : name, { auth }]),
   );

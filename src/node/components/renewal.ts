@@ -5,7 +5,7 @@ import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { servingPorts } from '../../pki/serving.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../../spec/types.ts';
-import { type Component, type NodeInput, PLACES, timerUnit, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { RENEWAL_STATE_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
@@ -26,11 +26,11 @@ function sorted(machines: readonly MachineSpec[]): readonly MachineSpec[] {
   return [...machines].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export const renewal: Component = {
+export const certificateRenewal: Component = {
   id: 'renewal',
   what: 'certificate renewal',
   about: "Renews the machine's own certificates before they expire, one machine after the other.",
-  runsOn: PLACES.authorities,
+  runsOn: PLACEMENTS.caHosts,
   files: [
     scriptFile(RENEW_PATH, renewScript),
     textFile(RENEW_ENVIRONMENT_PATH, renewEnvironment),
@@ -61,7 +61,7 @@ function renewEnvironment({ spec, machine }: NodeInput): string {
   const planes = machine.role === 'control-plane' ? sorted(controlPlanes(spec)) : [];
   return `PORTS="${ports.join(' ')}"
 API_SERVERS="${planes.map(({ address }) => `${address}:${API_SERVER_PORT}`).join(' ')}"
-HAS_MEMBER="${PLACES.members.has(spec, machine) ? 'yes' : ''}"
+HAS_MEMBER="${PLACEMENTS.members.has(spec, machine) ? 'yes' : ''}"
 `;
 }
 

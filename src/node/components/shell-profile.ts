@@ -1,4 +1,4 @@
-import { type Component, PLACES } from '../component.ts';
+import { type Component, PLACEMENTS } from '../component.ts';
 import { textFile } from '../file.ts';
 import profile from '../scripts/profile.sh';
 
@@ -6,7 +6,7 @@ export const shellProfile: Component = {
   id: 'shell-profile',
   what: 'shell profile',
   about: 'Lets kubectl and etcdctl work without flags in login shells.',
-  runsOn: PLACES.controlPlanes,
+  runsOn: PLACEMENTS.controlPlanes,
   files: [textFile('/etc/profile.d/quorate.sh', () => profile)],
   change: 'rolled',
 };

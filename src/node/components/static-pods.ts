@@ -1,7 +1,7 @@
 // etcd, API server, controller-manager and scheduler of a control plane, which its kubelet runs from manifests.
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { admissionConfig, auditPolicy, authenticationConfig } from '../api-server-config.ts';
-import { type Component, type NodeInput, PLACES } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS } from '../component.ts';
 import { etcdPod } from '../etcd.ts';
 import { rootFile } from '../file.ts';
 import { apiServerPod } from '../kube-apiserver.ts';
@@ -29,7 +29,7 @@ export const staticPods: Component = {
   id: 'static-pods',
   what: 'static pods',
   about: 'etcd, API server, controller-manager and scheduler. The kubelet replaces a pod when its manifest changes.',
-  runsOn: PLACES.controlPlanes,
+  runsOn: PLACEMENTS.controlPlanes,
   files: [
     // Configuration files come first, because writing a manifest starts its pod at once.
     rootFile(AUDIT_POLICY_PATH, ({ spec }: NodeInput) => toYaml(auditPolicy(spec))),

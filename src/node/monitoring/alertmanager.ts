@@ -5,7 +5,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { type KubeObject, toYaml } from '../object.ts';
 import { ALERTMANAGER_PORT, MONITORING_NAMESPACE, monitoringServiceIps } from './names.ts';
 import { inhibitions } from './rules/inhibitions.ts';
-import { peersName } from './scrape.ts';
+import { peersDnsName } from './scrape.ts';
 import { workload } from './workload.ts';
 
 const NAME = 'alertmanager';
@@ -15,7 +15,7 @@ const GOSSIP_PORT = 9094;
 const MEMORY_MIB = 50;
 
 /** Used without a file of the operator's: alerts are shown, but no notifications are sent. */
-const SILENT_CONFIG = toYaml({
+const NO_RECEIVER_CONFIG = toYaml({
   route: { receiver: 'nobody', group_by: ['alertname'] },
   receivers: [{ name: 'nobody' }],
 });
@@ -24,7 +24,7 @@ const SILENT_CONFIG = toYaml({
  * The operator's alertmanager.yml plus our inhibition rules. An invalid file is passed on, because Alertmanager
  * explains it best.
  */
-export function alertmanagerConfig(spec: ClusterSpec, own: string = SILENT_CONFIG): string {
+export function alertmanagerConfig(spec: ClusterSpec, own: string = NO_RECEIVER_CONFIG): string {
   // This schema keeps every scalar as it is written: 0600, yes, a number of twenty digits.
   const document = parseDocument(own, { schema: 'failsafe' });
   if (document.errors.length > 0 || !isMap(document.contents)) return own;
@@ -36,7 +36,7 @@ export function alertmanagerConfig(spec: ClusterSpec, own: string = SILENT_CONFI
 }
 
 /** Digest for the Secret and the pods that read it. `own` is the hex SHA-256 of the operator's file. */
-export function configDigest(spec: ClusterSpec, own: string = sha256(SILENT_CONFIG)): string {
+export function configDigest(spec: ClusterSpec, own: string = sha256(NO_RECEIVER_CONFIG)): string {
   return sha256(`${own}\n${toYaml(inhibitions(spec))}`);
 }
 
@@ -54,7 +54,7 @@ export function alertmanagerObjects(spec: ClusterSpec, digest: string): readonly
       `--config.file=${CONFIG_DIR}/alertmanager.yml`,
       `--storage.path=${DATA_DIR}`,
       `--cluster.advertise-address=$(POD_IP):${GOSSIP_PORT}`,
-      `--cluster.peer=${peersName(spec, NAME)}:${GOSSIP_PORT}`,
+      `--cluster.peer=${peersDnsName(spec, NAME)}:${GOSSIP_PORT}`,
       '--log.level=warn',
     ],
     env: [{ name: 'POD_IP', valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } }],

@@ -4,7 +4,7 @@ import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from '../a
 import { type KubeObject, toYaml } from '../object.ts';
 import { ALERTMANAGER_PORT, MONITORING_NAMESPACE, monitoringServiceIps, PROMETHEUS_PORT } from './names.ts';
 import { ruleGroups } from './rules.ts';
-import { copiesOf, SCRAPE_INTERVAL, scrapeConfigs } from './scrape.ts';
+import { replicaDiscovery, SCRAPE_INTERVAL, scrapeConfigs } from './scrape.ts';
 import { workload } from './workload.ts';
 
 const NAME = 'prometheus';
@@ -65,7 +65,7 @@ export function prometheusConfig(spec: ClusterSpec): object {
     alerting: {
       alertmanagers: [
         // Every replica, and a fixed address for when DNS fails. Duplicates count once.
-        copiesOf(spec, 'alertmanager', ALERTMANAGER_PORT),
+        replicaDiscovery(spec, 'alertmanager', ALERTMANAGER_PORT),
         { static_configs: [{ targets: [`${alertmanager}:${ALERTMANAGER_PORT}`] }] },
       ],
     },

@@ -2,14 +2,14 @@
 import type { ClusterSpec } from '../../spec/types.ts';
 import { toYaml } from '../object.ts';
 import { withRunbookBase } from './rules/alert.ts';
-import { careRules } from './rules/care.ts';
+import { maintenanceRules } from './rules/care.ts';
 import { ciliumRules } from './rules/cilium.ts';
 import { controlPlaneRules } from './rules/control-plane.ts';
 import { etcdRules } from './rules/etcd.ts';
 import { etcdSpeedRules } from './rules/etcd-speed.ts';
 import { loadBalancerRules } from './rules/load-balancers.ts';
 import { machineRules } from './rules/machines.ts';
-import { selfRules } from './rules/self.ts';
+import { selfMonitoringRules } from './rules/self.ts';
 
 /**
  * critical: the cluster is down, or the next failure takes it down. warning: someone has to act. none: a sign of
@@ -45,8 +45,8 @@ export function ruleGroups(spec: ClusterSpec): readonly RuleGroup[] {
     { name: 'quorate-control-plane', rules: controlPlaneRules(spec) },
     { name: 'quorate-load-balancers', rules: loadBalancerRules(spec) },
     { name: 'quorate-pod-network', rules: ciliumRules(spec) },
-    { name: 'quorate-care', rules: careRules(spec) },
-    { name: 'quorate-monitoring', rules: selfRules() },
+    { name: 'quorate-care', rules: maintenanceRules(spec) },
+    { name: 'quorate-monitoring', rules: selfMonitoringRules() },
   ];
   const { runbookBaseURL } = spec.monitoring;
   const linked = (rule: AlertRule | RecordingRule) =>

@@ -42,8 +42,8 @@ export function scrapeConfigs(spec: ClusterSpec): readonly ScrapeConfig[] {
   const relabel = { metric_relabel_configs: withoutBuckets(spec) };
   return [
     ...machineJobs(spec),
-    { job_name: JOBS.prometheus, ...copiesOf(spec, 'prometheus', PROMETHEUS_PORT), ...relabel },
-    { job_name: JOBS.alertmanager, ...copiesOf(spec, 'alertmanager', ALERTMANAGER_PORT), ...relabel },
+    { job_name: JOBS.prometheus, ...replicaDiscovery(spec, 'prometheus', PROMETHEUS_PORT), ...relabel },
+    { job_name: JOBS.alertmanager, ...replicaDiscovery(spec, 'alertmanager', ALERTMANAGER_PORT), ...relabel },
   ];
 }
 
@@ -86,8 +86,8 @@ function targets(machines: readonly MachineSpec[], port: number): object {
 }
 
 /** The pods of Prometheus or Alertmanager. They move, so DNS finds them. */
-export function copiesOf(spec: ClusterSpec, name: string, port: number): object {
-  return byName(peersName(spec, name), port);
+export function replicaDiscovery(spec: ClusterSpec, name: string, port: number): object {
+  return byName(peersDnsName(spec, name), port);
 }
 
 function byName(name: string, port: number): object {
@@ -95,7 +95,7 @@ function byName(name: string, port: number): object {
 }
 
 /** Resolves to the address of every pod. The dot at the end skips the resolver's search path. */
-export function peersName(spec: ClusterSpec, name: string): string {
+export function peersDnsName(spec: ClusterSpec, name: string): string {
   return `${name}-peers.${MONITORING_NAMESPACE}.svc.${spec.networking.dnsDomain}.`;
 }
 

@@ -1,7 +1,13 @@
 // Pods of Prometheus and Alertmanager: two replicas on two machines, with a read-only root.
 import { type ImageName, imageReference } from '../../artifacts/catalog.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { addonTolerations, copies, disruptionBudget, ONE_AT_A_TIME, spread } from '../addons/replicated.ts';
+import {
+  addonTolerations,
+  disruptionBudget,
+  NO_SURGE_STRATEGY,
+  replicaCount,
+  spreadReplicas,
+} from '../addons/replicated.ts';
 import type { KubeObject } from '../object.ts';
 import { MONITORING_NAMESPACE } from './names.ts';
 
@@ -52,15 +58,15 @@ function deployment(spec: ClusterSpec, program: MonitoringProgram): KubeObject {
     kind: 'Deployment',
     metadata: { name, namespace: MONITORING_NAMESPACE, labels },
     spec: {
-      replicas: copies(spec),
+      replicas: replicaCount(spec),
       selector: { matchLabels: labels },
-      strategy: ONE_AT_A_TIME,
+      strategy: NO_SURGE_STRATEGY,
       // Gives a new replica time to receive the silences before the other replica is replaced.
       minReadySeconds: 15,
       template: {
         metadata: { labels, ...(annotations ? { annotations } : {}) },
         spec: {
-          ...spread(labels),
+          ...spreadReplicas(labels),
           ...(name === 'prometheus' ? { serviceAccountName: name } : { automountServiceAccountToken: false }),
           containers: [container(spec, program)],
           enableServiceLinks: false,

@@ -1,23 +1,23 @@
 // Controls 1.2 to 1.4: API server, controller manager and scheduler.
 
-import { judged, type MachineControl, UP } from '../control.ts';
+import { FIX_RUN_UP, type MachineControl, toFinding } from '../control.ts';
 import type { Program } from '../machine.ts';
 import {
-  areSet,
-  areStrong,
+  areStrongCipherSuites,
+  type ControlHeader,
   featureGateControl,
   fieldOf,
   flagControl,
+  flagEqualsControl,
+  flagList,
+  flagMinimumControl,
+  flagNotEqualControl,
+  flagsSetControl,
   flagValue,
-  type Head,
-  isAtLeast,
-  isNotSetTo,
-  isSetTo,
-  listOf,
+  formatFlag,
+  pendingRestartFinding,
   programControl,
-  STRONG_SUITES,
-  shownFlag,
-  unread,
+  STRONG_CIPHER_SUITES,
 } from './flags.ts';
 
 const API = 'kube-apiserver';
@@ -25,12 +25,12 @@ const MANAGER = 'kube-controller-manager';
 const SCHEDULER = 'kube-scheduler';
 
 /** For admission plugins that are disabled by default. */
-function hasPlugin(head: Head, plugin: string, yours?: { readonly fix: string }): MachineControl {
+function hasPlugin(head: ControlHeader, plugin: string, yours?: { readonly fix: string }): MachineControl {
   return flagControl(head, API, {
     flags: ['enable-admission-plugins'],
     expects: `${plugin} in --enable-admission-plugins`,
     ...(yours === undefined ? {} : { owner: 'you', fix: yours.fix }),
-    isGood: (program) => listOf(program, 'enable-admission-plugins').includes(plugin),
+    isCompliant: (program) => flagList(program, 'enable-admission-plugins').includes(plugin),
   });
 }
 
@@ -38,19 +38,19 @@ const enabling = (plugin: string) =>
   `in cluster.yaml: apiServer: { extraArgs: { enable-admission-plugins: [${plugin}] } }`;
 
 /** For admission plugins that are enabled by default. */
-function keepsPlugin(head: Head, plugin: string): MachineControl {
+function keepsPlugin(head: ControlHeader, plugin: string): MachineControl {
   return flagControl(head, API, {
     flags: ['disable-admission-plugins'],
     expects: `${plugin} not in --disable-admission-plugins`,
-    isGood: (program) => !listOf(program, 'disable-admission-plugins').includes(plugin),
+    isCompliant: (program) => !flagList(program, 'disable-admission-plugins').includes(plugin),
   });
 }
 
-function hasMode(head: Head, mode: string): MachineControl {
+function hasMode(head: ControlHeader, mode: string): MachineControl {
   return flagControl(head, API, {
     flags: ['authorization-mode'],
     expects: `${mode} in --authorization-mode`,
-    isGood: (program) => listOf(program, 'authorization-mode').includes(mode),
+    isCompliant: (program) => flagList(program, 'authorization-mode').includes(mode),
   });
 }
 
@@ -67,14 +67,14 @@ const anonymous = programControl(
   {
     expects: 'no anonymous requests, or only for health checks, the version and cluster-info',
     reads: 'authentication-config',
-    look: (program) => {
-      if (flagValue(program, 'anonymous-auth') === 'false') return judged(true, '--anonymous-auth=false');
+    check: (program) => {
+      if (flagValue(program, 'anonymous-auth') === 'false') return toFinding(true, '--anonymous-auth=false');
       const file = program.files['authentication-config']?.content;
-      if (fieldOf(file, 'anonymous.enabled') === false) return judged(true, 'anonymous requests are off');
+      if (fieldOf(file, 'anonymous.enabled') === false) return toFinding(true, 'anonymous requests are off');
       const conditions = (fieldOf(file, 'anonymous.conditions') ?? []) as readonly { readonly path: string }[];
       const paths = conditions.map(({ path }) => path);
-      if (paths.length === 0) return judged(false, 'anonymous requests are allowed for all paths');
-      return judged(
+      if (paths.length === 0) return toFinding(false, 'anonymous requests are allowed for all paths');
+      return toFinding(
         paths.every((path) => OPEN_PATHS.test(path)),
         `anonymous requests are allowed for ${paths.join(', ')}`,
       );
@@ -87,12 +87,12 @@ const encryption = programControl(
   API,
   {
     expects: 'secretbox, aescbc or kms first',
-    look: (program, { providers }) => {
+    check: (program, { providers }) => {
       const [writer] = providers;
       if (writer !== undefined)
-        return judged(['secretbox', 'aescbc', 'kms'].includes(writer), `new Secrets use ${writer}`);
+        return toFinding(['secretbox', 'aescbc', 'kms'].includes(writer), `new Secrets use ${writer}`);
       if (flagValue(program, 'encryption-provider-config') === undefined)
-        return judged(false, 'Secrets are not encrypted');
+        return toFinding(false, 'Secrets are not encrypted');
       return { verdict: 'unseen', found: 'the configuration cannot be read' };
     },
   },
@@ -105,23 +105,27 @@ export const API_SERVER_CONTROLS: readonly MachineControl[] = [
   flagControl(['1.2.2', 'static-tokens', 'No static token file is used'], API, {
     flags: ['token-auth-file'],
     expects: 'no --token-auth-file',
-    isGood: ({ flags }) => flags['token-auth-file'] === undefined,
+    isCompliant: ({ flags }) => flags['token-auth-file'] === undefined,
   }),
   hasPlugin(['1.2.3', 'external-ips', 'Services cannot claim external IPs'], 'DenyServiceExternalIPs', {
     fix: enabling('DenyServiceExternalIPs'),
   }),
-  areSet(
+  flagsSetControl(
     ['1.2.4', 'kubelet-client', 'The API server identifies itself to kubelets'],
     API,
     'kubelet-client-certificate',
     'kubelet-client-key',
   ),
-  areSet(['1.2.5', 'kubelet-authority', 'The API server verifies kubelets'], API, 'kubelet-certificate-authority'),
+  flagsSetControl(
+    ['1.2.5', 'kubelet-authority', 'The API server verifies kubelets'],
+    API,
+    'kubelet-certificate-authority',
+  ),
   flagControl(['1.2.6', 'authorization', 'Requests require authorization'], API, {
     flags: ['authorization-mode'],
     expects: 'no AlwaysAllow in --authorization-mode',
-    isGood: (program) => {
-      const modes = listOf(program, 'authorization-mode');
+    isCompliant: (program) => {
+      const modes = flagList(program, 'authorization-mode');
       return modes.length > 0 && !modes.includes('AlwaysAllow');
     },
   }),
@@ -131,7 +135,7 @@ export const API_SERVER_CONTROLS: readonly MachineControl[] = [
   flagControl(['1.2.10', 'always-admit', 'Admission is not bypassed'], API, {
     flags: ['enable-admission-plugins'],
     expects: 'no AlwaysAdmit in --enable-admission-plugins',
-    isGood: (program) => !listOf(program, 'enable-admission-plugins').includes('AlwaysAdmit'),
+    isCompliant: (program) => !flagList(program, 'enable-admission-plugins').includes('AlwaysAdmit'),
   }),
   hasPlugin(
     ['1.2.11', 'always-pull', 'Images are always pulled, so registry credentials are checked'],
@@ -143,39 +147,60 @@ export const API_SERVER_CONTROLS: readonly MachineControl[] = [
   keepsPlugin(['1.2.12', 'service-accounts', 'Pods get service accounts'], 'ServiceAccount'),
   keepsPlugin(['1.2.13', 'namespace-lifecycle', 'Nothing is created in a terminating namespace'], 'NamespaceLifecycle'),
   hasPlugin(['1.2.14', 'node-restriction', 'A kubelet only changes its own node'], 'NodeRestriction'),
-  isSetTo(['1.2.15', 'api-server-profiling', 'API server profiling is disabled'], API, 'profiling', 'false'),
-  areSet(['1.2.16', 'audit-log', 'The API server keeps an audit log'], API, 'audit-log-path'),
-  isAtLeast(['1.2.17', 'audit-log-days', 'Audit logs are kept for 30 days'], API, 'audit-log-maxage', 30),
-  isAtLeast(['1.2.18', 'audit-log-files', 'Ten rotated audit log files are kept'], API, 'audit-log-maxbackup', 10),
-  isAtLeast(['1.2.19', 'audit-log-size', 'An audit log file may grow to 100 MB'], API, 'audit-log-maxsize', 100),
+  flagEqualsControl(['1.2.15', 'api-server-profiling', 'API server profiling is disabled'], API, 'profiling', 'false'),
+  flagsSetControl(['1.2.16', 'audit-log', 'The API server keeps an audit log'], API, 'audit-log-path'),
+  flagMinimumControl(['1.2.17', 'audit-log-days', 'Audit logs are kept for 30 days'], API, 'audit-log-maxage', 30),
+  flagMinimumControl(
+    ['1.2.18', 'audit-log-files', 'Ten rotated audit log files are kept'],
+    API,
+    'audit-log-maxbackup',
+    10,
+  ),
+  flagMinimumControl(
+    ['1.2.19', 'audit-log-size', 'An audit log file may grow to 100 MB'],
+    API,
+    'audit-log-maxsize',
+    100,
+  ),
   flagControl(['1.2.20', 'request-timeout', 'Requests have a timeout'], API, {
     flags: ['request-timeout'],
     expects: "upstream's 60s, or another limit",
-    isGood: (program) => isPositive(flagValue(program, 'request-timeout') ?? '60s'),
+    isCompliant: (program) => isPositive(flagValue(program, 'request-timeout') ?? '60s'),
   }),
-  isNotSetTo(
+  flagNotEqualControl(
     ['1.2.21', 'service-account-lookup', 'Tokens of deleted service accounts are refused'],
     API,
     'service-account-lookup',
     'false',
   ),
-  areSet(
+  flagsSetControl(
     ['1.2.22', 'service-account-key', 'Service account tokens have a key of their own'],
     API,
     'service-account-key-file',
   ),
-  areSet(['1.2.23', 'etcd-client', 'The API server identifies itself to etcd'], API, 'etcd-certfile', 'etcd-keyfile'),
-  areSet(['1.2.24', 'api-server-tls', 'The API server uses TLS'], API, 'tls-cert-file', 'tls-private-key-file'),
-  areSet(['1.2.25', 'client-certificates', 'Client certificates are verified'], API, 'client-ca-file'),
-  areSet(['1.2.26', 'etcd-authority', 'The API server verifies etcd'], API, 'etcd-cafile'),
-  areSet(['1.2.27', 'encryption-at-rest', 'Secrets are encrypted in etcd'], API, 'encryption-provider-config'),
+  flagsSetControl(
+    ['1.2.23', 'etcd-client', 'The API server identifies itself to etcd'],
+    API,
+    'etcd-certfile',
+    'etcd-keyfile',
+  ),
+  flagsSetControl(
+    ['1.2.24', 'api-server-tls', 'The API server uses TLS'],
+    API,
+    'tls-cert-file',
+    'tls-private-key-file',
+  ),
+  flagsSetControl(['1.2.25', 'client-certificates', 'Client certificates are verified'], API, 'client-ca-file'),
+  flagsSetControl(['1.2.26', 'etcd-authority', 'The API server verifies etcd'], API, 'etcd-cafile'),
+  flagsSetControl(['1.2.27', 'encryption-at-rest', 'Secrets are encrypted in etcd'], API, 'encryption-provider-config'),
   encryption,
   flagControl(['1.2.29', 'api-server-ciphers', 'The API server accepts strong ciphers only'], API, {
     flags: ['tls-cipher-suites', 'tls-min-version'],
-    expects: STRONG_SUITES,
-    isGood: (program) => areStrong(listOf(program, 'tls-cipher-suites'), flagValue(program, 'tls-min-version')),
+    expects: STRONG_CIPHER_SUITES,
+    isCompliant: (program) =>
+      areStrongCipherSuites(flagList(program, 'tls-cipher-suites'), flagValue(program, 'tls-min-version')),
   }),
-  isSetTo(
+  flagEqualsControl(
     ['1.2.30', 'token-extension', 'Service account tokens are not valid for a year'],
     API,
     'service-account-extend-token-expiration',
@@ -191,54 +216,57 @@ const schedulerProfiling = programControl(
   {
     expects: '--profiling=false',
     reads: 'config',
-    look: (program: Program) => {
+    check: (program: Program) => {
       const file = program.files.config?.content;
       if (file === undefined)
-        return judged(flagValue(program, 'profiling') === 'false', shownFlag(program, 'profiling'));
+        return toFinding(flagValue(program, 'profiling') === 'false', formatFlag(program, 'profiling'));
       const enabled = fieldOf(file, 'enableProfiling') ?? true;
       const fix = 'in cluster.yaml: scheduler: { configuration: { enableProfiling: false } }';
-      return unread(program, 'config', UP) ?? judged(enabled === false, `enableProfiling: ${enabled}`, fix);
+      return (
+        pendingRestartFinding(program, 'config', FIX_RUN_UP) ??
+        toFinding(enabled === false, `enableProfiling: ${enabled}`, fix)
+      );
     },
   },
 );
 
-export const LEADER_CONTROLS: readonly MachineControl[] = [
+export const CONTROLLER_AND_SCHEDULER_CONTROLS: readonly MachineControl[] = [
   flagControl(['1.3.1', 'finished-pods', 'Terminated pods are garbage-collected above a set threshold'], MANAGER, {
     flags: ['terminated-pod-gc-threshold'],
     expects: '--terminated-pod-gc-threshold above 0',
-    isGood: (program) => isPositive(flagValue(program, 'terminated-pod-gc-threshold')),
+    isCompliant: (program) => isPositive(flagValue(program, 'terminated-pod-gc-threshold')),
   }),
-  isSetTo(
+  flagEqualsControl(
     ['1.3.2', 'controller-manager-profiling', 'Controller manager profiling is disabled'],
     MANAGER,
     'profiling',
     'false',
   ),
-  isSetTo(
+  flagEqualsControl(
     ['1.3.3', 'controller-accounts', 'Each controller has its own service account'],
     MANAGER,
     'use-service-account-credentials',
     'true',
   ),
-  areSet(
+  flagsSetControl(
     ['1.3.4', 'token-signing-key', 'Service account tokens are signed with a key of their own'],
     MANAGER,
     'service-account-private-key-file',
   ),
-  areSet(['1.3.5', 'root-authority', 'Pods can verify the API server'], MANAGER, 'root-ca-file'),
+  flagsSetControl(['1.3.5', 'root-authority', 'Pods can verify the API server'], MANAGER, 'root-ca-file'),
   featureGateControl(
     ['1.3.6', 'kubelet-rotation-gate', 'Kubelets can renew their serving certificates'],
     MANAGER,
     'RotateKubeletServerCertificate',
   ),
-  isSetTo(
+  flagEqualsControl(
     ['1.3.7', 'controller-manager-address', 'The controller manager listens on loopback only'],
     MANAGER,
     'bind-address',
     '127.0.0.1',
   ),
   schedulerProfiling,
-  isSetTo(
+  flagEqualsControl(
     ['1.4.2', 'scheduler-address', 'The scheduler listens on loopback only'],
     SCHEDULER,
     'bind-address',

@@ -4,28 +4,28 @@ import { shellJoin } from '../../core/text.ts';
 import { ETCD_DATA_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
 import { certificatePath, KUBELET_CONF_PATH, PKI_DIR } from '../../pki/names.ts';
 import {
+  abbreviateNames,
   CONTROL_PLANES,
-  type ControlPlace,
   ETCD_MACHINES,
-  judged,
+  FIX_RUN_UP,
+  KUBE_PROXY_NODES,
   type MachineControl,
+  type MachineSelector,
   NODES,
-  PROXIED_NODES,
-  someOf,
-  UP,
-  unseen,
+  toFinding,
+  unknownFinding,
 } from '../control.ts';
-import type { SecurityFacts, SeenFile } from '../machine.ts';
+import type { FileFacts, SecurityFacts } from '../machine.ts';
 
 interface FileQuestion {
   readonly id: string;
   readonly cis: string;
   /** The start of the control's title: `manifest of the API server`. */
   readonly what: string;
-  readonly on: ControlPlace;
+  readonly on: MachineSelector;
   readonly paths: RegExp;
   /** Machines that must have such a file. Default: all of `on`. */
-  readonly needed?: ControlPlace;
+  readonly needed?: MachineSelector;
   /** Check the mode of the directory, not of its files. */
   readonly isDirectory?: true;
 }
@@ -38,7 +38,7 @@ function modeControl({ id, cis, what, on, paths, needed, isDirectory }: FileQues
   return fileControl({ id: `${id}-mode`, cis, on, paths, needed }, `${what}: mode`, {
     expects: `${wanted} or stricter`,
     concerns: (file) => file.isDirectory === isDirectory,
-    isGood: ({ mode }) => (mode & ~most & 0o777) === 0,
+    isCompliant: ({ mode }) => (mode & ~most & 0o777) === 0,
     shown: ({ mode }) => (mode & 0o777).toString(8).padStart(4, '0'),
     repair: ['chmod', wanted],
   });
@@ -48,7 +48,7 @@ function ownerControl({ id, cis, what, on, paths, needed }: FileQuestion, wanted
   return fileControl({ id: `${id}-owner`, cis, on, paths, needed }, `${what}: owner`, {
     expects: wanted,
     concerns: () => true,
-    isGood: ({ owner }) => owner === wanted,
+    isCompliant: ({ owner }) => owner === wanted,
     shown: ({ owner }) => owner,
     repair: ['chown', wanted],
   });
@@ -56,16 +56,16 @@ function ownerControl({ id, cis, what, on, paths, needed }: FileQuestion, wanted
 
 interface FileRule {
   readonly expects: string;
-  readonly concerns: (file: SeenFile) => boolean;
-  readonly isGood: (file: SeenFile) => boolean;
-  readonly shown: (file: SeenFile) => string;
+  readonly concerns: (file: FileFacts) => boolean;
+  readonly isCompliant: (file: FileFacts) => boolean;
+  readonly shown: (file: FileFacts) => string;
   readonly repair: readonly string[];
 }
 
 function fileControl(
   { id, cis, on, paths, needed = on }: Omit<FileQuestion, 'what'>,
   title: string,
-  { expects, concerns, isGood, shown, repair }: FileRule,
+  { expects, concerns, isCompliant, shown, repair }: FileRule,
 ): MachineControl {
   return {
     id,
@@ -74,13 +74,13 @@ function fileControl(
     on,
     owner: 'quorate',
     expects,
-    fix: UP,
-    look: ({ name, files }: SecurityFacts, spec) => {
+    fix: FIX_RUN_UP,
+    check: ({ name, files }: SecurityFacts, spec) => {
       const found = files.filter((file) => paths.test(file.path) && concerns(file));
       const isNeeded = spec.machines.some((machine) => machine.name === name && needed(machine, spec));
-      if (found.length === 0) return isNeeded ? unseen('no such file was found') : undefined;
-      const wrong = found.filter((file) => !isGood(file));
-      if (wrong.length === 0) return judged(true, [...new Set(found.map(shown))].sort().join(', '));
+      if (found.length === 0) return isNeeded ? unknownFinding('no such file was found') : undefined;
+      const wrong = found.filter((file) => !isCompliant(file));
+      if (wrong.length === 0) return toFinding(true, [...new Set(found.map(shown))].sort().join(', '));
       const command = shellJoin([
         'quorate',
         'machine',
@@ -90,7 +90,7 @@ function fileControl(
         ...repair,
         ...wrong.map(({ path }) => path),
       ]);
-      return judged(false, someOf(wrong.map((file) => `${file.path} has ${shown(file)}`)), command);
+      return toFinding(false, abbreviateNames(wrong.map((file) => `${file.path} has ${shown(file)}`)), command);
     },
   };
 }
@@ -161,7 +161,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
     {
       id: 'kube-proxy-kubeconfig',
       what: 'kubeconfig of kube-proxy, if the machine has one',
-      on: PROXIED_NODES,
+      on: KUBE_PROXY_NODES,
       needed: () => false,
       paths: exactly('/etc/kubernetes/kube-proxy.conf'),
     },
@@ -205,8 +205,8 @@ const DATA = {
   paths: exactly(ETCD_DATA_DIR),
   isDirectory: true,
 } as const;
-const HOLDERS: ControlPlace = (machine, spec) => NODES(machine, spec) || ETCD_MACHINES(machine, spec);
-const SERVERS: ControlPlace = (machine, spec) => CONTROL_PLANES(machine, spec) || ETCD_MACHINES(machine, spec);
+const HOLDERS: MachineSelector = (machine, spec) => NODES(machine, spec) || ETCD_MACHINES(machine, spec);
+const SERVERS: MachineSelector = (machine, spec) => CONTROL_PLANES(machine, spec) || ETCD_MACHINES(machine, spec);
 const below = (ending: string) => new RegExp(`^${PKI_DIR}/.*${ending}$`);
 
 export const FILE_CONTROLS: readonly MachineControl[] = [

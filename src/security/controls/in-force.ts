@@ -1,7 +1,15 @@
 // What the benchmark takes for granted: the firewall is loaded, and components run as their manifests say.
 import { MANIFESTS_DIR } from '../../node/paths.ts';
 import { ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/ports.ts';
-import { CONTROL_PLANES, ETCD_MACHINES, judged, type MachineControl, someOf, UP, unseen } from '../control.ts';
+import {
+  abbreviateNames,
+  CONTROL_PLANES,
+  ETCD_MACHINES,
+  FIX_RUN_UP,
+  type MachineControl,
+  toFinding,
+  unknownFinding,
+} from '../control.ts';
 import type { Program, ProgramName } from '../machine.ts';
 
 const RELOAD = (name: string) => `quorate machine exec ${name} -- systemctl restart quorate-network`;
@@ -14,12 +22,12 @@ const firewall: MachineControl = {
   expects: 'the nftables table inet quorate, with its rules',
   fix: RELOAD('NAME'),
   on: () => true,
-  look: ({ name, firewall: table }) => {
-    if (table === undefined) return unseen('nft cannot list the tables');
-    if (table === '') return judged(false, 'nftables has no table inet quorate', RELOAD(name));
+  check: ({ name, firewall: table }) => {
+    if (table === undefined) return unknownFinding('nft cannot list the tables');
+    if (table === '') return toFinding(false, 'nftables has no table inet quorate', RELOAD(name));
     const drops = (port: number) => new RegExp(`^\\s*tcp dport .*\\b${port}\\b.* drop$`, 'm').test(table);
     const isClosed = [ETCD_CLIENT_PORT, KUBELET_PORT].every(drops) && !/\bflags dormant\b/.test(table);
-    return judged(isClosed, `table inet quorate ${isClosed ? 'is loaded' : 'drops nothing'}`, RELOAD(name));
+    return toFinding(isClosed, `table inet quorate ${isClosed ? 'is loaded' : 'drops nothing'}`, RELOAD(name));
   },
 };
 
@@ -38,24 +46,24 @@ function asWritten(program: ProgramName, on: MachineControl['on']): MachineContr
     title: `${program} runs with the flags of its manifest`,
     owner: 'quorate',
     expects: `the flags in ${MANIFESTS_DIR}/${program}.yaml`,
-    fix: UP,
+    fix: FIX_RUN_UP,
     on,
-    look: ({ name, programs, manifests }) => {
+    check: ({ name, programs, manifests }) => {
       const [running, written] = [programs[program]?.flags, manifests?.[program]];
-      if (running === undefined) return unseen(`${program} is not running`);
-      if (written === undefined) return unseen(`${MANIFESTS_DIR}/${program}.yaml cannot be read`);
+      if (running === undefined) return unknownFinding(`${program} is not running`);
+      if (written === undefined) return unknownFinding(`${MANIFESTS_DIR}/${program}.yaml cannot be read`);
       const different = differingFlags(running, written);
-      const fix = `remove copies of the manifest, which the kubelet may run instead: quorate machine exec ${name} -- ls ${MANIFESTS_DIR}; then run: ${UP}`;
-      return judged(
+      const fix = `remove copies of the manifest, which the kubelet may run instead: quorate machine exec ${name} -- ls ${MANIFESTS_DIR}; then run: ${FIX_RUN_UP}`;
+      return toFinding(
         different.length === 0,
-        different.length === 0 ? 'the flags match' : `the flags differ: ${someOf(different)}`,
+        different.length === 0 ? 'the flags match' : `the flags differ: ${abbreviateNames(different)}`,
         fix,
       );
     },
   };
 }
 
-export const IN_FORCE_CONTROLS: readonly MachineControl[] = [
+export const RUNTIME_STATE_CONTROLS: readonly MachineControl[] = [
   firewall,
   asWritten('etcd', ETCD_MACHINES),
   asWritten('kube-apiserver', CONTROL_PLANES),

@@ -1,10 +1,10 @@
 // Every control of the benchmark, in its order.
 import type { Control } from '../control.ts';
-import { API_SERVER_CONTROLS, LEADER_CONTROLS } from './control-plane.ts';
+import { API_SERVER_CONTROLS, CONTROLLER_AND_SCHEDULER_CONTROLS } from './control-plane.ts';
 import { ETCD_CONTROLS } from './etcd.ts';
 import { FILE_CONTROLS } from './files.ts';
 import { KUBE_PROXY_CONTROLS, KUBELET_CONTROLS } from './nodes.ts';
-import { PEOPLE_CONTROLS } from './people.ts';
+import { AUTHN_AND_AUDIT_CONTROLS } from './people.ts';
 import { POD_CONTROLS } from './pods.ts';
 import { RBAC_CONTROLS } from './rbac.ts';
 import { WORKLOAD_CONTROLS } from './workloads.ts';
@@ -37,9 +37,9 @@ function byNumber(a: Control, b: Control): number {
 export const CONTROLS: readonly Control[] = [
   ...FILE_CONTROLS,
   ...API_SERVER_CONTROLS,
-  ...LEADER_CONTROLS,
+  ...CONTROLLER_AND_SCHEDULER_CONTROLS,
   ...ETCD_CONTROLS,
-  ...PEOPLE_CONTROLS,
+  ...AUTHN_AND_AUDIT_CONTROLS,
   ...KUBELET_CONTROLS,
   ...KUBE_PROXY_CONTROLS,
   ...RBAC_CONTROLS,
@@ -48,10 +48,10 @@ export const CONTROLS: readonly Control[] = [
 ].sort(byNumber);
 
 /** True if the control is in the section: control 1.2.16 is in 1, 1.2 and 1.2.16. */
-export function isIn(section: string, { cis }: Pick<Control, 'cis'>): boolean {
+export function isInSection(section: string, { cis }: Pick<Control, 'cis'>): boolean {
   return cis === section || cis.startsWith(`${section}.`);
 }
 
 export function sectionOf(control: Pick<Control, 'cis'>): string {
-  return [...SECTIONS.keys()].find((section) => isIn(section, control)) ?? '';
+  return [...SECTIONS.keys()].find((section) => isInSection(section, control)) ?? '';
 }

@@ -1,8 +1,15 @@
 // Controls of section 3: user authentication and audit logging.
-import { type AuditedRequest, levelOf } from '../audit-policy.ts';
-import { judged, type MachineControl, UP } from '../control.ts';
+import { type AuditedRequest, auditLevelFor } from '../audit-policy.ts';
+import { FIX_RUN_UP, type MachineControl, toFinding } from '../control.ts';
 import type { Program } from '../machine.ts';
-import { areSet, fieldOf, flagValue, type Head, programControl, unread } from './flags.ts';
+import {
+  type ControlHeader,
+  fieldOf,
+  flagsSetControl,
+  flagValue,
+  pendingRestartFinding,
+  programControl,
+} from './flags.ts';
 
 const API = 'kube-apiserver';
 const OIDC = 'in cluster.yaml: apiServer: { authentication: { jwt: … } }, as in docs/guides/settings.md';
@@ -18,16 +25,16 @@ function issuersOf(program: Program): readonly string[] {
 }
 
 /** Never passes: a cluster does not record which credentials users were given. */
-function signIn(head: Head, instead: string): MachineControl {
+function signIn(head: ControlHeader, instead: string): MachineControl {
   return programControl(head, API, {
     owner: 'you',
     expects: 'an identity provider',
     fix: OIDC,
     reads: 'authentication-config',
-    look: (program) => {
+    check: (program) => {
       const issuers = issuersOf(program);
       const found = issuers.length === 0 ? 'no identity provider' : `users can authenticate with ${issuers.join(', ')}`;
-      return judged(false, `${found}; ${instead}`);
+      return toFinding(false, `${found}; ${instead}`);
     },
   });
 }
@@ -56,21 +63,21 @@ const auditPolicy = programControl(
     expects: 'metadata of Secrets, ConfigMaps and tokens; at least metadata of changed workloads, exec and proxies',
     fix: 'in cluster.yaml, correct apiServer.auditPolicy, or remove it to use the default policy',
     reads: 'audit-policy-file',
-    look: (program) => {
+    check: (program) => {
       const policy = program.files['audit-policy-file']?.content;
-      if (policy === undefined) return judged(false, 'there is no audit policy');
+      if (policy === undefined) return toFinding(false, 'there is no audit policy');
       const wrong = QUESTIONS.flatMap(({ isSecret, ...request }) => {
-        const level = levelOf(policy, request);
-        const isGood = isSecret ? level === 'Metadata' : level !== 'None';
-        return isGood ? [] : [`${request.verb} ${request.resource}: ${level}`];
+        const level = auditLevelFor(policy, request);
+        const isCompliant = isSecret ? level === 'Metadata' : level !== 'None';
+        return isCompliant ? [] : [`${request.verb} ${request.resource}: ${level}`];
       });
       const found = wrong.length === 0 ? 'all of these are logged' : wrong.join(', ');
-      return unread(program, 'audit-policy-file', UP) ?? judged(wrong.length === 0, found);
+      return pendingRestartFinding(program, 'audit-policy-file', FIX_RUN_UP) ?? toFinding(wrong.length === 0, found);
     },
   },
 );
 
-export const PEOPLE_CONTROLS: readonly MachineControl[] = [
+export const AUTHN_AND_AUDIT_CONTROLS: readonly MachineControl[] = [
   signIn(
     ['3.1.1', 'people-certificates', 'Users do not authenticate with client certificates'],
     'a certificate cannot be revoked before it expires',
@@ -83,6 +90,6 @@ export const PEOPLE_CONTROLS: readonly MachineControl[] = [
     ['3.1.3', 'people-bootstrap-tokens', 'Users do not authenticate with bootstrap tokens'],
     'quorate token list shows the tokens that are valid',
   ),
-  areSet(['3.2.1', 'audit-policy-file', 'An audit policy is configured'], API, 'audit-policy-file'),
+  flagsSetControl(['3.2.1', 'audit-policy-file', 'An audit policy is configured'], API, 'audit-policy-file'),
   auditPolicy,
 ];

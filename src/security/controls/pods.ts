@@ -1,9 +1,9 @@
 // Controls 5.2: what Pod Security lets into your namespaces, and what runs there already.
 import type { V1Container } from '@kubernetes/client-node';
 import { count } from '../../core/terminal/format.ts';
-import { type ClusterControl, judged, type SeenCluster, someOf } from '../control.ts';
+import { abbreviateNames, type ClusterControl, type ClusterFacts, toFinding } from '../control.ts';
 import { type Pod, userNamespaces, userPods } from '../objects.ts';
-import { fieldOf, type Head } from './flags.ts';
+import { type ControlHeader, fieldOf } from './flags.ts';
 
 const LEVELS = ['privileged', 'baseline', 'restricted'] as const;
 type Level = (typeof LEVELS)[number];
@@ -29,7 +29,7 @@ function defaultsOf(configuration: unknown): Defaults {
 const rankOf = (level: string) => Math.max(0, LEVELS.indexOf(level as Level));
 
 /** User namespaces in which at least one API server admits pods that violate `level`. */
-function openNamespaces({ spec, machines, objects }: SeenCluster, level: Level): readonly string[] {
+function openNamespaces({ spec, machines, objects }: ClusterFacts, level: Level): readonly string[] {
   const servers = machines.flatMap(({ programs }) => programs['kube-apiserver'] ?? []);
   const defaults = servers.map(({ files }) => defaultsOf(files['admission-control-config-file']?.content));
   // If no API server could be inspected, assume that nothing is enforced.
@@ -56,7 +56,7 @@ interface PodRule {
   readonly breaks: (pod: Pod) => boolean;
 }
 
-function podControl([cis, id, title]: Head, { level, breaks }: PodRule): ClusterControl {
+function podControl([cis, id, title]: ControlHeader, { level, breaks }: PodRule): ClusterControl {
   return {
     id,
     cis,
@@ -65,17 +65,17 @@ function podControl([cis, id, title]: Head, { level, breaks }: PodRule): Cluster
     expects: `Pod Security level ${level} in your namespaces`,
     fix: labelling(['NAMESPACE'], level),
     reads: ADMISSION,
-    look: (cluster) => {
+    check: (cluster) => {
       const open = openNamespaces(cluster, level);
-      if (open.length === 0) return judged(true, `all of your namespaces enforce ${level}`);
+      if (open.length === 0) return toFinding(true, `all of your namespaces enforce ${level}`);
       const pods = userPods(cluster.spec, cluster.objects)
         .filter(breaks)
         .map(({ metadata }) => `${metadata?.namespace}/${metadata?.name}`);
       const use =
         pods.length === 0
           ? 'no pod would be refused'
-          : `${count(pods.length, 'pod')} would be refused: ${someOf(pods)}`;
-      return judged(false, `not enforced in ${someOf(open)}; ${use}`, labelling(open, level));
+          : `${count(pods.length, 'pod')} would be refused: ${abbreviateNames(pods)}`;
+      return toFinding(false, `not enforced in ${abbreviateNames(open)}; ${use}`, labelling(open, level));
     },
   };
 }
@@ -96,10 +96,10 @@ const policyInForce: ClusterControl = {
   expects: 'Pod Security level baseline or restricted in your namespaces, or another policy engine',
   fix: labelling(['NAMESPACE'], 'baseline'),
   reads: ADMISSION,
-  look: (cluster) => {
+  check: (cluster) => {
     const open = openNamespaces(cluster, 'baseline');
-    const found = open.length === 0 ? 'all of your namespaces' : `no policy in ${someOf(open)}`;
-    return judged(open.length === 0, found, labelling(open, 'baseline'));
+    const found = open.length === 0 ? 'all of your namespaces' : `no policy in ${abbreviateNames(open)}`;
+    return toFinding(open.length === 0, found, labelling(open, 'baseline'));
   },
 };
 

@@ -1,9 +1,9 @@
 // Controls 5.3 to 5.6: network policies, Secrets, images and workloads.
-import { ENFORCERS } from '../../cluster/policies/unenforced.ts';
-import { type ClusterControl, type Control, judged, type SeenCluster, someOf } from '../control.ts';
+import { POLICY_ENFORCERS } from '../../cluster/policies/unenforced.ts';
+import { abbreviateNames, type ClusterControl, type ClusterFacts, type Control, toFinding } from '../control.ts';
 import { type Pod, userNamespaces, userPods } from '../objects.ts';
-import { flagControl, listOf } from './flags.ts';
-import { nothingFound } from './rbac.ts';
+import { flagControl, flagList } from './flags.ts';
+import { expectNoneControl } from './rbac.ts';
 
 const networkPolicies: ClusterControl = {
   id: 'policy-enforcement',
@@ -12,18 +12,18 @@ const networkPolicies: ClusterControl = {
   owner: 'you',
   expects: 'networking.cni: cilium, or another network that enforces them',
   fix: 'in cluster.yaml: networking: { cni: cilium }, as in docs/guides/pod-networks.md',
-  look: ({ spec, objects }) => {
-    const enforcer = objects.daemons.find((name) => ENFORCERS.includes(name));
-    if (enforcer !== undefined) return judged(true, `${enforcer} enforces them`);
+  check: ({ spec, objects }) => {
+    const enforcer = objects.daemons.find((name) => POLICY_ENFORCERS.includes(name));
+    if (enforcer !== undefined) return toFinding(true, `${enforcer} enforces them`);
     const { cni } = spec.networking;
-    return judged(
+    return toFinding(
       false,
       cni === 'none' ? 'the pod network is not known to enforce them' : `${cni} does not enforce them`,
     );
   },
 };
 
-const podsOf = (cluster: SeenCluster, breaks: (pod: Pod) => boolean): readonly string[] =>
+const podsOf = (cluster: ClusterFacts, breaks: (pod: Pod) => boolean): readonly string[] =>
   userPods(cluster.spec, cluster.objects)
     .filter(breaks)
     .map(({ metadata }) => `${metadata?.namespace}/${metadata?.name}`);
@@ -44,7 +44,7 @@ function lacksSeccomp({ spec }: Pod, hasDefault: boolean): boolean {
   });
 }
 
-function hasSeccompDefault({ machines }: SeenCluster): boolean {
+function hasSeccompDefault({ machines }: ClusterFacts): boolean {
   const kubelets = machines.flatMap(({ programs }) => programs.kubelet ?? []);
   return (
     kubelets.length > 0 &&
@@ -62,7 +62,7 @@ function lacksContext({ spec }: Pod): boolean {
 
 export const WORKLOAD_CONTROLS: readonly Control[] = [
   networkPolicies,
-  nothingFound(['5.3.2', 'policies-everywhere', 'Each of your namespaces has a NetworkPolicy'], {
+  expectNoneControl(['5.3.2', 'policies-everywhere', 'Each of your namespaces has a NetworkPolicy'], {
     expects: 'no namespace without one',
     none: 'every namespace has one',
     fix: 'in cluster.yaml: security: { networkPolicy: { default: deny } }, as in docs/guides/network-policies.md',
@@ -72,7 +72,7 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
         .filter((name) => !objects.isolated.includes(name))
         .map((name) => `${name} has none`),
   }),
-  nothingFound(['5.4.1', 'secrets-in-files', 'Pods read Secrets from files, not from environment variables'], {
+  expectNoneControl(['5.4.1', 'secrets-in-files', 'Pods read Secrets from files, not from environment variables'], {
     expects: 'no pod with a Secret in its environment',
     none: 'no pod',
     fix: 'mount the Secret as a volume',
@@ -85,10 +85,10 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
     owner: 'you',
     expects: 'your decision',
     fix: 'if your policy requires it, install an operator for your secrets manager',
-    look: ({ machines }: SeenCluster) => {
+    check: ({ machines }: ClusterFacts) => {
       const writers = new Set(machines.flatMap(({ providers }) => providers.slice(0, 1)));
       const how = writers.size === 0 ? '' : `, written with ${[...writers].join(' and ')}`;
-      return judged(false, `Secrets are in etcd${how}`);
+      return toFinding(false, `Secrets are in etcd${how}`);
     },
   },
   flagControl(['5.5.1', 'image-origin', 'Only images of known origin run'], 'kube-apiserver', {
@@ -96,7 +96,7 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
     owner: 'you',
     expects: 'ImagePolicyWebhook in --enable-admission-plugins, or another policy engine',
     fix: 'in cluster.yaml, add ImagePolicyWebhook to apiServer.admission.plugins',
-    isGood: (program) => listOf(program, 'enable-admission-plugins').includes('ImagePolicyWebhook'),
+    isCompliant: (program) => flagList(program, 'enable-admission-plugins').includes('ImagePolicyWebhook'),
   }),
   {
     id: 'own-namespaces',
@@ -105,14 +105,14 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
     owner: 'you',
     expects: 'your decision',
     fix: 'quorate kubectl create namespace NAME',
-    look: ({ spec, objects }: SeenCluster) => {
+    check: ({ spec, objects }: ClusterFacts) => {
       const names = userNamespaces(spec, objects).map(({ metadata }) => metadata?.name ?? '');
-      return judged(false, `your namespaces: ${someOf(names)}`);
+      return toFinding(false, `your namespaces: ${abbreviateNames(names)}`);
     },
   },
   {
     reads: ['kubelet', 'config'],
-    ...nothingFound(['5.6.2', 'seccomp-profiles', 'Pods have a seccomp profile'], {
+    ...expectNoneControl(['5.6.2', 'seccomp-profiles', 'Pods have a seccomp profile'], {
       expects: 'no pod without one',
       none: 'no pod',
       fix: 'in cluster.yaml: kubelet: { seccompDefault: true }',
@@ -122,13 +122,13 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
       },
     }),
   },
-  nothingFound(['5.6.3', 'security-contexts', 'Pods have a securityContext'], {
+  expectNoneControl(['5.6.3', 'security-contexts', 'Pods have a securityContext'], {
     expects: 'no pod without a securityContext',
     none: 'no pod',
     fix: 'add a securityContext to the pods',
     find: (cluster) => podsOf(cluster, lacksContext),
   }),
-  nothingFound(['5.6.4', 'default-namespace', 'Nothing runs in the default namespace'], {
+  expectNoneControl(['5.6.4', 'default-namespace', 'Nothing runs in the default namespace'], {
     expects: 'no pod there',
     none: 'no pod',
     fix: 'move the pods to another namespace',

@@ -1,12 +1,12 @@
 import { cidrContains, formatCidr, formatIPv4, parseIPv4 } from '../cidr.ts';
-import { FIRST_OFFSET, VIP_OFFSET } from '../defaults.ts';
+import { FIRST_MACHINE_OFFSET, VIP_OFFSET } from '../defaults.ts';
 import { PORTS_IN_USE } from '../ports.ts';
 import { type Finding, invalid } from '../problem.ts';
 import { hasIPv6 } from '../syntax.ts';
 import { isHostName } from './names.ts';
-import { insideNetwork } from './networks.ts';
-import { isExternal } from './roles.ts';
-import { type CheckedMachine, ENDPOINT, type SpecView, VIRTUAL_IP } from './view.ts';
+import { containingNetwork } from './networks.ts';
+import { isExternalLoadBalancer } from './roles.ts';
+import { type CheckedMachine, ENDPOINT_FIELD, type SpecView, VIRTUAL_IP_FIELD } from './view.ts';
 
 export function* checkEndpoint(view: SpecView): Iterable<Finding> {
   const { endpoint, vip } = view;
@@ -14,13 +14,13 @@ export function* checkEndpoint(view: SpecView): Iterable<Finding> {
   const { host, port } = endpoint;
   if (port < 1 || port > 65535) {
     yield invalid(
-      ENDPOINT,
+      ENDPOINT_FIELD,
       `port ${port} in spec.controlPlaneEndpoint is not within 1-65535`,
       `write: controlPlaneEndpoint: ${host}:6443`,
     );
   } else if (PORTS_IN_USE.has(port)) {
     const message = `port ${port} in spec.controlPlaneEndpoint is used by another control plane component`;
-    yield invalid(ENDPOINT, message, `write: controlPlaneEndpoint: ${host}:6443`);
+    yield invalid(ENDPOINT_FIELD, message, `write: controlPlaneEndpoint: ${host}:6443`);
   }
   yield* checkVirtualIP(view, host);
   if (vip !== undefined) {
@@ -34,30 +34,30 @@ export function* checkEndpoint(view: SpecView): Iterable<Finding> {
 function* checkVirtualIP(view: SpecView, host: string): Iterable<Finding> {
   const written = view.spec.loadBalancer?.virtualIP;
   if (typeof written !== 'string' || written === host) return;
-  if (isExternal(view)) {
+  if (isExternalLoadBalancer(view)) {
     const message = `loadBalancer.virtualIP ${written} has no effect: with type external, your own load balancer has the address`;
-    yield invalid(VIRTUAL_IP, message, 'remove it, or write: type: haproxy', { at: 'key' });
+    yield invalid(VIRTUAL_IP_FIELD, message, 'remove it, or write: type: haproxy', { at: 'key' });
   } else if (parseIPv4(host) !== undefined) {
     const message = `spec.controlPlaneEndpoint makes ${host} the virtual IP, and loadBalancer.virtualIP says ${written}`;
-    yield invalid(VIRTUAL_IP, message, 'remove it, or write a DNS name as controlPlaneEndpoint', { at: 'key' });
+    yield invalid(VIRTUAL_IP_FIELD, message, 'remove it, or write a DNS name as controlPlaneEndpoint', { at: 'key' });
   }
 }
 
 /** Only an external load balancer allows a DNS name as endpoint without a virtual IP. */
 function* checkEndpointName(view: SpecView, host: string): Iterable<Finding> {
   const isLocal = view.machines.some(({ driver }) => driver === 'local');
-  if (isExternal(view) && !isLocal) return;
-  const message = isExternal(view)
+  if (isExternalLoadBalancer(view) && !isLocal) return;
+  const message = isExternalLoadBalancer(view)
     ? `spec.controlPlaneEndpoint "${host}" is a name, but local machines are in its /24, so it must be an IPv4 address`
     : `spec.controlPlaneEndpoint "${host}" is a name, but keepalived needs an IPv4 address as virtual IP`;
-  const fix = isExternal(view)
+  const fix = isExternalLoadBalancer(view)
     ? "write your load balancer's address, for example: controlPlaneEndpoint: 10.87.0.10:6443; add the name to certSANs"
     : "keep the name, and write a free address of the machines' network: loadBalancer: { virtualIP: 10.87.0.10 }";
-  yield invalid(ENDPOINT, message, fix);
+  yield invalid(ENDPOINT_FIELD, message, fix);
 }
 
 function* checkVip(view: SpecView, vip: string): Iterable<Finding> {
-  const inside = insideNetwork(view, vip);
+  const inside = containingNetwork(view, vip);
   // With local machines, checkNetworks reports the overlap.
   if (inside !== undefined && view.machineNetwork === undefined) {
     yield invalid(
@@ -67,12 +67,12 @@ function* checkVip(view: SpecView, vip: string): Iterable<Finding> {
     );
   }
   // An external load balancer may run on this host, which is the gateway.
-  if (isExternal(view) && vip === view.gateway) return;
+  if (isExternalLoadBalancer(view) && vip === view.gateway) return;
   const special = view.machineNetwork && specialAddress(view, vip);
   if (special === undefined || special === 'the virtual IP') return;
   const free = formatIPv4((view.machineNetwork?.first ?? 0) + VIP_OFFSET);
   const example =
-    view.vipPath === VIRTUAL_IP ? `virtualIP: ${free}` : `controlPlaneEndpoint: ${free}:${view.endpoint?.port}`;
+    view.vipPath === VIRTUAL_IP_FIELD ? `virtualIP: ${free}` : `controlPlaneEndpoint: ${free}:${view.endpoint?.port}`;
   yield invalid(view.vipPath, `the virtual IP ${vip} is ${special}`, `write, for example: ${example}`);
 }
 
@@ -133,7 +133,7 @@ function addressProblem(view: SpecView, address: string, isHost: boolean): strin
   }
   const octet = Math.floor(value / 2 ** 24);
   if (octet === 0 || octet === 127 || octet >= 224) return 'cannot be the address of a machine';
-  const inside = insideNetwork(view, address);
+  const inside = containingNetwork(view, address);
   // checkNetworks reports overlapping networks once.
   const isReported = network !== undefined && cidrContains(network, value);
   return inside === undefined || isReported ? undefined : `is inside the ${inside}`;
@@ -154,7 +154,7 @@ function addressSuggester(view: SpecView): (near: string) => string {
   const taken = new Set([view.vip, view.gateway, ...view.machines.map((machine) => machine.address)]);
   return (near) => {
     const base = view.machineNetwork?.first ?? Math.floor((parseIPv4(near) ?? 0) / 256) * 256;
-    let offset = FIRST_OFFSET['control-plane'] as number;
+    let offset = FIRST_MACHINE_OFFSET['control-plane'] as number;
     while (taken.has(formatIPv4(base + offset)) && offset < 254) offset += 1;
     const address = formatIPv4(base + offset);
     taken.add(address);

@@ -39,7 +39,7 @@ const CHECKS: readonly Check[] = [
 ];
 
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */
-export function checkMeaning(draft: ClusterDraft, today?: string): readonly Finding[] {
+export function checkSemantics(draft: ClusterDraft, today?: string): readonly Finding[] {
   const view = viewOf(draft, today);
   return CHECKS.flatMap((check) => [...check(view)]);
 }

@@ -1,6 +1,6 @@
 import { type Finding, invalid, warning } from '../problem.ts';
 import { isQualifiedName, parseMemory } from '../syntax.ts';
-import { type CheckedMachine, driversOf, groupBy, listNames, MACHINES, type SpecView } from './view.ts';
+import { type CheckedMachine, driversOf, groupBy, listNames, MACHINES_FIELD, type SpecView } from './view.ts';
 
 /** Each machine has exactly one driver, and all machines use the same driver. */
 export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {
@@ -22,7 +22,7 @@ export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {
   if (used.size < 2) return;
   const groups = [...used].map(([driver, group]) => `${listNames(group.map(({ title }) => title))} (${driver})`);
   const message = `machines of different kinds cannot form one cluster: ${groups.join('; ')}. Local machines are on a private network of this host that other machines cannot reach`;
-  yield invalid(MACHINES, message, 'use the same driver for all machines', { at: 'key' });
+  yield invalid(MACHINES_FIELD, message, 'use the same driver for all machines', { at: 'key' });
 }
 
 export function* checkLabelsAndTaints({ machines }: SpecView): Iterable<Finding> {
@@ -71,9 +71,9 @@ function* checkTaints({ draft, path, title }: CheckedMachine): Iterable<Finding>
 }
 
 /** kubeadm's minimum (cmd/kubeadm/app/constants: ControlPlaneMem). */
-export const LEAST_CONTROL_PLANE_BYTES = 1700 * 2 ** 20;
+export const MIN_CONTROL_PLANE_MEMORY_BYTES = 1700 * 2 ** 20;
 /** An idle worker needs 0.23 GB. */
-export const LEAST_BYTES = 256 * 2 ** 20;
+export const MIN_MEMORY_BYTES = 256 * 2 ** 20;
 
 export function* checkResources({ machines }: SpecView): Iterable<Finding> {
   for (const { draft, path, role, title } of machines) {
@@ -81,13 +81,13 @@ export function* checkResources({ machines }: SpecView): Iterable<Finding> {
     const bytes = typeof text === 'string' ? parseMemory(text) : undefined;
     if (bytes === undefined) continue;
     const place = [...path, 'local', 'memory'];
-    if (bytes < LEAST_BYTES) {
+    if (bytes < MIN_MEMORY_BYTES) {
       yield invalid(
         place,
         `memory ${text} of ${title} is too little for any machine`,
         'write 512MiB or more, or leave it out',
       );
-    } else if (role === 'control-plane' && bytes < LEAST_CONTROL_PLANE_BYTES) {
+    } else if (role === 'control-plane' && bytes < MIN_CONTROL_PLANE_MEMORY_BYTES) {
       const message = `memory ${text} of ${title} is less than kubeadm's minimum of 1700 MiB for a control plane; etcd may be killed`;
       yield warning(place, message, 'write 2GiB or more, or leave it out');
     }

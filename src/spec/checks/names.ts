@@ -2,7 +2,7 @@ import { parseIPv4 } from '../cidr.ts';
 import { MAX_CLUSTER_NAME } from '../defaults.ts';
 import { type Finding, invalid, type SpecPath } from '../problem.ts';
 import { isCertSAN, isSubdomain } from '../syntax.ts';
-import { ENDPOINT, type SpecView } from './view.ts';
+import { ENDPOINT_FIELD, type SpecView } from './view.ts';
 
 const CLUSTER_NAME: SpecPath = ['metadata', 'name'];
 
@@ -64,7 +64,7 @@ export function* checkDnsNames({ spec, endpoint }: SpecView): Iterable<Finding> 
   if (endpoint === undefined || parseIPv4(endpoint.host) !== undefined) return;
   if (!isHostName(endpoint.host)) {
     const message = `spec.controlPlaneEndpoint "${endpoint.host}" is neither an IPv4 address nor a DNS name in lower case`;
-    yield invalid(ENDPOINT, message, 'write, for example: controlPlaneEndpoint: 10.87.0.10:6443');
+    yield invalid(ENDPOINT_FIELD, message, 'write, for example: controlPlaneEndpoint: 10.87.0.10:6443');
   }
 }
 

@@ -11,7 +11,7 @@ import {
 } from '../cidr.ts';
 import { DEFAULTS, NODE_CIDR_PREFIX_LENGTH } from '../defaults.ts';
 import { type Finding, invalid, type SpecPath } from '../problem.ts';
-import { ENDPOINT, type SpecView } from './view.ts';
+import { ENDPOINT_FIELD, type SpecView } from './view.ts';
 
 const POD_SUBNET: SpecPath = ['spec', 'networking', 'podSubnet'];
 const SERVICE_SUBNET: SpecPath = ['spec', 'networking', 'serviceSubnet'];
@@ -79,7 +79,7 @@ function overlapFix(networks: readonly Network[], network: Network): string {
 }
 
 const EXAMPLES: ReadonlyMap<SpecPath, string> = new Map([
-  [ENDPOINT, '10.87.0.10:6443'],
+  [ENDPOINT_FIELD, '10.87.0.10:6443'],
   [POD_SUBNET, DEFAULTS.podSubnet],
   [SERVICE_SUBNET, DEFAULTS.serviceSubnet],
 ]);
@@ -131,7 +131,7 @@ export function* checkPodSubnet({ spec, machines }: SpecView): Iterable<Finding>
 }
 
 /** The cluster's network that contains an address, for messages. */
-export function insideNetwork(view: SpecView, address: string): string | undefined {
+export function containingNetwork(view: SpecView, address: string): string | undefined {
   const value = parseIPv4(address);
   if (value === undefined) return undefined;
   const inside = networksOf(view).find((network) => isSubnet(network) && cidrContains(network.cidr, value));

@@ -1,8 +1,8 @@
 // The number of machines in each role, and their zones.
 import { count as counted } from '../../core/terminal/format.ts';
 import { type Finding, invalid, warning } from '../problem.ts';
-import { MAX_VOTERS, quorum, tolerance } from '../voters.ts';
-import { type CheckedMachine, groupBy, listNames, MACHINES, PREFER_LOCAL, type SpecView } from './view.ts';
+import { failureTolerance, MAX_VOTERS, quorum } from '../voters.ts';
+import { type CheckedMachine, groupBy, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
 
 /** With stacked etcd, each control plane is a voter. */
 export function* checkControlPlaneCount(view: SpecView): Iterable<Finding> {
@@ -11,32 +11,42 @@ export function* checkControlPlaneCount(view: SpecView): Iterable<Finding> {
   const place = { at: 'key' } as const;
   if (count === 0) {
     const message = 'spec.machines has no control plane to run the API';
-    yield invalid(MACHINES, message, 'add, for example: { name: cp1, role: control-plane, local: {} }', place);
+    yield invalid(MACHINES_FIELD, message, 'add, for example: { name: cp1, role: control-plane, local: {} }', place);
   } else if (count > MAX_VOTERS) {
     const message =
       `${count} control planes are too many: each is an etcd member, and every write waits for a majority. ` +
       `etcd recommends at most ${MAX_VOTERS} (etcd FAQ, "What is maximum cluster size?")`;
-    yield invalid(MACHINES, message, `use ${MAX_VOTERS} at most; 5 tolerate ${tolerance(5)} failures`, place);
+    yield invalid(
+      MACHINES_FIELD,
+      message,
+      `use ${MAX_VOTERS} at most; 5 tolerate ${failureTolerance(5)} failures`,
+      place,
+    );
   } else if (count % 2 === 0) {
     const better = count === 2 ? 3 : `${count - 1} or ${count + 1}`;
-    yield invalid(MACHINES, evenMessage(count), `use ${better} control planes`, place);
+    yield invalid(MACHINES_FIELD, evenMessage(count), `use ${better} control planes`, place);
   } else if (count === 1 && isAlone(view)) {
     const message =
       'one machine runs everything: while it is down, so are the API and all workloads, and if its disk fails, only backups ' +
       'are left';
-    yield warning(MACHINES, message, 'fine for a first cluster; use 3 machines to survive the loss of any one', place);
+    yield warning(
+      MACHINES_FIELD,
+      message,
+      'fine for a first cluster; use 3 machines to survive the loss of any one',
+      place,
+    );
   } else if (count === 1) {
     const message =
       'one control plane is not highly available: while it is down, so is the API, and if its disk fails, the state of the ' +
       'cluster is lost (1 voter, quorum 1, tolerates 0 failures)';
-    yield warning(MACHINES, message, 'use 3 control planes to survive the loss of any one', place);
+    yield warning(MACHINES_FIELD, message, 'use 3 control planes to survive the loss of any one', place);
   }
 }
 
 function evenMessage(count: number): string {
   const less = count - 1;
   return (
-    `${count} control planes tolerate ${counted(tolerance(count), 'failure')}, the same as ${less}: the quorum of ${count} ` +
+    `${count} control planes tolerate ${counted(failureTolerance(count), 'failure')}, the same as ${less}: the quorum of ${count} ` +
     `voters is ${quorum(count)}, that of ${less} is ${quorum(less)}. The additional machine makes the cluster no safer`
   );
 }
@@ -48,7 +58,7 @@ export function* checkWorkers(view: SpecView): Iterable<Finding> {
   const message = 'there is no worker: the taints of control planes keep ordinary pods away, so workloads stay Pending';
   const fix =
     'write: allowSchedulingOnControlPlanes: true (below spec), or add a machine: { name: worker1, role: worker, local: {} }';
-  yield warning(MACHINES, message, fix, { at: 'key' });
+  yield warning(MACHINES_FIELD, message, fix, { at: 'key' });
 }
 
 /** A single-machine cluster: nothing is replicated. */
@@ -63,14 +73,14 @@ export function* checkZones(view: SpecView): Iterable<Finding> {
   if (!view.areRolesKnown || count < 3 || count % 2 === 0) return;
   const zones = groupBy(members, (machine) => machine.draft.zone ?? undefined);
   for (const [zone, inside] of zones) {
-    if (zone === undefined || inside.length <= tolerance(count)) continue;
+    if (zone === undefined || inside.length <= failureTolerance(count)) continue;
     const left = count - inside.length;
     const all = left === 0 ? `all ${count}` : `${inside.length} of ${count}`;
     const message =
       `zone "${zone}" holds ${all} control planes (${listNames(inside.map(({ title }) => title))}): losing it leaves ${left} ` +
       `of the ${quorum(count)} voters that a quorum needs, and the API stops`;
-    const fix = `put at most ${tolerance(count)} of ${count} control planes in one zone; that takes 3 zones`;
-    yield warning([...(inside[0]?.path ?? MACHINES), 'zone'], message, fix);
+    const fix = `put at most ${failureTolerance(count)} of ${count} control planes in one zone; that takes 3 zones`;
+    yield warning([...(inside[0]?.path ?? MACHINES_FIELD), 'zone'], message, fix);
   }
 }
 
@@ -92,30 +102,31 @@ export function* checkEtcdMachines({ spec, machines, areRolesKnown }: SpecView):
   const count = members.length;
   const place = { at: 'key' } as const;
   const advice = 'add, for example: { name: etcd1, role: etcd, local: {} }, three of them';
-  if (count === 0) yield invalid(MACHINES, 'etcd.topology is external, but no machine has role etcd', advice, place);
+  if (count === 0)
+    yield invalid(MACHINES_FIELD, 'etcd.topology is external, but no machine has role etcd', advice, place);
   else if (count > MAX_VOTERS || count % 2 === 0) {
     const less = count > MAX_VOTERS ? MAX_VOTERS : Math.max(1, count - 1);
-    const message = `${count} etcd machines have quorum ${quorum(count)} and tolerate ${tolerance(count)}, no more than ${less}`;
-    yield invalid(MACHINES, message, `use ${less === 1 ? 3 : less} machines of role etcd`, place);
+    const message = `${count} etcd machines have quorum ${quorum(count)} and tolerate ${failureTolerance(count)}, no more than ${less}`;
+    yield invalid(MACHINES_FIELD, message, `use ${less === 1 ? 3 : less} machines of role etcd`, place);
   } else if (count === 1) {
     const message =
       'one etcd machine is not highly available: losing its disk loses the cluster (1 voter, tolerates 0 failures)';
-    yield warning(MACHINES, message, 'use 3 machines of role etcd', place);
+    yield warning(MACHINES_FIELD, message, 'use 3 machines of role etcd', place);
   }
 }
 
 /** Machines of role loadbalancer need a managed load balancer type, and there should be at least two. */
 export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
-  if (view.spec.loadBalancer?.preferLocal === true && !isExternal(view)) {
+  if (view.spec.loadBalancer?.preferLocal === true && !isExternalLoadBalancer(view)) {
     const message =
       "loadBalancer.preferLocal has no effect: quorate's own load balancers send every client to any API server";
-    yield invalid(PREFER_LOCAL, message, 'remove it, or write: type: external', { at: 'key' });
+    yield invalid(PREFER_LOCAL_FIELD, message, 'remove it, or write: type: external', { at: 'key' });
   }
   const balancers = view.machines.filter(({ role }) => role === 'loadbalancer');
   const [first] = balancers;
   if (first === undefined) return;
   const names = listNames(balancers.map(({ title }) => title));
-  if (isExternal(view)) {
+  if (isExternalLoadBalancer(view)) {
     const message = `spec.loadBalancer.type external means your own load balancer, so the machines of role loadbalancer (${names}) have nothing to run`;
     yield invalid([...first.path, 'role'], message, 'remove them, or write: type: haproxy');
   } else if (balancers.length === 1) {
@@ -138,6 +149,6 @@ function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }:
   yield warning([...(balancers[0]?.path ?? []), 'zone'], message, 'put them in different zones');
 }
 
-export function isExternal({ spec }: SpecView): boolean {
+export function isExternalLoadBalancer({ spec }: SpecView): boolean {
   return spec.loadBalancer?.type === 'external';
 }

@@ -1,21 +1,21 @@
 import { CIPHER_FORMATS, cipherNameOf } from '../backup-ciphers.ts';
 import { cronProblem } from '../cron.ts';
 import { type Finding, invalid, type SpecPath, unsupported, warning } from '../problem.ts';
-import { endedOn, testedRelease, whyUnsupported } from '../releases.ts';
-import { withV } from '../versions.ts';
+import { endOfLifeDate, testedRelease, whyUnsupported } from '../releases.ts';
+import { withVPrefix } from '../versions.ts';
 import type { SpecView } from './view.ts';
 
 /** Any patch release of a known minor version is accepted. The download shows whether the release exists. */
 export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<Finding> {
   if (typeof spec.kubernetesVersion !== 'string') return;
   const path: SpecPath = ['spec', 'kubernetesVersion'];
-  const version = withV(spec.kubernetesVersion);
+  const version = withVPrefix(spec.kubernetesVersion);
   const reason = whyUnsupported(version);
   if (reason !== undefined) {
     yield unsupported(path, `Kubernetes ${version} ${reason}`, `write: kubernetesVersion: ${testedRelease(version)}`);
     return;
   }
-  const ended = today === undefined ? undefined : endedOn(version, today);
+  const ended = today === undefined ? undefined : endOfLifeDate(version, today);
   if (ended === undefined) return;
   const message = `Kubernetes ${version} has had no security fixes since ${ended}, the end of life of its minor version`;
   yield warning(path, message, 'list the available upgrades: quorate upgrade');

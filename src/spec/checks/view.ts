@@ -1,5 +1,5 @@
 // What the checks need to know about a file that may be unfinished.
-import { type Addressee, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
+import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
 import { type Cidr, parseIPv4 } from '../cidr.ts';
 import { DEFAULTS } from '../defaults.ts';
 import type { Finding, SpecPath } from '../problem.ts';
@@ -48,10 +48,10 @@ export type Check = (view: SpecView) => Iterable<Finding>;
 
 /** Each driver's field in cluster.yaml is named after the driver. */
 const DRIVERS: readonly DriverKind[] = ['local', 'ssh', 'fake'];
-export const MACHINES: SpecPath = ['spec', 'machines'];
-export const ENDPOINT: SpecPath = ['spec', 'controlPlaneEndpoint'];
-export const VIRTUAL_IP: SpecPath = ['spec', 'loadBalancer', 'virtualIP'];
-export const PREFER_LOCAL: SpecPath = ['spec', 'loadBalancer', 'preferLocal'];
+export const MACHINES_FIELD: SpecPath = ['spec', 'machines'];
+export const ENDPOINT_FIELD: SpecPath = ['spec', 'controlPlaneEndpoint'];
+export const VIRTUAL_IP_FIELD: SpecPath = ['spec', 'loadBalancer', 'virtualIP'];
+export const PREFER_LOCAL_FIELD: SpecPath = ['spec', 'loadBalancer', 'preferLocal'];
 
 export function viewOf(draft: ClusterDraft, today?: string): SpecView {
   const spec = draft?.spec ?? {};
@@ -73,7 +73,7 @@ export function viewOf(draft: ClusterDraft, today?: string): SpecView {
     spec,
     endpoint,
     vip,
-    vipPath: isNamed ? VIRTUAL_IP : ENDPOINT,
+    vipPath: isNamed ? VIRTUAL_IP_FIELD : ENDPOINT_FIELD,
     machineNetwork,
     gateway: machineNetwork && gatewayOf(machineNetwork),
     machines: drafts.flatMap((machine, index) =>
@@ -103,7 +103,7 @@ function driverOf(machine: MachineDraft): DriverKind | undefined {
 function addresseeOf(
   machine: Draft<ClusterInput['spec']['machines'][number]>,
   driver: DriverKind | undefined,
-): Addressee {
+): AddressableMachine {
   return {
     role: machine?.role ?? undefined,
     driver,
@@ -119,7 +119,7 @@ function machineView(
   address: string | undefined,
 ): CheckedMachine {
   return {
-    path: [...MACHINES, index],
+    path: [...MACHINES_FIELD, index],
     title: draft.name ?? `machine ${index + 1}`,
     draft,
     role: draft.role ?? undefined,

@@ -1,17 +1,17 @@
 // Settings of Kubernetes' own components, named as in kubeadm's ClusterConfiguration. What each flag and field accepts
 // depends on the Kubernetes version: checks/components/ knows that.
 import * as z from 'zod';
-import { about, label, matching } from './field.ts';
+import { fieldDocs, label, patternString } from './field.ts';
 
 /** Flags by name, or fields of an upstream type. */
 const settings = () => z.record(z.string(), z.unknown());
 
 const extraVolume = z.strictObject({
-  name: about(label(), 'Name of the volume, unique in its pod.', 'webhook'),
-  hostPath: about(absolutePath(), 'File or directory on each control plane. You create it.', '/etc/webhook'),
-  mountPath: about(absolutePath(), 'Path of the volume in the container.', '/etc/webhook'),
-  readOnly: about(z.boolean().optional(), 'Mounts the volume read-only. Default: false.', true),
-  pathType: about(
+  name: fieldDocs(label(), 'Name of the volume, unique in its pod.', 'webhook'),
+  hostPath: fieldDocs(absolutePath(), 'File or directory on each control plane. You create it.', '/etc/webhook'),
+  mountPath: fieldDocs(absolutePath(), 'Path of the volume in the container.', '/etc/webhook'),
+  readOnly: fieldDocs(z.boolean().optional(), 'Mounts the volume read-only. Default: false.', true),
+  pathType: fieldDocs(
     z.enum(['Directory', 'DirectoryOrCreate', 'File', 'FileOrCreate', 'Socket']).optional(),
     'File type that must exist at hostPath before the component starts. Default: nothing is checked.',
     'Directory',
@@ -19,24 +19,26 @@ const extraVolume = z.strictObject({
 });
 
 function absolutePath() {
-  return matching(/^\/[^\0]*$/, 'is not an absolute path');
+  return patternString(/^\/[^\0]*$/, 'is not an absolute path');
 }
 
 export const extraArgs = (component: string, example: object) =>
-  about(
+  fieldDocs(
     settings().optional(),
     `Flags of ${component}, by name without dashes. A list repeats the flag. They replace the flags that quorate sets.`,
     example,
   );
 const extraVolumes = () =>
-  about(z.array(extraVolume).optional(), 'Files and directories of the control planes that the component can read.', [
-    { name: 'webhook', hostPath: '/etc/webhook', mountPath: '/etc/webhook', readOnly: true },
-  ]);
+  fieldDocs(
+    z.array(extraVolume).optional(),
+    'Files and directories of the control planes that the component can read.',
+    [{ name: 'webhook', hostPath: '/etc/webhook', mountPath: '/etc/webhook', readOnly: true }],
+  );
 
 const apiServer = z.strictObject({
   extraArgs: extraArgs('kube-apiserver', { 'event-ttl': '2h' }),
   extraVolumes: extraVolumes(),
-  authentication: about(
+  authentication: fieldDocs(
     settings().optional(),
     'Fields of AuthenticationConfiguration (apiserver.config.k8s.io), such as jwt for OIDC providers. Changes need no restart.',
     {
@@ -48,7 +50,7 @@ const apiServer = z.strictObject({
       ],
     },
   ),
-  admission: about(
+  admission: fieldDocs(
     settings().optional(),
     'Fields of AdmissionConfiguration (apiserver.config.k8s.io). Plugins with a configuration are enabled.',
     {
@@ -60,7 +62,7 @@ const apiServer = z.strictObject({
       ],
     },
   ),
-  auditPolicy: about(
+  auditPolicy: fieldDocs(
     settings().optional(),
     "Fields of Policy (audit.k8s.io/v1). It replaces quorate's policy, which logs the metadata of requests.",
     { rules: [{ level: 'Metadata' }] },
@@ -75,7 +77,7 @@ const controllerManager = z.strictObject({
 const scheduler = z.strictObject({
   extraArgs: extraArgs('kube-scheduler', { v: 3 }),
   extraVolumes: extraVolumes(),
-  configuration: about(
+  configuration: fieldDocs(
     settings().optional(),
     'Fields of KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1), such as profiles and extenders.',
     { profiles: [{ schedulerName: 'default-scheduler' }] },
@@ -85,26 +87,30 @@ const scheduler = z.strictObject({
 const KUBELET = 'Fields of KubeletConfiguration (kubelet.config.k8s.io/v1beta1)';
 
 /** spec.machines[].kubelet */
-export const machineKubelet = about(settings().optional(), `${KUBELET} for this machine, overriding spec.kubelet.`, {
-  maxPods: 200,
-});
+export const machineKubelet = fieldDocs(
+  settings().optional(),
+  `${KUBELET} for this machine, overriding spec.kubelet.`,
+  {
+    maxPods: 200,
+  },
+);
 
 /** Fields of spec. */
 export const components = {
-  featureGates: about(
+  featureGates: fieldDocs(
     z.record(z.string(), z.boolean()).optional(),
     'Feature gates of Kubernetes, for the control plane, kubelets and kube-proxy.',
     { MemoryQoS: true },
   ),
-  apiServer: about(apiServer.optional(), 'Settings of kube-apiserver.', { extraArgs: { 'event-ttl': '2h' } }),
-  controllerManager: about(controllerManager.optional(), 'Settings of kube-controller-manager.', {
+  apiServer: fieldDocs(apiServer.optional(), 'Settings of kube-apiserver.', { extraArgs: { 'event-ttl': '2h' } }),
+  controllerManager: fieldDocs(controllerManager.optional(), 'Settings of kube-controller-manager.', {
     extraArgs: { 'terminated-pod-gc-threshold': 1000 },
   }),
-  scheduler: about(scheduler.optional(), 'Settings of kube-scheduler.', { extraArgs: { v: 3 } }),
-  kubelet: about(settings().optional(), `${KUBELET} for all machines. Maps are merged with quorate's own.`, {
+  scheduler: fieldDocs(scheduler.optional(), 'Settings of kube-scheduler.', { extraArgs: { v: 3 } }),
+  kubelet: fieldDocs(settings().optional(), `${KUBELET} for all machines. Maps are merged with quorate's own.`, {
     containerLogMaxSize: '50Mi',
   }),
-  kubeProxy: about(
+  kubeProxy: fieldDocs(
     settings().optional(),
     "Fields of KubeProxyConfiguration (kubeproxy.config.k8s.io/v1alpha1). Maps are merged with quorate's own.",
     { nodePortAddresses: ['primary'] },

@@ -4,29 +4,29 @@ import { CIPHER_FORMATS } from '../backup-ciphers.ts';
 import { DEFAULTS } from '../defaults.ts';
 import * as syntax from '../syntax.ts';
 import { extraArgs } from './components.ts';
-import { about, matching, text } from './field.ts';
+import { fieldDocs, patternString, text } from './field.ts';
 
 const s3 = z.strictObject({
-  endpoint: about(
-    matching(syntax.STORE_URL, 'is not a URL without a path (https://HOST[:PORT])'),
+  endpoint: fieldDocs(
+    patternString(syntax.STORE_URL, 'is not a URL without a path (https://HOST[:PORT])'),
     'URL of the store.',
     'https://s3.example.com',
   ),
-  bucket: about(matching(syntax.BUCKET, 'is not a valid bucket name'), 'An existing bucket.', 'backups'),
-  prefix: about(
-    matching(/^([A-Za-z0-9_.-]+(\/[A-Za-z0-9_.-]+)*)?$/, 'is not a prefix such as clusters/demo').default(''),
+  bucket: fieldDocs(patternString(syntax.BUCKET, 'is not a valid bucket name'), 'An existing bucket.', 'backups'),
+  prefix: fieldDocs(
+    patternString(/^([A-Za-z0-9_.-]+(\/[A-Za-z0-9_.-]+)*)?$/, 'is not a prefix such as clusters/demo').default(''),
     'Prefix for the names of backups.',
     'clusters/demo',
   ),
-  region: about(text().default(DEFAULTS.s3Region), 'Region, if the store needs one.', 'eu-central-1'),
-  credentialsFile: about(
+  region: fieldDocs(text().default(DEFAULTS.s3Region), 'Region, if the store needs one.', 'eu-central-1'),
+  credentialsFile: fieldDocs(
     text(),
     "File on the operator's host with aws_access_key_id and aws_secret_access_key, in the format of the AWS CLI. quorate " +
       'copies both to the control planes, readable only by root.',
     '~/.aws/credentials',
   ),
-  profile: about(text().optional(), 'Profile in credentialsFile. Default: default.', 'backup'),
-  caFile: about(
+  profile: fieldDocs(text().optional(), 'Profile in credentialsFile. Default: default.', 'backup'),
+  caFile: fieldDocs(
     text().optional(),
     "File on the operator's host with the CA certificate of a store with a private CA. quorate copies it to the control " +
       'planes. Default: the CAs that each machine trusts.',
@@ -37,30 +37,32 @@ const s3 = z.strictObject({
 const { age, cms } = CIPHER_FORMATS;
 
 const snapshots = z.strictObject({
-  schedule: about(
+  schedule: fieldDocs(
     z.string().default(DEFAULTS.snapshotSchedule),
     'When backups are made: five cron fields, UTC. Control planes start one after the other.',
     '0 */6 * * *',
   ),
-  retention: about(
-    matching(syntax.RETENTION, 'is not a duration (a whole number with m, h, d or w)').default(
+  retention: fieldDocs(
+    patternString(syntax.RETENTION, 'is not a duration (a whole number with m, h, d or w)').default(
       DEFAULTS.snapshotRetention,
     ),
     'How long backups are kept. The latest is never removed.',
     '7d',
   ),
-  recipients: about(
-    z.array(matching(syntax.RECIPIENT, `is not ${age.recipientTitle} or, for fips, ${cms.recipientTitle}`)).default([]),
+  recipients: fieldDocs(
+    z
+      .array(patternString(syntax.RECIPIENT, `is not ${age.recipientTitle} or, for fips, ${cms.recipientTitle}`))
+      .default([]),
     'Public age keys; with fips, public P-384 keys in base64. A matching private key decrypts the backups. ' +
       "Default: a key that quorate creates on the operator's host.",
     ['age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p'],
   ),
-  directory: about(
-    matching(syntax.PLAIN_PATH, 'is not an absolute path of plain names').default(DEFAULTS.snapshotDirectory),
+  directory: fieldDocs(
+    patternString(syntax.PLAIN_PATH, 'is not an absolute path of plain names').default(DEFAULTS.snapshotDirectory),
     'Directory for backups on each control plane.',
     '/var/lib/quorate/backups',
   ),
-  s3: about(s3.optional(), 'A bucket of any S3-compatible store that gets a copy of every backup.', {
+  s3: fieldDocs(s3.optional(), 'A bucket of any S3-compatible store that gets a copy of every backup.', {
     endpoint: 'https://s3.example.com',
     bucket: 'backups',
     credentialsFile: '~/.aws/credentials',
@@ -68,12 +70,12 @@ const snapshots = z.strictObject({
 });
 
 export const etcd = z.strictObject({
-  topology: about(
+  topology: fieldDocs(
     z.enum(['stacked', 'external']).default('stacked'),
     'stacked: an etcd member on each control plane. external: on machines of role etcd.',
     'stacked',
   ),
-  snapshots: about(snapshots.prefault({}), 'Scheduled backups of etcd, keys and configuration, encrypted.', {
+  snapshots: fieldDocs(snapshots.prefault({}), 'Scheduled backups of etcd, keys and configuration, encrypted.', {
     schedule: '0 */6 * * *',
     retention: '7d',
   }),

@@ -3,16 +3,16 @@ import * as z from 'zod';
 import { CIDR_PATTERN } from '../cidr.ts';
 import * as syntax from '../syntax.ts';
 
-export const about = <T extends z.ZodType>(schema: T, description: string, example: unknown): T =>
+export const fieldDocs = <T extends z.ZodType>(schema: T, description: string, example: unknown): T =>
   schema.meta({ description, examples: [example] }) as T;
 export const text = () => z.string().min(1);
-export const matching = (pattern: RegExp, error: string) => z.string().regex(pattern, { error });
+export const patternString = (pattern: RegExp, error: string) => z.string().regex(pattern, { error });
 
 export const label = () =>
-  matching(
+  patternString(
     syntax.LABEL_NAME,
     'is not a valid name: lower-case letters, digits and -, at most 63 characters (RFC 1123 label)',
   );
 export const labelValue = (what: string) =>
-  matching(syntax.LABEL_VALUE, `is not a valid ${what}: at most 63 letters, digits, -, _ and .`);
-export const cidr = () => matching(CIDR_PATTERN, 'is not an IPv4 network (address/prefix length)');
+  patternString(syntax.LABEL_VALUE, `is not a valid ${what}: at most 63 letters, digits, -, _ and .`);
+export const cidr = () => patternString(CIDR_PATTERN, 'is not an IPv4 network (address/prefix length)');

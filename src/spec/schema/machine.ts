@@ -6,12 +6,12 @@ import * as syntax from '../syntax.ts';
 import { LOCAL_SYSTEMS } from '../types.ts';
 import { providerID } from './cloud.ts';
 import { machineKubelet } from './components.ts';
-import { about, label, labelValue, matching, text } from './field.ts';
+import { fieldDocs, label, labelValue, patternString, text } from './field.ts';
 
 const taint = z.strictObject({
-  key: about(z.string(), 'Key of the taint.', 'dedicated'),
-  value: about(labelValue('taint value').optional(), 'Value of the taint.', 'database'),
-  effect: about(
+  key: fieldDocs(z.string(), 'Key of the taint.', 'dedicated'),
+  value: fieldDocs(labelValue('taint value').optional(), 'Value of the taint.', 'database'),
+  effect: fieldDocs(
     z.enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute']),
     'What happens to pods that do not tolerate it.',
     'NoSchedule',
@@ -19,13 +19,13 @@ const taint = z.strictObject({
 });
 
 const local = z.strictObject({
-  memory: about(
-    matching(syntax.MEMORY, 'is not an amount of memory (a number with MiB or GiB)').optional(),
+  memory: fieldDocs(
+    patternString(syntax.MEMORY, 'is not an amount of memory (a number with MiB or GiB)').optional(),
     'Memory limit. Default: none.',
     '4GiB',
   ),
-  cpus: about(z.number().positive().max(1024).optional(), 'CPU limit. Default: none.', 2),
-  os: about(
+  cpus: fieldDocs(z.number().positive().max(1024).optional(), 'CPU limit. Default: none.', 2),
+  os: fieldDocs(
     z.enum(LOCAL_SYSTEMS).optional(),
     "Operating system. Default: this host's release. An existing machine changes only with quorate machine replace.",
     'debian-13',
@@ -33,14 +33,14 @@ const local = z.strictObject({
 });
 
 const ssh = z.strictObject({
-  host: about(text(), 'Name or address to connect to. Names of ~/.ssh/config work.', '192.0.2.12'),
-  user: about(
+  host: fieldDocs(text(), 'Name or address to connect to. Names of ~/.ssh/config work.', '192.0.2.12'),
+  user: fieldDocs(
     text().default(DEFAULTS.sshUser),
     'User to log in as: root, or one who can use sudo without a password.',
     'ops',
   ),
-  port: about(z.int().min(1).max(65535).default(DEFAULTS.sshPort), 'Port of the SSH server.', 22),
-  keyPath: about(
+  port: fieldDocs(z.int().min(1).max(65535).default(DEFAULTS.sshPort), 'Port of the SSH server.', 22),
+  keyPath: fieldDocs(
     text().optional(),
     "Private key. Default: the keys of OpenSSH's configuration and agent.",
     '~/.ssh/id_ed25519',
@@ -48,41 +48,41 @@ const ssh = z.strictObject({
 });
 
 const fake = z.strictObject({
-  latencyMs: about(z.int().min(0).max(60_000).default(0), 'Duration of each command in milliseconds.', 5),
+  latencyMs: fieldDocs(z.int().min(0).max(60_000).default(0), 'Duration of each command in milliseconds.', 5),
 });
 
 export const machine = z.strictObject({
-  name: about(label(), 'Host name, node name and etcd member name. Unique.', 'cp1'),
-  role: about(
+  name: fieldDocs(label(), 'Host name, node name and etcd member name. Unique.', 'cp1'),
+  role: fieldDocs(
     z.enum(['control-plane', 'worker', 'etcd', 'loadbalancer']),
     'control-plane: runs the API server, scheduler, controller manager and, with stacked etcd, an etcd member. worker: runs pods. ' +
       'loadbalancer: balances the API servers and can hold the virtual IP; without such machines, control planes do this. ' +
       'etcd: runs a member of external etcd.',
     'control-plane',
   ),
-  zone: about(
+  zone: fieldDocs(
     labelValue('zone').min(1).optional(),
     'Failure zone. Becomes the node label topology.kubernetes.io/zone.',
     'a',
   ),
-  address: about(
-    matching(IPV4_PATTERN, 'is not an IPv4 address').optional(),
+  address: fieldDocs(
+    patternString(IPV4_PATTERN, 'is not an IPv4 address').optional(),
     'IPv4 address that the other machines connect to. The default for ssh is ssh.host. Local machines get the next free address of the ' +
       "endpoint's /24 in the order of this list: control planes from .11, workers from .21. So a machine added at the end never " +
       'changes the address of others, but a removed one can.',
     '10.87.0.11',
   ),
   providerID,
-  labels: about(
+  labels: fieldDocs(
     z.record(z.string(), labelValue('label value')).default({}),
     'Node labels in addition to those of the role.',
     { disk: 'ssd' },
   ),
-  taints: about(z.array(taint).default([]), 'Node taints in addition to those of the role.', [
+  taints: fieldDocs(z.array(taint).default([]), 'Node taints in addition to those of the role.', [
     { key: 'dedicated', effect: 'NoSchedule' },
   ]),
   kubelet: machineKubelet,
-  local: about(local.optional(), 'quorate creates the machine on this host (systemd-nspawn).', {}),
-  ssh: about(ssh.optional(), 'A machine of yours, reached over SSH.', { host: '192.0.2.12', user: 'ops' }),
-  fake: about(fake.optional(), 'A simulated machine, for tests.', { latencyMs: 0 }),
+  local: fieldDocs(local.optional(), 'quorate creates the machine on this host (systemd-nspawn).', {}),
+  ssh: fieldDocs(ssh.optional(), 'A machine of yours, reached over SSH.', { host: '192.0.2.12', user: 'ops' }),
+  fake: fieldDocs(fake.optional(), 'A simulated machine, for tests.', { latencyMs: 0 }),
 });

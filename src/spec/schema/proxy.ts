@@ -1,25 +1,25 @@
 // spec.proxy: HTTP proxies for the machines.
 import * as z from 'zod';
 import * as syntax from '../syntax.ts';
-import { about, matching } from './field.ts';
+import { fieldDocs, patternString } from './field.ts';
 
 const url = () =>
-  matching(
+  patternString(
     syntax.PROXY_URL,
     'is not the URL of a proxy (http://HOST:PORT; special characters of a password as %40)',
   ).optional();
 
-const direct = matching(syntax.NO_PROXY, 'is not a host name, a .domain, an IPv4 address or an IPv4 network');
+const direct = patternString(syntax.NO_PROXY, 'is not a host name, a .domain, an IPv4 address or an IPv4 network');
 
 export const proxy = z.strictObject({
-  http: about(url(), 'Proxy for http:// addresses, such as package sources.', 'http://proxy.example.com:3128'),
-  https: about(
+  http: fieldDocs(url(), 'Proxy for http:// addresses, such as package sources.', 'http://proxy.example.com:3128'),
+  https: fieldDocs(
     url(),
     'Proxy for https:// addresses, such as registries. Its own URL usually begins with http://.',
     'http://proxy.example.com:3128',
   ),
-  noProxy: about(
-    z.array(about(direct, 'A host, domain or network.', '.example.com')).optional(),
+  noProxy: fieldDocs(
+    z.array(fieldDocs(direct, 'A host, domain or network.', '.example.com')).optional(),
     "Hosts that the machines reach directly, in addition to the cluster's networks, machines, endpoint and DNS domain. " +
       '.example.com means all names below it.',
     ['.example.com'],

@@ -81,12 +81,12 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
 };
 
-export function kindCalled(name: string): Kind | undefined {
+export function kindNamed(name: string): Kind | undefined {
   return Object.hasOwn(KINDS, name) ? KINDS[name] : undefined;
 }
 
 /** A quantity as a number: 0.5 for 500m. Undefined for other values. */
-export function amountOf(value: unknown): number | undefined {
+export function parseQuantity(value: unknown): number | undefined {
   if (typeof value === 'number') return value;
   const [, amount, unit = ''] = (isText(value) ? QUANTITY.exec(value) : null) ?? [];
   if (amount === undefined) return undefined;

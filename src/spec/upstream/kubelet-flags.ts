@@ -1,7 +1,7 @@
 // Flags of the kubelet as fields of its configuration (k8s.io/kubernetes, cmd/kubelet/app/options).
-import { type Fields, isScalar, valueIn } from '../values.ts';
-import { kindCalled } from './kinds.ts';
-import { find, namesIn, UPSTREAM } from './table.ts';
+import { type Fields, isScalar, ownValue } from '../values.ts';
+import { kindNamed } from './kinds.ts';
+import { findEntry, namesIn, UPSTREAM } from './table.ts';
 
 /** Flags whose field differs in more than dashes and case. */
 const RENAMED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -71,15 +71,15 @@ export function fieldOfFlag(
   minor: number,
 ): { readonly path: readonly string[]; readonly kind: string } | undefined {
   const name = flag.replace(/^-+/, '').replaceAll('_', '-');
-  const renamed = valueIn(RENAMED, [type, name]) as string | undefined;
+  const renamed = ownValue(RENAMED, [type, name]) as string | undefined;
   const path = renamed?.split('.') ?? namesIn(UPSTREAM.types[type], minor).filter((own) => plain(own) === plain(name));
-  const kind = path.reduce<string | undefined>((of, key) => find(UPSTREAM.types[of ?? ''], key, minor).kind, type);
+  const kind = path.reduce<string | undefined>((of, key) => findEntry(UPSTREAM.types[of ?? ''], key, minor).kind, type);
   return path.length === 0 || kind === undefined ? undefined : { path, kind };
 }
 
 /** `value`: a list for a repeated flag. */
 export function flagAsField(flag: string, value: unknown, type: string, minor: number): FlagField | NoField {
-  const home = type === 'KubeletConfiguration' ? valueIn(OF_MACHINE, [flag.replace(/^-+/, '')]) : undefined;
+  const home = type === 'KubeletConfiguration' ? ownValue(OF_MACHINE, [flag.replace(/^-+/, '')]) : undefined;
   if (home !== undefined) return { reason: `cluster.yaml sets it as ${home}`, isElsewhere: true };
   const field = fieldOfFlag(flag, type, minor);
   if (field === undefined) return { reason: `${type} v1.${minor} has no field for it` };
@@ -130,7 +130,7 @@ function readReservation(text: string): Fields | undefined {
 
 function readScalar(name: string, text: string): unknown {
   if (Object.hasOwn(UPSTREAM.enums, name)) return text;
-  const kind = kindCalled(name);
+  const kind = kindNamed(name);
   if (kind === undefined || !kind.pattern.test(text)) return undefined;
   if (name === 'bool') return /^[t1]/i.test(text);
   return name === 'int' || name === 'float' ? Number(text) : text;

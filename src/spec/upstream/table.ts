@@ -30,13 +30,13 @@ export function minorOf(kubernetesVersion: string | null | undefined): number {
 }
 
 /** The entry for a name in a minor version, or the reason why there is no entry. */
-export interface Found {
+export interface LookupResult {
   readonly kind?: string;
   /** `exists since v1.37`, `was removed in v1.36` */
   readonly absence?: string;
 }
 
-export function find(entries: Entries | undefined, name: string, minor: number): Found {
+export function findEntry(entries: Entries | undefined, name: string, minor: number): LookupResult {
   const text = entries !== undefined && Object.hasOwn(entries, name) ? entries[name] : undefined;
   const spans = (text ?? '').split(', ').map(spanOf);
   const current = spans.find(({ from, to }) => from <= minor && minor <= to);
@@ -53,5 +53,5 @@ function spanOf(text: string): { readonly kind: string; readonly from: number; r
 }
 
 export function namesIn(entries: Entries | undefined, minor: number): readonly string[] {
-  return Object.keys(entries ?? {}).filter((name) => find(entries, name, minor).kind !== undefined);
+  return Object.keys(entries ?? {}).filter((name) => findEntry(entries, name, minor).kind !== undefined);
 }

@@ -6,9 +6,9 @@ import { TrustedRoot } from '@sigstore/protobuf-specs';
 import seeds from '@sigstore/tuf/seeds.json' with { type: 'json' };
 import { buildSource } from '../../../src/artifacts/build/index.ts';
 import { binaryKey, cachePath, withCacheLock } from '../../../src/artifacts/cache.ts';
-import { requiredArtifacts, withRehearsal } from '../../../src/artifacts/catalog.ts';
+import { requiredArtifacts, withRehearsalPrograms } from '../../../src/artifacts/catalog.ts';
 import { downloadSource } from '../../../src/artifacts/download/releases.ts';
-import { obtainBinaries } from '../../../src/artifacts/pull.ts';
+import { fetchBinaries } from '../../../src/artifacts/pull.ts';
 import { recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes.ts';
 import { RUNC_KEYS } from '../../../src/artifacts/signatures/runc-keys.ts';
 import { silentContext } from '../../../src/core/context.ts';
@@ -18,10 +18,10 @@ import { LAUNCHER, ROOT, VERSION } from '../../support/cli.ts';
 /** Writes what serve.ts serves. */
 export async function publishFromCache(dir: string): Promise<Published> {
   const ctx = silentContext();
-  const artifacts = withRehearsal(requiredArtifacts({ kubernetesVersion: VERSION }), VERSION);
+  const artifacts = withRehearsalPrograms(requiredArtifacts({ kubernetesVersion: VERSION }), VERSION);
   const recipes = artifacts.flatMap((it) => (it.kind === 'image' ? recipesOfImage(it).binaries : recipeOfBinary(it)));
   const distinct = [...new Map(recipes.map((recipe) => [recipe.name, recipe])).values()];
-  await withCacheLock(ctx, () => obtainBinaries(ctx, distinct, [downloadSource(), buildSource()]));
+  await withCacheLock(ctx, () => fetchBinaries(ctx, distinct, [downloadSource(), buildSource()]));
   const published = await publish(join(dir, 'objects'), {
     kubernetesVersion: VERSION,
     artifacts,

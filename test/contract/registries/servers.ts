@@ -9,7 +9,7 @@ import { startNameServer, startTlsServer } from '../../helpers/downloads.ts';
 import { remoteImage } from '../../helpers/registry.ts';
 
 const dir = process.argv[2] ?? '';
-const LOGIN = `Basic ${Buffer.from('ops:s3cret').toString('base64')}`;
+const CREDENTIAL = `Basic ${Buffer.from('ops:s3cret').toString('base64')}`;
 
 const registry = await startDockerRegistry(dir, 5000, 'https://tokens.test/token');
 const files = (architecture: string) => [{ name: 'program', mode: 0o755, content: architecture }];
@@ -26,11 +26,11 @@ const answer: http.RequestListener = (request, response): void => {
   };
   appendFileSync(join(dir, 'requests.log'), `${method} ${host}${pathname} ${authorization.split(' ')[0] || 'none'}\n`);
   if (pathname === '/token') {
-    if (authorization !== LOGIN) refuse('Basic realm="tokens"');
+    if (authorization !== CREDENTIAL) refuse('Basic realm="tokens"');
     else response.end(JSON.stringify({ token: registry.token(searchParams.get('scope') ?? '') }));
     return;
   }
-  if (host === 'basic.test' && authorization !== LOGIN) {
+  if (host === 'basic.test' && authorization !== CREDENTIAL) {
     refuse('Basic realm="basic"');
     return;
   }

@@ -77,8 +77,8 @@ interface Test {
 /** Nothing but the alert that always fires. */
 function quiet(alerts: readonly AlertRule[]): Test {
   const watchdog = [{ exp_labels: { severity: 'none' }, exp_annotations: { summary: 'Alerts are delivered' } }];
-  const looks = alerts.map(({ alert }) => expected(alert, 15 * 60, alert === 'Watchdog' ? watchdog : []));
-  return { name: 'a healthy cluster', differs: {}, alert_rule_test: looks };
+  const assertions = alerts.map(({ alert }) => expected(alert, 15 * 60, alert === 'Watchdog' ? watchdog : []));
+  return { name: 'a healthy cluster', differs: {}, alert_rule_test: assertions };
 }
 
 function testsOf({ alert, when, orWhen, firesAt, fires, quietWhen }: AlertCase, rule: AlertRule): readonly Test[] {
@@ -87,7 +87,7 @@ function testsOf({ alert, when, orWhen, firesAt, fires, quietWhen }: AlertCase, 
     exp_labels: { ...rule.labels, ...labels },
     exp_annotations: { summary },
   }));
-  const looks = Array.from({ length: Math.ceil((at + LONGER_SECONDS) / 60) }, (_, index) => (index + 1) * 60);
+  const assertions = Array.from({ length: Math.ceil((at + LONGER_SECONDS) / 60) }, (_, index) => (index + 1) * 60);
   return [
     ...(orWhen === undefined ? [when] : [when, orWhen]).map((differs, index) => ({
       name: `${alert} fires for cause ${index + 1}`,
@@ -97,7 +97,7 @@ function testsOf({ alert, when, orWhen, firesAt, fires, quietWhen }: AlertCase, 
     {
       name: `${alert} stays quiet`,
       differs: quietWhen,
-      alert_rule_test: looks.map((seconds) => expected(alert, seconds, [])),
+      alert_rule_test: assertions.map((seconds) => expected(alert, seconds, [])),
     },
   ];
 }

@@ -1,8 +1,8 @@
 // Blocked connections of a shop with network policies.
-import type { Blocked } from '../../../src/cluster/hubble/blocked-text.ts';
+import type { BlockedConnection } from '../../../src/cluster/hubble/blocked-text.ts';
 import type { Connections } from '../../../src/dashboard/monitor/connections.ts';
 
-const ROWS: readonly (Omit<Blocked, 'lastMs'> & { readonly agoMs: number })[] = [
+const ROWS: readonly (Omit<BlockedConnection, 'lastMs'> & { readonly agoMs: number })[] = [
   {
     ...{ from: 'shop/web', to: 'shop/payments', port: '8443/TCP', side: 'ingress', why: 'closed' },
     ...{

@@ -11,7 +11,7 @@ const COUNT = 180;
 export function curves(members: readonly string[], now: number, silentMs = 0): readonly Point[] {
   const faultMs = now - 5 * 60_000;
   return Array.from({ length: COUNT }, (_, index) => now - (COUNT - 1 - index) * STEP_MS).flatMap((t, index) => {
-    const isSilent = t >= faultMs && t < faultMs + silentMs;
+    const isUnresponsive = t >= faultMs && t < faultMs + silentMs;
     const of = (series: SeriesId, value: (place: number) => number | null): Point => ({
       t,
       series,
@@ -21,9 +21,9 @@ export function curves(members: readonly string[], now: number, silentMs = 0): r
       {
         t,
         series: 'api-latency',
-        values: { endpoint: isSilent ? null : 4 + wave(index, 3) * 3 + (index % 37 === 0 ? 9 : 0) },
+        values: { endpoint: isUnresponsive ? null : 4 + wave(index, 3) * 3 + (index % 37 === 0 ? 9 : 0) },
       },
-      of('etcd-fsync', (place) => (isSilent && place === 0 ? null : 1.4 + wave(index + place * 31, 5) * 1.1)),
+      of('etcd-fsync', (place) => (isUnresponsive && place === 0 ? null : 1.4 + wave(index + place * 31, 5) * 1.1)),
       of('etcd-leader-changes', (place) => (t > faultMs && silentMs > 0 ? 2 : 1) + place * 0),
       of('etcd-db-size', (place) => 4_194_304 + Math.floor(index / 45) * 262_144 + place * 65_536),
     ];

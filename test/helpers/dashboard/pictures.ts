@@ -2,8 +2,8 @@
 // functions as those of a real cluster, so that they cannot fall behind.
 
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
-import { composePicture } from '../../../src/dashboard/monitor/compose.ts';
-import type { Picture } from '../../../src/dashboard/monitor/picture.ts';
+import { buildClusterState } from '../../../src/dashboard/monitor/compose.ts';
+import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster } from '../observed.ts';
 import { makeSpec, type SpecOptions } from '../spec.ts';
@@ -17,8 +17,8 @@ export interface Model {
 const HOUR = 3_600_000;
 
 /** The picture of an observation, as the watcher makes it. */
-export function pictureOf({ spec, observed }: Model): Picture {
-  return { ...composePicture(spec, observed), survivesSinceMs: observed.takenAtMs - 26 * HOUR };
+export function pictureOf({ spec, observed }: Model): ClusterState {
+  return { ...buildClusterState(spec, observed), survivesSinceMs: observed.takenAtMs - 26 * HOUR };
 }
 
 /** A healthy cluster with machines in three zones, a backup of two hours ago and a rehearsal. */

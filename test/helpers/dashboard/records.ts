@@ -3,7 +3,7 @@
 import type { RunOutcome, RunReport, RunSummary } from '../../../src/change/engine/run-report.ts';
 import { runSummary } from '../../../src/change/engine/run-report.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import type { Records } from '../../../src/dashboard/server/records.ts';
+import type { RecordStore } from '../../../src/dashboard/server/records.ts';
 import { listScenarios, showScenario } from '../../../src/drills/catalogue.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 
@@ -55,7 +55,7 @@ export async function recordsOf(
   spec: ClusterSpec,
   now: number,
   started?: (scenario: string) => void,
-): Promise<Records> {
+): Promise<RecordStore> {
   const names = spec.machines.slice(0, 5).map(({ name }) => name);
   const runs = [
     run('up', now - 3000 * MINUTE, 53_500, 'ok', names),

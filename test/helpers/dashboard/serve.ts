@@ -32,7 +32,7 @@ export async function serveState(
   });
   const records = await recordsOf(spec, now, started);
   const parts = { cluster: spec.name, source, records, assets: await readAssets(assets) };
-  const recorded = connections === undefined ? {} : { connections: { look: () => connections(Date.now()) } };
+  const recorded = connections === undefined ? {} : { connections: { latest: () => connections(Date.now()) } };
   const dashboard = await startDashboard({ ...parts, ...recorded }, { port: 0 });
   return { ...dashboard, source };
 }

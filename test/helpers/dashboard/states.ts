@@ -1,6 +1,6 @@
 // The recorded states, by name: for tests in a browser, for screenshots, and for whoever works on the page.
 import type { Connections } from '../../../src/dashboard/monitor/connections.ts';
-import type { Activity, Alert, Picture } from '../../../src/dashboard/monitor/picture.ts';
+import type { Activity, Alert, ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { blockedConnections, hostileConnections } from './connections.ts';
 import { healthyModel, type Model, pictureOf, switchedOff, withoutQuorum } from './pictures.ts';
@@ -8,13 +8,13 @@ import { healthyModel, type Model, pictureOf, switchedOff, withoutQuorum } from 
 /** One state of one cluster. */
 export interface State {
   readonly spec: ClusterSpec;
-  readonly picture: Picture;
+  readonly picture: ClusterState;
   readonly activity?: readonly Activity[];
   /** Of a cluster with Cilium, at a time. */
   readonly connections?: (nowMs: number) => Connections;
 }
 
-const stateOf = (model: Model, more: Partial<Picture> = {}): State => ({
+const stateOf = (model: Model, more: Partial<ClusterState> = {}): State => ({
   spec: model.spec,
   picture: { ...pictureOf(model), ...more },
 });
@@ -119,7 +119,7 @@ async function hostile(): Promise<State> {
   const picture = JSON.parse(
     JSON.stringify(pictureOf({ spec, observed })),
     (_key, value) => names[value] ?? value,
-  ) as Picture;
+  ) as ClusterState;
   const alert = {
     ...tolerance(picture.takenAtMs),
     name: HOSTILE.image,

@@ -12,7 +12,7 @@ import { groupBy } from '../../../src/artifacts/source.ts';
 import type { Artifact, ImageArtifact } from '../../../src/artifacts/types.ts';
 import { newOpenPgpKey } from '../openpgp.ts';
 import { digestOf, TYPES } from '../registry.ts';
-import { attestationOf, newAuthority, type TestSigner } from '../signing.ts';
+import { attestationOf, newCa, type TestSigner } from '../signing.ts';
 import type { Routes } from './server.ts';
 
 export type Entry = Partial<Header> & {
@@ -53,7 +53,7 @@ export const ARCHIVE_OWNER = 1000;
 export async function publish(directory: string, content: ReplicaContent): Promise<Published> {
   mkdirSync(directory, { recursive: true });
   const routes: Routes = new Map();
-  const authority = await newAuthority();
+  const ca = await newCa();
   const runcKey = newOpenPgpKey('ed25519');
   const compressed = new Map<string, Buffer>();
   const publisher: Publisher = {
@@ -62,7 +62,7 @@ export async function publish(directory: string, content: ReplicaContent): Promi
       writeFileSync(path, bytes);
       routes.set(url, path);
     },
-    signerFor: ({ identities: [identity = ''], issuer }) => authority.signer(identity, issuer),
+    signerFor: ({ identities: [identity = ''], issuer }) => ca.signer(identity, issuer),
     signAsRunc: (bytes) => runcKey.signatureOf(bytes).armored,
     archive: async (entries) => {
       const tar = pack();
@@ -78,7 +78,7 @@ export async function publish(directory: string, content: ReplicaContent): Promi
   };
   await publishFiles(publisher, content);
   for (const image of content.artifacts) if (image.kind === 'image') await publishImage(publisher, image, content);
-  return { routes, root: authority.root, runcKey, put: publisher.put };
+  return { routes, root: ca.root, runcKey, put: publisher.put };
 }
 
 async function publishFiles(publisher: Publisher, { kubernetesVersion, artifacts, binary }: ReplicaContent) {

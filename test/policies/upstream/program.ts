@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { findGo, projects } from '../../../src/artifacts/build/index.ts';
-import { downloadModules, writeWrapper } from '../../../src/artifacts/build/modules.ts';
+import { downloadModules, writeWrapperModule } from '../../../src/artifacts/build/modules.ts';
 import { goEnv } from '../../../src/artifacts/build/tools.ts';
 import { buildDir } from '../../../src/artifacts/cache.ts';
 import { runCommand } from '../../../src/core/command.ts';
@@ -30,7 +30,7 @@ export async function compileSpecs(): Promise<string> {
   const directory = buildDir(`network-policy-tests-${VERSION}`);
   await mkdir(directory, { recursive: true });
   const modules = await downloadModules(ctx, go, directory, lead.modules);
-  await writeWrapper(ctx, go, directory, { lead, projects: [lead], recipes: [] }, modules);
+  await writeWrapperModule(ctx, go, directory, { lead, projects: [lead], recipes: [] }, modules);
   await copyFile(join(import.meta.dirname, 'specs_test.go'), join(directory, 'specs_test.go'));
   const program = join(directory, 'specs');
   // The flags of src/artifacts/build/compile.ts: most packages are in Go's cache with them.

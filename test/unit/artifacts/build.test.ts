@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { goBuildArguments } from '../../../src/artifacts/build/compile.ts';
-import { checkDownload, renderWrapper } from '../../../src/artifacts/build/modules.ts';
+import { checkDownload, renderWrapperGoMod } from '../../../src/artifacts/build/modules.ts';
 import { planBuilds, type SourceBuild } from '../../../src/artifacts/build/projects.ts';
 import { describeMissing, goEnv, memoryLimitMiB } from '../../../src/artifacts/build/tools.ts';
 import { requiredArtifacts, supportedKubernetesVersions, testArtifacts } from '../../../src/artifacts/catalog.ts';
@@ -87,7 +87,7 @@ describe('builds', () => {
 
 describe('wrapper module', () => {
   it('replaces what Kubernetes keeps in its own tree by the modules that are published of it', () => {
-    expect(renderWrapper(buildOf('kubelet'), KUBERNETES_MOD)).toMatchInlineSnapshot(`
+    expect(renderWrapperGoMod(buildOf('kubelet'), KUBERNETES_MOD)).toMatchInlineSnapshot(`
       "module quorate.local/build
 
       go 1.26.0
@@ -101,7 +101,7 @@ describe('wrapper module', () => {
 
   it('requires the three modules of etcd and ignores their replacements', () => {
     const replace = [{ Old: { Path: 'go.etcd.io/etcd/api/v3' }, New: { Path: '../api' } }];
-    expect(renderWrapper(buildOf('etcd'), { Go: '1.26.0', Replace: replace })).toMatchInlineSnapshot(`
+    expect(renderWrapperGoMod(buildOf('etcd'), { Go: '1.26.0', Replace: replace })).toMatchInlineSnapshot(`
       "module quorate.local/build
 
       go 1.26.0
@@ -114,7 +114,7 @@ describe('wrapper module', () => {
   });
 
   it('compiles add-ons from copies, whose go.mod names the versions of Kubernetes', () => {
-    expect(renderWrapper(buildOf('kubelet', 'coredns', 'metrics-server'), KUBERNETES_MOD)).toMatchInlineSnapshot(`
+    expect(renderWrapperGoMod(buildOf('kubelet', 'coredns', 'metrics-server'), KUBERNETES_MOD)).toMatchInlineSnapshot(`
       "module quorate.local/build
 
       go 1.26.0
@@ -136,7 +136,7 @@ describe('wrapper module', () => {
       { Old: { Path: 'example.org/old', Version: 'v1.0.0' }, New: { Path: 'example.org/old', Version: 'v1.0.1' } },
       { Old: { Path: 'example.org/local' }, New: { Path: './local' } },
     ];
-    const text = renderWrapper(buildOf('cilium-agent'), { Go: '1.26.6', Replace: replace });
+    const text = renderWrapperGoMod(buildOf('cilium-agent'), { Go: '1.26.6', Replace: replace });
     expect(text.split('\n').filter((line) => line.startsWith('replace'))).toEqual([
       'replace example.org/lib => example.org/fork v0.21.0-1',
       'replace example.org/old v1.0.0 => example.org/old v1.0.1',
@@ -144,7 +144,7 @@ describe('wrapper module', () => {
   });
 
   it('compiles a module that lacks files from a copy', () => {
-    const text = renderWrapper(buildOf('alertmanager'), { Go: '1.26.0' });
+    const text = renderWrapperGoMod(buildOf('alertmanager'), { Go: '1.26.0' });
     expect(text).toContain('replace github.com/prometheus/alertmanager => ./modules/');
   });
 

@@ -2,9 +2,9 @@ import { mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { systemsIn } from '../../../src/artifacts/bundle/format.ts';
-import { bundleAt, checkBundle, openBundle, refuseBadBundle } from '../../../src/artifacts/bundle/open.ts';
-import { componentOf, renderSbom } from '../../../src/artifacts/bundle/sbom.ts';
+import { bundledSystems } from '../../../src/artifacts/bundle/format.ts';
+import { checkBundle, lazyBundle, openBundle, refuseBadBundle } from '../../../src/artifacts/bundle/open.ts';
+import { renderSbom, sbomComponent } from '../../../src/artifacts/bundle/sbom.ts';
 import { createSigningKey, readSigningKey } from '../../../src/artifacts/bundle/signature.ts';
 import { textFile, type WriteOptions, writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
@@ -38,7 +38,7 @@ describe('a bundle', () => {
     expect(stdout.split('\n').sort()).toEqual(FILES.map(({ path }) => `${path}: OK`).sort());
     const bundle = await open();
     expect([...bundle.sums.keys()].sort()).toEqual(FILES.map(({ path }) => path).sort());
-    expect(systemsIn(bundle.sums)).toEqual(['debian-12']);
+    expect(bundledSystems(bundle.sums)).toEqual(['debian-12']);
   });
 
   it('keeps the files that are there when it is written again, and replaces changed ones', async () => {
@@ -157,7 +157,7 @@ describe('the signature of a bundle', () => {
     await rm(join(dir, 'SHA256SUMS.sig'));
     await expect(openBundle(ctx, dir, own.publicPath)).rejects.toMatchObject({ code: 'BUNDLE_UNTRUSTED' });
     events.length = 0;
-    const opener = bundleAt(dir);
+    const opener = lazyBundle(dir);
     expect(await opener(ctx)).toBe(await opener(ctx));
     expect(events.map((event) => event.code === 'note' && event.data.text)).toEqual([
       expect.stringContaining('is not signed'),
@@ -181,9 +181,9 @@ describe('the SBOM of a bundle', () => {
       artifacts.find((artifact) => artifact.kind === kind && artifact.name === name) ?? expect.fail(name);
     const sha256 = 'a'.repeat(64);
     const components = [
-      componentOf(pick('binary', 'kubelet'), { sha256, source: 'download', path: 'kubelet/v1.37.3/kubelet' }),
-      componentOf(pick('binary', 'runc'), { sha256, source: 'build' }),
-      componentOf(pick('image', 'coredns'), { sha256, source: 'registry', digest: `sha256:${sha256}` }),
+      sbomComponent(pick('binary', 'kubelet'), { sha256, source: 'download', path: 'kubelet/v1.37.3/kubelet' }),
+      sbomComponent(pick('binary', 'runc'), { sha256, source: 'build' }),
+      sbomComponent(pick('image', 'coredns'), { sha256, source: 'registry', digest: `sha256:${sha256}` }),
     ];
     const sbom = JSON.parse(
       renderSbom({ name: 'kubernetes-cluster', version: 'v1.37.3' }, { version: '1' }, components),

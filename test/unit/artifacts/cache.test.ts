@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 import {
   artifactsDir,
   cachePath,
-  checkContent,
-  lookUp,
-  makeStaging,
-  orDiskFull,
-  store,
+  lookUpCache,
+  makeStagingDir,
+  mapDiskFullError,
+  storeInCache,
+  verifyCacheEntry,
 } from '../../../src/artifacts/cache.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { useSandbox } from './support/sandbox.ts';
@@ -16,16 +16,16 @@ import { useSandbox } from './support/sandbox.ts';
 const KEY = { name: 'kubelet', version: 'v1.36.3', file: 'kubelet' };
 
 async function put(content: string, recipe?: string) {
-  const path = join(await makeStaging('test'), 'file');
+  const path = join(await makeStagingDir('test'), 'file');
   await writeFile(path, content);
-  return await store(KEY, path, { source: 'build', tookMs: 12.4, ...(recipe === undefined ? {} : { recipe }) });
+  return await storeInCache(KEY, path, { source: 'build', tookMs: 12.4, ...(recipe === undefined ? {} : { recipe }) });
 }
 
 describe('cache', () => {
   useSandbox();
 
   it('has nothing at first', async () => {
-    expect(await lookUp(KEY)).toEqual({ state: 'missing' });
+    expect(await lookUpCache(KEY)).toEqual({ state: 'missing' });
   });
 
   it('stores a file by name and version, executable, with its sha256 and origin beside it', async () => {
@@ -38,15 +38,17 @@ describe('cache', () => {
       source: 'build',
       tookMs: 12,
     });
-    expect(await lookUp(KEY)).toMatchObject({ state: 'cached', entry: { sha256: entry.sha256 } });
+    expect(await lookUpCache(KEY)).toMatchObject({ state: 'cached', entry: { sha256: entry.sha256 } });
   });
 
   describe.runIf(process.geteuid?.() === 0)('a binary that belongs to another user', () => {
     it('becomes ours when it is stored', async () => {
-      const path = join(await makeStaging('test'), 'file');
+      const path = join(await makeStagingDir('test'), 'file');
       await writeFile(path, 'hello\n');
       await chown(path, 1000, 1000);
-      expect(await stat((await store(KEY, path, { source: 'bundle', tookMs: 1 })).path)).toMatchObject({ uid: 0 });
+      expect(await stat((await storeInCache(KEY, path, { source: 'bundle', tookMs: 1 })).path)).toMatchObject({
+        uid: 0,
+      });
     });
 
     it.each([
@@ -55,11 +57,11 @@ describe('cache', () => {
     ])('with the content %j and the recorded time is %s, and no longer theirs', async (content, state) => {
       const { path } = await put('hello\n');
       await utimes(path, 1_000, 1_000);
-      await lookUp(KEY);
+      await lookUpCache(KEY);
       await chown(path, 1000, 1000);
       await writeFile(path, content);
       await utimes(path, 1_000, 1_000);
-      expect(await lookUp(KEY)).toMatchObject({ state });
+      expect(await lookUpCache(KEY)).toMatchObject({ state });
       expect(await stat(path)).toMatchObject({ uid: 0, gid: 0 });
     });
   });
@@ -72,25 +74,25 @@ describe('cache', () => {
   it('takes a file without its sidecar for missing: the writer was killed between the two', async () => {
     await put('hello\n');
     await writeFile(`${cachePath(KEY)}.json`, '{"sha256": "58');
-    expect(await lookUp(KEY)).toEqual({ state: 'missing' });
+    expect(await lookUpCache(KEY)).toEqual({ state: 'missing' });
   });
 
   it('sees at once that a file was cut short', async () => {
     await put('hello\n');
     await writeFile(cachePath(KEY), 'hel');
-    expect(await lookUp(KEY)).toMatchObject({ state: 'corrupt', reason: '3 bytes, recorded 6' });
+    expect(await lookUpCache(KEY)).toMatchObject({ state: 'corrupt', reason: '3 bytes, recorded 6' });
   });
 
   it('sees at once that a file of the same length was written over', async () => {
     await put('hello\n');
     await writeFile(cachePath(KEY), 'hellO\n');
-    expect(await lookUp(KEY)).toMatchObject({ state: 'corrupt' });
+    expect(await lookUpCache(KEY)).toMatchObject({ state: 'corrupt' });
   });
 
   it('accepts a file whose time changed but whose content did not', async () => {
     const { path } = await put('hello\n');
     await utimes(path, 1_000, 1_000);
-    expect(await lookUp(KEY)).toMatchObject({ state: 'cached', entry: { mtimeMs: 1_000_000 } });
+    expect(await lookUpCache(KEY)).toMatchObject({ state: 'cached', entry: { mtimeMs: 1_000_000 } });
     expect(JSON.parse(await readFile(`${path}.json`, 'utf8'))).toMatchObject({ mtimeMs: 1_000_000 });
   });
 
@@ -102,20 +104,21 @@ describe('cache', () => {
     // utimes keeps microseconds only in part; the recorded time must match for the quick look to pass.
     const sidecar = JSON.parse(await readFile(`${path}.json`, 'utf8'));
     await writeFile(`${path}.json`, JSON.stringify({ ...sidecar, mtimeMs: (await stat(path)).mtimeMs }));
-    expect(await lookUp(KEY)).toMatchObject({ state: 'cached' });
-    expect(await checkContent(KEY)).toMatchObject({ state: 'corrupt' });
-    expect(await lookUp(KEY)).toMatchObject({ state: 'corrupt' });
+    expect(await lookUpCache(KEY)).toMatchObject({ state: 'cached' });
+    expect(await verifyCacheEntry(KEY)).toMatchObject({ state: 'corrupt' });
+    expect(await lookUpCache(KEY)).toMatchObject({ state: 'corrupt' });
   });
 
   it('takes an image that was packed by another recipe for missing', async () => {
     await put('hello\n', 'recipe-1');
-    expect(await lookUp(KEY, ['recipe-0', 'recipe-1'])).toMatchObject({ state: 'cached' });
-    expect(await lookUp(KEY, ['recipe-2'])).toEqual({ state: 'missing' });
+    expect(await lookUpCache(KEY, ['recipe-0', 'recipe-1'])).toMatchObject({ state: 'cached' });
+    expect(await lookUpCache(KEY, ['recipe-2'])).toEqual({ state: 'missing' });
   });
 });
 
 describe('a full disk', () => {
-  const failing = (error: unknown) => orDiskFull('/cache', () => Promise.reject(error)).catch((thrown) => thrown.code);
+  const failing = (error: unknown) =>
+    mapDiskFullError('/cache', () => Promise.reject(error)).catch((thrown) => thrown.code);
   const command = (said: string) => new QuorateError('COMMAND_FAILED', `tar exited with code 2: ${said}`);
 
   it('is recognised in errors of the system and of commands', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { producedName } from '../../../src/artifacts/build/compile.ts';
+import { outputFileName } from '../../../src/artifacts/build/compile.ts';
 import { fileKey, relativePath } from '../../../src/artifacts/cache.ts';
 import {
   AGNHOST_VERSION,
@@ -192,13 +192,13 @@ describe('recipes', () => {
 
   it('builds the packages of one project under file names that do not collide', () => {
     for (const version of supportedKubernetesVersions()) {
-      const names = binaryRecipes(version).map((recipe) => `${recipe.project.id}/${producedName(recipe)}`);
+      const names = binaryRecipes(version).map((recipe) => `${recipe.project.id}/${outputFileName(recipe)}`);
       expect(new Set(names).size).toBe(names.length);
     }
   });
 
   it('knows that go names a program by its path without the major version', () => {
-    const names = Object.fromEntries(binaryRecipes('v1.36.3').map((recipe) => [recipe.name, producedName(recipe)]));
+    const names = Object.fromEntries(binaryRecipes('v1.36.3').map((recipe) => [recipe.name, outputFileName(recipe)]));
     expect(names).toMatchObject({ etcd: 'server', etcdctl: 'etcdctl', flanneld: 'flannel', pause: 'pause' });
   });
 });

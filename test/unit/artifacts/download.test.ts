@@ -5,9 +5,9 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { binaryKey, lookUp, partialDir } from '../../../src/artifacts/cache.ts';
+import { binaryKey, lookUpCache, partialDir } from '../../../src/artifacts/cache.ts';
 import { releaseNetwork } from '../../../src/artifacts/download/http.ts';
-import { downloadSource, parseSums, sumOf } from '../../../src/artifacts/download/releases.ts';
+import { downloadSource, findChecksum, parseSums } from '../../../src/artifacts/download/releases.ts';
 import { unpack } from '../../../src/artifacts/download/unpack.ts';
 import { type BinaryRecipe, binaryRecipes } from '../../../src/artifacts/recipes.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
@@ -75,7 +75,7 @@ describe('download', () => {
     serve(CONTENT, SUM);
     const runc = recipe('runc', 'runc');
     expect((await obtain(runc)).reasons).toEqual([]);
-    expect(await lookUp(binaryKey(runc))).toMatchObject({
+    expect(await lookUpCache(binaryKey(runc))).toMatchObject({
       state: 'cached',
       entry: { sha256: SUM, source: 'download', sizeBytes: CONTENT.length },
     });
@@ -93,7 +93,7 @@ describe('download', () => {
     const steps = starts.slice(1).map((start, index) => start - (starts[index] ?? 0));
     expect(steps.length).toBeGreaterThanOrEqual(4);
     expect(steps.filter((step) => !(step >= 0 && step <= 70_000))).toEqual([]);
-    expect(await lookUp(binaryKey(runc))).toMatchObject({ state: 'cached', entry: { sha256: SUM } });
+    expect(await lookUpCache(binaryKey(runc))).toMatchObject({ state: 'cached', entry: { sha256: SUM } });
   });
 
   it('continues what an earlier process left', async () => {
@@ -122,7 +122,7 @@ describe('download', () => {
     mkdirSync(partialDir(), { recursive: true });
     writeFileSync(join(partialDir(), `${id}-runc`), 'something else');
     expect((await obtain(runc)).reasons).toEqual([]);
-    expect(await lookUp(binaryKey(runc))).toMatchObject({ state: 'cached', entry: { sha256: SUM } });
+    expect(await lookUpCache(binaryKey(runc))).toMatchObject({ state: 'cached', entry: { sha256: SUM } });
   });
 
   it('refuses a file with another sha256, and keeps nothing of it', async () => {
@@ -133,7 +133,7 @@ describe('download', () => {
       expect.stringContaining(`has sha256 ${SUM}, but the published checksum is ${'a'.repeat(64)}`),
     ]);
     expect(events.some(({ code }) => code === 'warning')).toBe(true);
-    expect(await lookUp(binaryKey(runc))).toEqual({ state: 'missing' });
+    expect(await lookUpCache(binaryKey(runc))).toEqual({ state: 'missing' });
     expect(readdirSync(partialDir())).toEqual([]);
   });
 
@@ -158,7 +158,7 @@ describe('download', () => {
     const wanted = [recipe('containerd', 'runc', 'bin/containerd'), recipe('ctr', 'runc', 'bin/ctr')];
     expect((await obtain(...wanted)).reasons).toEqual([]);
     expect(requests.filter(({ url }) => url === '/runc')).toHaveLength(1);
-    const found = await Promise.all(wanted.map((one) => lookUp(binaryKey(one))));
+    const found = await Promise.all(wanted.map((one) => lookUpCache(binaryKey(one))));
     expect(found.map((state) => state.state === 'cached' && readFileSync(state.entry.path, 'utf8'))).toEqual([
       'containerd',
       'ctr',
@@ -207,14 +207,14 @@ describe('published sums', () => {
   const hash = 'b'.repeat(64);
 
   it('are read bare, as lines, with and without the mark for binary files', () => {
-    expect(sumOf(`${hash.toUpperCase()}\n`, 'kubelet')).toBe(hash);
-    expect(sumOf(`${'c'.repeat(64)}  other\n${hash} *runc.amd64\n`, 'runc.amd64')).toBe(hash);
-    expect(sumOf(`${hash}  ./dist/coredns.tgz\n`, 'coredns.tgz')).toBe(hash);
+    expect(findChecksum(`${hash.toUpperCase()}\n`, 'kubelet')).toBe(hash);
+    expect(findChecksum(`${'c'.repeat(64)}  other\n${hash} *runc.amd64\n`, 'runc.amd64')).toBe(hash);
+    expect(findChecksum(`${hash}  ./dist/coredns.tgz\n`, 'coredns.tgz')).toBe(hash);
   });
 
   it('are not guessed for a file that is not listed', () => {
-    expect(sumOf(`${hash}  other\n`, 'runc')).toBeUndefined();
-    expect(sumOf('<html>not found</html>', 'runc')).toBeUndefined();
+    expect(findChecksum(`${hash}  other\n`, 'runc')).toBeUndefined();
+    expect(findChecksum('<html>not found</html>', 'runc')).toBeUndefined();
     expect(parseSums('').size).toBe(0);
   });
 });

@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'n
 import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { type GoRelease, obtainGo } from '../../../src/artifacts/build/go-toolchain.ts';
+import { ensureGo, type GoRelease } from '../../../src/artifacts/build/go-toolchain.ts';
 import { findGo } from '../../../src/artifacts/build/index.ts';
 import { goArch } from '../../../src/artifacts/components.ts';
 import { releaseNetwork } from '../../../src/artifacts/download/http.ts';
@@ -45,9 +45,9 @@ describe('Go, on a host without it', () => {
       env: { GOPROXY: `${url}/proxy,direct` },
       find: async () => undefined,
     };
-    const go = await obtainGo(recordingContext().ctx, options).finally(() => place.close());
+    const go = await ensureGo(recordingContext().ctx, options).finally(() => place.close());
     // The second time nothing is asked.
-    expect(await obtainGo(recordingContext().ctx, options)).toBe(go);
+    expect(await ensureGo(recordingContext().ctx, options)).toBe(go);
     return { go, asked };
   }
 

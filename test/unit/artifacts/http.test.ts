@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type NetworkOptions, readText, releaseNetwork } from '../../../src/artifacts/download/http.ts';
-import { hostResolver, type NameSystem } from '../../../src/artifacts/download/resolve.ts';
+import { type DnsConfig, hostResolver } from '../../../src/artifacts/download/resolve.ts';
 import { type Place, startNameServer, startProxy, startServer, startTlsServer } from '../../helpers/downloads.ts';
 import { skipPauses } from '../../helpers/pauses.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
@@ -91,7 +91,7 @@ describe('a proxy', () => {
     const proxy = kept(await startProxy(server));
     const env = {
       HTTPS_PROXY: `http://me:p%40ss@127.0.0.1:${proxy.port}`,
-      SSL_CERT_FILE: server.authorityFile,
+      SSL_CERT_FILE: server.caFile,
     };
     expect(await readText(recordingContext().ctx, network({ env }), 'https://dl.test/file')).toBe('fine');
     expect(proxy.asked).toEqual(['CONNECT dl.test:443']);
@@ -103,7 +103,7 @@ describe('a proxy', () => {
       await startTlsServer(['dl.test'], sandbox.dir, ({ headers }, response) => response.end(headers.host)),
     );
     const proxy = kept(await startProxy(server));
-    const env = { HTTPS_PROXY: `http://127.0.0.1:${proxy.port}`, SSL_CERT_FILE: server.authorityFile };
+    const env = { HTTPS_PROXY: `http://127.0.0.1:${proxy.port}`, SSL_CERT_FILE: server.caFile };
     expect(await readText(recordingContext().ctx, network({ env }), 'https://dl.test/file')).toBe('dl.test');
   });
 
@@ -119,7 +119,7 @@ describe('a proxy', () => {
     const server = kept(await startTlsServer(['dl.test'], sandbox.dir, (_request, response) => response.end('fine')));
     const answers = [407, 503];
     const proxy = kept(await startProxy(server, { answer: () => answers.shift() }));
-    const env = { HTTPS_PROXY: `http://me:hunter2@127.0.0.1:${proxy.port}`, SSL_CERT_FILE: server.authorityFile };
+    const env = { HTTPS_PROXY: `http://me:hunter2@127.0.0.1:${proxy.port}`, SSL_CERT_FILE: server.caFile };
     const { ctx } = recordingContext();
     await expect(readText(ctx, network({ env }), 'https://dl.test/file')).rejects.toThrow(
       expect.objectContaining({ message: `dl.test through the proxy 127.0.0.1:${proxy.port}: 407 No` }),
@@ -141,10 +141,10 @@ describe('a proxy', () => {
 
 describe('names', () => {
   /** A host whose own resolver is of no help. */
-  const names = (...servers: Place[]): NameSystem => ({
+  const names = (...servers: Place[]): DnsConfig => ({
     hosts: async () => '127.0.0.1 localhost\n127.0.0.9 mirror.test mirror # ours\n',
     servers: servers.map(({ port }) => `127.0.0.1:${port}`),
-    patienceMs: 60_000,
+    responseTimeoutMs: 60_000,
     lookup: () => Promise.reject(Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' })),
   });
 
@@ -168,7 +168,7 @@ describe('names', () => {
       asked.push(host);
       return [];
     };
-    const resolve = hostResolver({ ...names(dead), patienceMs: 100, lookup });
+    const resolve = hostResolver({ ...names(dead), responseTimeoutMs: 100, lookup });
     await expect(resolve('dl.test')).rejects.toThrow('dl.test cannot be resolved (no answer from a DNS server)');
     await dead.close();
     places.splice(places.indexOf(dead), 1);

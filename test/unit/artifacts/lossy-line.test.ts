@@ -88,7 +88,7 @@ async function resolverThatLoses(isLost: (type: 'A' | 'AAAA') => boolean): Promi
   return hostResolver({
     hosts: async () => '',
     servers: [`127.0.0.1:${port}`],
-    patienceMs: 200,
+    responseTimeoutMs: 200,
     lookup: async () => [{ address: '127.0.0.7', family: 4 }],
   });
 }

@@ -10,7 +10,7 @@ import {
   fileEntry,
   type ImageConfig,
   imageArchive,
-  isPackedHere,
+  isLocallyBuilt,
   layoutEntries,
   type TarEntry,
   tarStream,
@@ -145,7 +145,7 @@ describe('the author of an image', () => {
 
   it('is quorate for images that it packs, and somebody else for those of a registry', async () => {
     const { entries } = await imageArchive(CONFIG, layerEntries([textEntry('pause', '')]));
-    expect(await isPackedHere(await write('own.tar', entries))).toBe(true);
+    expect(await isLocallyBuilt(await write('own.tar', entries))).toBe(true);
     const blob = (text: string) => {
       const digest = `sha256:${createHash('sha256').update(text).digest('hex')}`;
       return { digest, mediaType: '', size: text.length, entry: textEntry(`blobs/${digest.replace(':', '/')}`, text) };
@@ -153,11 +153,11 @@ describe('the author of an image', () => {
     const config = blob(JSON.stringify({ history: [{ created_by: 'COPY /usr/bin/cilium-envoy' }] }));
     const manifest = blob(JSON.stringify({ config: { digest: config.digest } }));
     const pulled = layoutEntries(CONFIG, manifest, [config.entry, manifest.entry]);
-    expect(await isPackedHere(await write('pulled.tar', pulled))).toBe(false);
+    expect(await isLocallyBuilt(await write('pulled.tar', pulled))).toBe(false);
   });
 
   it('is unknown without an archive', async () => {
-    expect(await isPackedHere(join(sandbox.dir, 'none.tar'))).toBeUndefined();
+    expect(await isLocallyBuilt(join(sandbox.dir, 'none.tar'))).toBeUndefined();
   });
 });
 

@@ -1,7 +1,7 @@
 import { access, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { bundleAt } from '../../../src/artifacts/bundle/open.ts';
+import { lazyBundle } from '../../../src/artifacts/bundle/open.ts';
 import { artifactFile, writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { artifactsDir } from '../../../src/artifacts/cache.ts';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
@@ -152,7 +152,7 @@ describe('pull', () => {
     await writeBundle(ctx, bundleDir, pulled.map(artifactFile));
     process.env.QUORATE_CACHE_DIR = join(sandbox.dir, 'other-cache');
     events.length = 0;
-    await pullArtifacts(ctx, artifacts, { bundle: bundleAt(bundleDir), sources: [] });
+    await pullArtifacts(ctx, artifacts, { bundle: lazyBundle(bundleDir), sources: [] });
     const sources = events.flatMap((event) => (event.code === 'artifact.ready' ? [event.data.source] : []));
     expect(sources).toEqual(['bundle', 'bundle']);
     expect((await listArtifacts(artifacts)).every(({ state }) => state === 'cached')).toBe(true);
@@ -167,7 +167,7 @@ describe('pull', () => {
     await writeFile(join(bundleDir, 'runc/v1.5.2/runc'), 'replaced');
     process.env.QUORATE_CACHE_DIR = join(sandbox.dir, 'other-cache');
     await expect(
-      pullArtifacts(ctx, artifacts, { bundle: bundleAt(bundleDir), sources: [fakeSource('download', 'everything')] }),
+      pullArtifacts(ctx, artifacts, { bundle: lazyBundle(bundleDir), sources: [fakeSource('download', 'everything')] }),
     ).rejects.toMatchObject({
       code: 'ARTIFACT_CORRUPT',
       message: expect.stringContaining(`${join(bundleDir, 'runc/v1.5.2/runc')} is damaged`),
@@ -182,7 +182,7 @@ describe('pull', () => {
     await writeBundle(ctx, bundleDir, pulled.map(artifactFile));
     process.env.QUORATE_CACHE_DIR = join(sandbox.dir, 'other-cache');
     const download = fakeSource('download', 'everything');
-    await pullArtifacts(ctx, BINARIES, { bundle: bundleAt(bundleDir), sources: [download] });
+    await pullArtifacts(ctx, BINARIES, { bundle: lazyBundle(bundleDir), sources: [download] });
     expect(download.asked).toEqual(['kubelet']);
     const notes = events.flatMap((event) => (event.code === 'note' ? [event.data.text] : []));
     expect(notes.join('\n')).toMatch(/lacks kubelet v1\.36\.3; trying other sources$/);
@@ -192,7 +192,7 @@ describe('pull', () => {
     const { ctx } = recordingContext();
     const source = fakeSource('build', 'everything');
     await expect(
-      pullArtifacts(ctx, BINARIES, { bundle: bundleAt(join(sandbox.dir, 'nothing')), sources: [source] }),
+      pullArtifacts(ctx, BINARIES, { bundle: lazyBundle(join(sandbox.dir, 'nothing')), sources: [source] }),
     ).rejects.toThrow(expect.objectContaining({ code: 'ARTIFACT_UNAVAILABLE' }));
     expect(source.asked).toEqual([]);
   });

@@ -22,7 +22,7 @@ function read(config: unknown, settings: RegistriesSpec = {}) {
 
 describe('registry credentials', () => {
   it('are found by registry, however Docker, Podman or a person wrote it', async () => {
-    const { logins } = await read({
+    const { credentials } = await read({
       auths: {
         'https://index.docker.io/v1/': { auth: encoded('a:b:c') },
         'https://registry.example.com:5000': { username: 'u', password: 'p' },
@@ -31,7 +31,7 @@ describe('registry credentials', () => {
       },
       HttpHeaders: { 'User-Agent': 'x' },
     });
-    expect([...logins]).toEqual([
+    expect([...credentials]).toEqual([
       ['docker.io', encoded('a:b:c')],
       ['registry.example.com:5000', encoded('u:p')],
       ['quay.io/team', encoded('t:x')],
@@ -80,7 +80,7 @@ it('certificates are read, and anything else in their file is an error', async (
   const { certificate } = await createCa('registry', Date.now());
   writeFileSync(file, certificate);
   const caFiles = { 'r.example.com': file };
-  expect([...(await readRegistryAccess({ caFiles })).authorities.keys()]).toEqual(['r.example.com']);
+  expect([...(await readRegistryAccess({ caFiles })).caBundles.keys()]).toEqual(['r.example.com']);
   writeFileSync(file, 'text');
   await expect(readRegistryAccess({ caFiles })).rejects.toThrow(`${file} has no certificate`);
 });

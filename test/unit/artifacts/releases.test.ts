@@ -5,10 +5,10 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { bundleAt } from '../../../src/artifacts/bundle/open.ts';
+import { lazyBundle } from '../../../src/artifacts/bundle/open.ts';
 import { componentVersions, isKnownRelease } from '../../../src/artifacts/components.ts';
 import type { ReleaseNetwork } from '../../../src/artifacts/download/http.ts';
-import { learnRelease, partsOfImages, partsOfSource } from '../../../src/artifacts/releases/learn.ts';
+import { discoverRelease, parseKubeadmConstants, parseKubeadmImages } from '../../../src/artifacts/releases/learn.ts';
 import { knownReleases, lookUpReleases } from '../../../src/artifacts/releases/upstream.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { KUBERNETES_VERSIONS } from '../../../src/spec/releases.ts';
@@ -58,7 +58,7 @@ describe('a release that is not listed', () => {
   it('has the components of the previous listed release, or newer versions that its kubeadm names', async () => {
     expect(componentVersions('v1.36.2')).toEqual({ ...componentVersions('v1.36.1'), kubernetes: 'v1.36.2' });
     expect(isKnownRelease('v1.36.9')).toBe(false);
-    await learnRelease(ctx, 'v1.36.9', { bundle: bundleAt(bundleWith('v1.36.9', IMAGES)), network: offline });
+    await discoverRelease(ctx, 'v1.36.9', { bundle: lazyBundle(bundleWith('v1.36.9', IMAGES)), network: offline });
     expect(isKnownRelease('v1.36.9')).toBe(true);
     const listed = componentVersions('v1.36.3');
     // etcd does not go back from 3.6.16 to the 3.6.8 of kubeadm.
@@ -66,10 +66,10 @@ describe('a release that is not listed', () => {
   });
 
   it('is learned once: a second answer changes nothing', async () => {
-    await learnRelease(ctx, 'v1.36.9', { askMachine: async () => IMAGES, network: offline });
+    await discoverRelease(ctx, 'v1.36.9', { askMachine: async () => IMAGES, network: offline });
     const before = componentVersions('v1.36.9');
     const askMachine = async () => IMAGES.replace('v1.14.9', 'v1.15.0');
-    await learnRelease(ctx, 'v1.36.9', { askMachine, network: offline });
+    await discoverRelease(ctx, 'v1.36.9', { askMachine, network: offline });
     expect(componentVersions('v1.36.9')).toEqual(before);
     expect(JSON.parse(readFileSync(join(dir, 'cache/releases/v1.36.9.json'), 'utf8'))).toEqual({
       etcd: 'v3.6.8',
@@ -79,7 +79,7 @@ describe('a release that is not listed', () => {
   });
 
   it('is an error with the reason of every source when none has it', async () => {
-    const error = await learnRelease(ctx, 'v1.36.99', { network: offline }).catch((thrown: unknown) => thrown);
+    const error = await discoverRelease(ctx, 'v1.36.99', { network: offline }).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code: 'ARTIFACT_UNAVAILABLE', hint: expect.stringContaining('quorate upgrade') });
     expect((error as Error).message).toMatch(
       /v1\.36\.99 was not found:\n {2}cache: .*\n {2}download: dl\.k8s\.io .*\n {2}build: /,
@@ -91,16 +91,16 @@ describe('what kubeadm says', () => {
   const parts = { etcd: 'v3.6.8', coredns: 'v1.14.9', pause: '3.10.2' };
 
   it('is read from its output and from its source code alike', () => {
-    expect(partsOfImages(IMAGES)).toEqual(parts);
+    expect(parseKubeadmImages(IMAGES)).toEqual(parts);
     const source = `	// DefaultEtcdVersion indicates the version
 	DefaultEtcdVersion = "3.6.8-0"
 	CoreDNSVersion = "v1.14.9"
 	PauseVersion = "3.10.2"`;
-    expect(partsOfSource(source)).toEqual(parts);
+    expect(parseKubeadmConstants(source)).toEqual(parts);
   });
 
   it('must name all components', () => {
-    expect(() => partsOfImages('registry.k8s.io/etcd:3.6.8-0\n')).toThrow('does not name coredns');
+    expect(() => parseKubeadmImages('registry.k8s.io/etcd:3.6.8-0\n')).toThrow('does not name coredns');
   });
 });
 

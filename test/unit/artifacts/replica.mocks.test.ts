@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { updateLock } from '../../../scripts/lock/update.ts';
 import { buildSource } from '../../../src/artifacts/build/index.ts';
-import { allArtifacts, requiredArtifacts, withRehearsal } from '../../../src/artifacts/catalog.ts';
+import { allArtifacts, requiredArtifacts, withRehearsalPrograms } from '../../../src/artifacts/catalog.ts';
 import { goArch } from '../../../src/artifacts/components.ts';
 import { listArtifacts } from '../../../src/artifacts/list.ts';
 import type { Lock } from '../../../src/artifacts/lock.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { trustedRoot } from '../../../src/artifacts/signatures/trusted-root.ts';
-import { stockCache } from '../../../src/artifacts/stock.ts';
+import { prefetchArtifacts } from '../../../src/artifacts/stock.ts';
 import type { Artifact } from '../../../src/artifacts/types.ts';
 import { etcdutlFor, programsToRehearse } from '../../../src/backup/programs.ts';
 import type { ArchiveLabel } from '../../../src/backup-archive/format.ts';
@@ -78,7 +78,7 @@ beforeEach(() => {
   vi.mocked(buildSource).mockReturnValue(compiler);
   vi.mocked(sleep).mockResolvedValue();
   vi.mocked(trustedRoot).mockReturnValue(root);
-  vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${proxy.port}`).stubEnv('SSL_CERT_FILE', server.authorityFile);
+  vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${proxy.port}`).stubEnv('SSL_CERT_FILE', server.caFile);
   vi.stubEnv('NO_PROXY', 'none.test');
 });
 afterEach(() => vi.unstubAllEnvs());
@@ -106,7 +106,7 @@ describe('the cache after up', () => {
     const { ctx } = recordingContext();
     vi.stubEnv('QUORATE_REQUIRE_SIGNATURES', '1');
     await pull(REQUIRED);
-    const origins = await stockCache(ctx, SPEC, { mayBuild: true });
+    const origins = await prefetchArtifacts(ctx, SPEC, { mayBuild: true });
     expect(originsLine(origins, PLAIN_THEME)).toBe(`components: ${REQUIRED.length} official, 0 built here`);
     isReachable = () => false;
     const programs = await programsToRehearse(ctx, SPEC, label(VERSION, '3.6.16'), undefined);
@@ -122,7 +122,7 @@ describe('the cache after up', () => {
   it('is not filled by a compiler for a cluster that runs already', async () => {
     isReachable = () => false;
     const { ctx, events } = recordingContext();
-    const origins = await stockCache(ctx, SPEC, { mayBuild: true });
+    const origins = await prefetchArtifacts(ctx, SPEC, { mayBuild: true });
     expect(originsLine(origins, PLAIN_THEME)).toContain(`0 built here, ${REQUIRED.length} not in the cache`);
     expect(JSON.stringify(events.filter(({ code }) => code === 'warning'))).toContain('run: quorate artifacts pull');
     expect(compiler.asked).toEqual([]);
@@ -132,17 +132,20 @@ describe('the cache after up', () => {
     for (const url of urlsLike(/\/(kubectl|kube-apiserver)$/)) routes.delete(url);
     await pull(REQUIRED);
     const { ctx } = recordingContext();
-    await stockCache(ctx, SPEC, { mayBuild: false });
+    await prefetchArtifacts(ctx, SPEC, { mayBuild: false });
     expect(compiler.asked).toEqual(['kubectl']);
-    expect(await stockCache(ctx, SPEC, { mayBuild: true })).toMatchObject({ official: REQUIRED.length - 1, built: 1 });
+    expect(await prefetchArtifacts(ctx, SPEC, { mayBuild: true })).toMatchObject({
+      official: REQUIRED.length - 1,
+      built: 1,
+    });
     expect(compiler.asked).toEqual(['kubectl', 'kube-apiserver']);
-    expect((await listArtifacts(withRehearsal(REQUIRED, VERSION))).every(({ path }) => path)).toBe(true);
+    expect((await listArtifacts(withRehearsalPrograms(REQUIRED, VERSION))).every(({ path }) => path)).toBe(true);
   });
 
   it('is what artifacts pull leaves too', async () => {
     const session = { ctx: recordingContext().ctx, spec: async () => SPEC } as unknown as Session;
     await runPull(session, { options: {}, args: [[]] } as unknown as Parameters<typeof runPull>[1]);
-    const listed = await listArtifacts(withRehearsal(REQUIRED, VERSION));
+    const listed = await listArtifacts(withRehearsalPrograms(REQUIRED, VERSION));
     expect(listed.filter(({ state }) => state !== 'cached')).toEqual([]);
   });
 
@@ -294,7 +297,7 @@ describe('the lock file', () => {
   });
 
   it('is named if it cannot be read', async () => {
-    vi.stubEnv('QUORATE_LOCK_FILE', server.authorityFile);
+    vi.stubEnv('QUORATE_LOCK_FILE', server.caFile);
     await expect(pull(named('kubectl'))).rejects.toMatchObject({ code: 'USAGE' });
   });
 });

@@ -12,13 +12,13 @@ import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { recipeOfBinary } from '../../../src/artifacts/recipes.ts';
 import { trustedRoot } from '../../../src/artifacts/signatures/trusted-root.ts';
 import type { Artifact, BinaryArtifact, ImageArtifact } from '../../../src/artifacts/types.ts';
-import { show } from '../../../src/cli/commands/artifacts/shared.ts';
+import { showArtifacts } from '../../../src/cli/commands/artifacts/shared.ts';
 import { packFiles } from '../../../src/core/tar.ts';
 import type { RegistriesSpec } from '../../../src/spec/types.ts';
 import { type Place, startServer } from '../../helpers/downloads.ts';
 import { newOpenPgpKey } from '../../helpers/openpgp.ts';
 import { digestOf, remoteImage } from '../../helpers/registry.ts';
-import { attestationOf, newAuthority, type TestSigner } from '../../helpers/signing.ts';
+import { attestationOf, newCa, type TestSigner } from '../../helpers/signing.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
 
 vi.mock('../../../src/artifacts/signatures/trusted-root.ts', { spy: true });
@@ -31,10 +31,10 @@ const GITHUB = 'https://token.actions.githubusercontent.com';
 const BUILDER = 'krel-staging@k8s-releng-prod.iam.gserviceaccount.com';
 const PROMOTER = 'krel-trust@k8s-releng-prod.iam.gserviceaccount.com';
 const MIRROR = { default: 'mirror.example.com' };
-const authority = await newAuthority();
-const stranger = await authority.signer('someone@example.com', GOOGLE);
-const builder = await authority.signer(BUILDER, GOOGLE);
-const promoter = await authority.signer(PROMOTER, GOOGLE);
+const ca = await newCa();
+const stranger = await ca.signer('someone@example.com', GOOGLE);
+const builder = await ca.signer(BUILDER, GOOGLE);
+const promoter = await ca.signer(PROMOTER, GOOGLE);
 const remote = await remoteImage('oci', [], (architecture) => [{ name: 'a', mode: 0o644, content: architecture }]);
 const DIGEST = digestOf(remote.index.text);
 const TAG = DIGEST.replace(':', '-');
@@ -47,7 +47,7 @@ let place: Place;
 useSandbox();
 beforeEach(async () => {
   served.clear();
-  vi.mocked(trustedRoot).mockReturnValue(authority.root);
+  vi.mocked(trustedRoot).mockReturnValue(ca.root);
   place = await startServer(({ url = '' }, response) => {
     const found = [...served].find(([end]) => url.endsWith(end))?.[1] ?? 404;
     if (typeof found === 'number') response.writeHead(found).end();
@@ -114,7 +114,7 @@ describe('a program of Kubernetes', () => {
   it('is listed with its signer', async () => {
     const artifact = kubelet(builder);
     expect(await pull(artifact)).toEqual({ signedBy: BUILDER, warnings: 0 });
-    const { data } = await show({ kubernetesVersion: VERSION, artifacts: [artifact] });
+    const { data } = await showArtifacts({ kubernetesVersion: VERSION, artifacts: [artifact] });
     expect(data).toMatchObject({ artifacts: [{ signedBy: BUILDER }] });
   });
 
@@ -127,7 +127,7 @@ describe('a program of Kubernetes', () => {
     [`${BUILDER}.example.com`, GOOGLE, `expected ${BUILDER}`],
     [BUILDER, GITHUB, `expected ${GOOGLE}`],
   ])('is refused from %s at %s', async (identity, issuer, reason) => {
-    await expectRefusal(kubelet(await authority.signer(identity, issuer)), 'SIGNATURE_INVALID', reason);
+    await expectRefusal(kubelet(await ca.signer(identity, issuer)), 'SIGNATURE_INVALID', reason);
   });
 
   it("is refused if the CA is not Sigstore's", async () => {
@@ -137,7 +137,7 @@ describe('a program of Kubernetes', () => {
   });
 
   it('is refused if no log has recorded the certificate', async () => {
-    const { root, signer } = await newAuthority({ hasLog: false });
+    const { root, signer } = await newCa({ hasLog: false });
     vi.mocked(trustedRoot).mockReturnValue(root);
     await expectRefusal(
       kubelet(await signer(BUILDER, GOOGLE)),
@@ -172,9 +172,9 @@ it('takes containerd if the workflow of that release attests its archive', async
   const ctr = publishFile('ctr', archive);
   const workflow = 'https://github.com/containerd/containerd/.github/workflows/release.yml@refs/tags/';
   const path = `/${ctr.version}/containerd-${ctr.version.slice(1)}-attestation.intoto.jsonl`;
-  const signer = await authority.signer(workflow + ctr.version, GITHUB);
+  const signer = await ca.signer(workflow + ctr.version, GITHUB);
   await expectRefusal(ctr, 'SIGNATURE_MISSING', path);
-  served.set(path, attestationOf(digestOf(archive), await authority.signer(`${workflow}v2.0.0`, GITHUB)));
+  served.set(path, attestationOf(digestOf(archive), await ca.signer(`${workflow}v2.0.0`, GITHUB)));
   await expectRefusal(ctr, 'SIGNATURE_INVALID', 'v2.0.0, expected');
   served.set(path, attestationOf(DIGEST, signer));
   await expectRefusal(ctr, 'SIGNATURE_INVALID', 'does not match');
@@ -250,7 +250,7 @@ describe('an image', () => {
   ])('has its signature among its referrers: %s', async (name, workflow, path) => {
     const image = publishImage(name);
     const identity = `https://github.com/${workflow}@refs/tags/v${image.reference.split(':v')[1]}`;
-    const attestation = attestationOf(DIGEST, await authority.signer(identity, GITHUB));
+    const attestation = attestationOf(DIGEST, await ca.signer(identity, GITHUB));
     const manifests = [' '.repeat(5 * 1024 * 1024), attestation]
       .map((content) => publishBlob(content, 'application/vnd.dev.sigstore.bundle.v0.3+json'))
       .map((layer) => publishBlob(JSON.stringify({ layers: [layer] }), 'manifest'));

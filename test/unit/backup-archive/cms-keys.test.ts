@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readKeys } from '../../../src/backup/key-files.ts';
 import {
+  encryptIdentity,
+  ensureIdentity,
   exportKey,
   findUncopiedKey,
   identityPath,
-  lockIdentity,
-  makeIdentity,
   recipientOf,
 } from '../../../src/backup-archive/keys.ts';
 import { silentContext } from '../../../src/core/context.ts';
@@ -35,8 +35,8 @@ const publicKey = (file: string) =>
 
 describe.skipIf(!hasProgram('openssl'))('the key of a cluster with fips', () => {
   it('is made once, private, and exported as a file that openssl reads', async () => {
-    const made = await makeIdentity('demo', 'cms');
-    expect(await makeIdentity('demo', 'cms')).toEqual({ ...made, isNew: false });
+    const made = await ensureIdentity('demo', 'cms');
+    expect(await ensureIdentity('demo', 'cms')).toEqual({ ...made, isNew: false });
     expect(statSync(identityPath('demo', 'cms')).mode & 0o777).toBe(0o600);
     await exportKey('demo', 'cms', join(dir, 'copy'));
     expect(publicKey('copy')).toBe(made.recipient);
@@ -44,21 +44,21 @@ describe.skipIf(!hasProgram('openssl'))('the key of a cluster with fips', () => 
   });
 
   it('leaves an age key in use for older backups, and needs a copy of its own', async () => {
-    const older = await makeIdentity('demo', 'age');
+    const older = await ensureIdentity('demo', 'age');
     await exportKey('demo', 'age', join(dir, 'copy'));
-    const { identity } = await makeIdentity('demo', 'cms');
+    const { identity } = await ensureIdentity('demo', 'cms');
     expect((await readKeys(silentContext(), 'demo', {})).identities).toEqual([older.identity, identity]);
     expect(await findUncopiedKey('demo', 'cms')).toMatchObject({ path: join(dir, 'keys/demo.pem') });
   });
 
   it('is locked with PBKDF2 and AES, so that openssl opens it', async () => {
-    const { identity, recipient } = await makeIdentity('demo', 'cms');
-    writeFileSync(join(dir, 'locked'), await lockIdentity(identity, 'correct hörse'));
+    const { identity, recipient } = await ensureIdentity('demo', 'cms');
+    writeFileSync(join(dir, 'locked'), await encryptIdentity(identity, 'correct hörse'));
     expect(publicKey('locked')).toBe(recipient);
     expect(`${openssl('asn1parse -in locked')}`).toMatch(
       /PBES2.*PBKDF2.*:\w{32}\n.*:0927C0\n.*hmacWithSHA256.*aes-256-cbc/s,
     );
-    await expect(lockIdentity(identity, 'x'.repeat(1024))).rejects.toMatchObject({ code: 'USAGE' });
+    await expect(encryptIdentity(identity, 'x'.repeat(1024))).rejects.toMatchObject({ code: 'USAGE' });
   });
 
   it.each([
@@ -76,9 +76,9 @@ describe.skipIf(!hasProgram('openssl'))('the key of a cluster with fips', () => 
 it.each([
   ['cms', true],
   ['age', false],
-] as const)('cluster.yaml takes a recipient for %s only with fips: %s', async (seal, wanted) => {
+] as const)('cluster.yaml takes a recipient for %s only with fips: %s', async (cipher, wanted) => {
   const base = makeSpec({ driver: 'local' });
-  const recipients = [(await makeIdentity('demo', seal)).recipient];
+  const recipients = [(await ensureIdentity('demo', cipher)).recipient];
   const etcd = { ...base.etcd, snapshots: { ...base.etcd.snapshots, recipients } };
   const parse = (fips: boolean) => parseSpec(clusterFileText({ ...base, etcd, fips })).spec;
   expect(parse(wanted).etcd.snapshots.recipients).toEqual(recipients);

@@ -4,7 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { compareHashKV } from '../../../src/backup/rehearse.ts';
-import { contentDifferences, differences, readContentHere } from '../../../src/backup-archive/content.ts';
+import {
+  countDifferences,
+  keyspaceDifferences,
+  readLocalKeyspaceSummary,
+} from '../../../src/backup-archive/content.ts';
 import { parseHashKV } from '../../../src/cluster/etcd/hash-kv.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { type StoredKey, writeEtcdctl } from '../../helpers/etcdctl.ts';
@@ -26,7 +30,7 @@ const KEYS: readonly StoredKey[] = [
 ].sort((a, b) => (JSON.parse(`"${a.key}"`) < JSON.parse(`"${b.key}"`) ? -1 : 1));
 
 const digest = (keys: readonly StoredKey[], breaksAt?: string) =>
-  readContentHere(recordingContext(), [writeEtcdctl(directory, keys, breaksAt)], 99);
+  readLocalKeyspaceSummary(recordingContext(), [writeEtcdctl(directory, keys, breaksAt)], 99);
 
 const hashOf = (keys: readonly StoredKey[]) =>
   createHash('sha256')
@@ -73,15 +77,15 @@ describe('the digest over keys', () => {
   });
 
   it('differences name the resource, and how many', () => {
-    expect(differences({ pods: 3, a: 1 }, { pods: 2, b: 1 })).toEqual([
+    expect(countDifferences({ pods: 3, a: 1 }, { pods: 2, b: 1 })).toEqual([
       'a: 0 instead of 1',
       'b: 1 instead of 0',
       'pods: 2 instead of 3',
     ]);
-    expect(differences({ pods: 3 }, { pods: 3 })).toEqual([]);
+    expect(countDifferences({ pods: 3 }, { pods: 3 })).toEqual([]);
     const content = { contentHash: 'a'.repeat(64), keys: 3, objects: { pods: 3 } };
-    expect(contentDifferences(content, { ...content })).toEqual([]);
-    expect(contentDifferences(content, { ...content, keys: 4, contentHash: 'b'.repeat(64) })).toEqual([
+    expect(keyspaceDifferences(content, { ...content })).toEqual([]);
+    expect(keyspaceDifferences(content, { ...content, keys: 4, contentHash: 'b'.repeat(64) })).toEqual([
       '4 keys instead of 3',
       'a different content hash',
     ]);

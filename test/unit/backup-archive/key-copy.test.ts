@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
   confirmKeyCopy,
+  ensureIdentity,
   exportKey,
   findUncopiedKey,
   identityPath,
-  makeIdentity,
 } from '../../../src/backup-archive/keys.ts';
 
 let dir: string;
@@ -23,7 +23,7 @@ afterEach(() => {
 
 it('asks until the key was exported, to a file that only its owner can read', async () => {
   expect(await findUncopiedKey('prod', 'age')).toBeUndefined();
-  await makeIdentity('prod', 'age');
+  await ensureIdentity('prod', 'age');
   expect(await findUncopiedKey('prod', 'age')).toMatchObject({ path: identityPath('prod', 'age') });
   const copy = join(dir, 'usb/prod.agekey');
   expect(await exportKey('prod', 'age', copy)).toBe(copy);
@@ -34,11 +34,11 @@ it('asks until the key was exported, to a file that only its owner can read', as
 });
 
 it('asks again for a key that is newer than the copy', async () => {
-  await makeIdentity('prod', 'age');
+  await ensureIdentity('prod', 'age');
   await confirmKeyCopy('prod', 'age');
   expect(await findUncopiedKey('prod', 'age')).toBeUndefined();
   rmSync(identityPath('prod', 'age'));
-  await makeIdentity('prod', 'age');
+  await ensureIdentity('prod', 'age');
   expect(await findUncopiedKey('prod', 'age')).toBeDefined();
 });
 

@@ -9,11 +9,11 @@ import { packFiles } from '../../../src/core/tar.ts';
 import {
   type AgeKey,
   contents,
+  encryptArchive,
   fakeEtcdutl,
   fakeSnapshot,
   flipped,
   newAgeKey,
-  sealArchive,
   sha256,
   tarOf,
 } from '../../helpers/archive.ts';
@@ -61,15 +61,15 @@ async function refused(
   expect(await readdir(options.workDir).catch(() => [])).toEqual([]);
 }
 
-const describeSealed = describe.skipIf(!hasProgram('age'));
+const describeEncrypted = describe.skipIf(!hasProgram('age'));
 
-describeSealed('an archive that is whole', () => {
+describeEncrypted('an archive that is whole', () => {
   it('is laid out privately, and removed by close', async () => {
     const ctx = recordingContext();
     const what = contents({}, fakeSnapshot(Buffer.alloc(3 * 512 * 1024, 'x')), {
       'etc/kubernetes/enc/enc.yaml': 'keys:\n  - secret: c2VjcmV0LXNlY3JldA==\n',
     });
-    const archive = await openArchive(ctx, await sealArchive(directory, what, key.recipient), options);
+    const archive = await openArchive(ctx, await encryptArchive(directory, what, key.recipient), options);
     expect(archive.meta).toEqual(what.meta);
     expect([...archive.files.keys()]).toEqual(['cluster.yaml', 'etc/kubernetes/enc/enc.yaml']);
     expect(sha256(await readFile(archive.snapshotPath))).toBe(what.meta.files['snapshot.db']);
@@ -84,7 +84,7 @@ describeSealed('an archive that is whole', () => {
   });
 
   it('opens without its label, with any of several identities, and never shows them', async () => {
-    const path = await sealArchive(directory, contents(), key.recipient, { label: false });
+    const path = await encryptArchive(directory, contents(), key.recipient, { label: false });
     const ctx = recordingContext();
     const archive = await openArchive(ctx, path, { ...options, identities: [other.identity, key.identity] });
     await archive.close();
@@ -103,7 +103,7 @@ describeSealed('an archive that is whole', () => {
       const entries = ['meta.json', 'cluster.yaml', 'etc', 'snapshot.db'];
       await execa('tar', [`--format=${format}`, '-C', tree, '-cf', tar, ...entries]);
       const archive = await open(
-        await sealArchive(directory, await readFile(tar), key.recipient, { name: `${format}-1-cp1` }),
+        await encryptArchive(directory, await readFile(tar), key.recipient, { name: `${format}-1-cp1` }),
       );
       expect([...archive.files.keys()].sort()).toEqual(['cluster.yaml', long, 'etc/kubernetes/pki/ca.crt'].sort());
       await archive.close();
@@ -120,22 +120,22 @@ describeSealed('an archive that is whole', () => {
     const left = join(options.workDir, `archive.${dead}.${boot}.${namespace}.0a0a0a0a`);
     await execa('mkdir', ['-p', left]);
     await writeFile(join(left, 'archive.tar'), 'secret');
-    const archive = await open(await sealArchive(directory, contents(), key.recipient));
+    const archive = await open(await encryptArchive(directory, contents(), key.recipient));
     expect((await readdir(options.workDir)).length).toBe(1);
     await archive.close();
     expect(await readdir(options.workDir)).toEqual([]);
   });
 });
 
-describeSealed('the seal', () => {
+describeEncrypted('the seal', () => {
   it.each([0, 1, 20, 22, 100, 180, 400, 65_000])('a file of %i bytes only is damaged', async (length) => {
-    const path = await sealArchive(directory, contents(), key.recipient, { label: false });
+    const path = await encryptArchive(directory, contents(), key.recipient, { label: false });
     await truncate(path, length);
     await refused(path, 'ARCHIVE_DAMAGED', length === 0 ? /is empty/ : /damaged or truncated|does not begin/);
   });
 
   it('cut at the border of age chunks', async () => {
-    const path = await sealArchive(directory, contents({}, fakeSnapshot(Buffer.alloc(300_032))), key.recipient, {
+    const path = await encryptArchive(directory, contents({}, fakeSnapshot(Buffer.alloc(300_032))), key.recipient, {
       label: false,
     });
     const bytes = await readFile(path);
@@ -149,7 +149,7 @@ describeSealed('the seal', () => {
   });
 
   it('a bit that has changed, anywhere behind the list of recipients', async () => {
-    const path = await sealArchive(directory, contents(), key.recipient, { label: false });
+    const path = await encryptArchive(directory, contents(), key.recipient, { label: false });
     const { length } = await readFile(path);
     const mac = (await readFile(path)).indexOf('\n--- ');
     for (const position of [3, mac + 10, mac + 60, 1_000, 40_000, length - 1]) {
@@ -161,7 +161,7 @@ describeSealed('the seal', () => {
   });
 
   it('another key: says for whom it is sealed', async () => {
-    const path = await sealArchive(directory, contents(), key.recipient);
+    const path = await encryptArchive(directory, contents(), key.recipient);
     await refused(path, 'ARCHIVE_LOCKED', new RegExp(key.recipient), { identities: [other.identity] });
     await refused(path, 'ARCHIVE_LOCKED', /no identity/, { identities: [] });
     await refused(path, 'ARCHIVE_LOCKED', /label has no passphrase-protected identity/, {
@@ -171,7 +171,7 @@ describeSealed('the seal', () => {
   });
 
   it('age is not installed', async () => {
-    const path = await sealArchive(directory, contents(), key.recipient);
+    const path = await encryptArchive(directory, contents(), key.recipient);
     const { PATH } = process.env;
     process.env.PATH = directory;
     try {
@@ -182,9 +182,9 @@ describeSealed('the seal', () => {
   });
 });
 
-describeSealed('the label', () => {
+describeEncrypted('the label', () => {
   it('tells a file that is shorter, longer or another one', async () => {
-    const path = await sealArchive(directory, contents(), key.recipient);
+    const path = await encryptArchive(directory, contents(), key.recipient);
     const whole = await readFile(path);
     await writeFile(path, whole.subarray(0, -1));
     await refused(path, 'ARCHIVE_DAMAGED', /is truncated/);
@@ -195,7 +195,7 @@ describeSealed('the label', () => {
   });
 
   it('is refused if it disagrees with the archive', async () => {
-    const path = await sealArchive(directory, contents(), key.recipient);
+    const path = await encryptArchive(directory, contents(), key.recipient);
     const label = path.replace('.tar.age', '.json');
     const text = await readFile(label, 'utf8');
     await writeFile(label, text.replace('"revision": 42', '"revision": 43'));
@@ -205,7 +205,7 @@ describeSealed('the label', () => {
   });
 });
 
-describeSealed('what is in it', () => {
+describeEncrypted('what is in it', () => {
   const whole = contents();
   const meta = { name: 'meta.json', mode: 0o600, content: JSON.stringify(whole.meta) };
   const rest = [...whole.files].map(([name, content]) => ({ name, mode: 0o600, content }));
@@ -244,7 +244,7 @@ describeSealed('what is in it', () => {
     ['an absolute name', [meta, { name: '/etc/evil', mode: 0o600, content: '' }], 'ARCHIVE_DAMAGED', /"\/etc\/evil"/],
     ['a snapshot of another size', withMeta({ snapshotBytes: 7 }), 'ARCHIVE_DAMAGED', /65568 bytes, meta.json says 7/],
   ])('%s', async (_what, entries, code, words) => {
-    const path = await sealArchive(directory, await packFiles(entries), key.recipient);
+    const path = await encryptArchive(directory, await packFiles(entries), key.recipient);
     await refused(path, code, words);
   });
 
@@ -261,7 +261,7 @@ describeSealed('what is in it', () => {
     header.write(`${sum.toString(8).padStart(6, '0')}\0 `, 148);
     const tar = Buffer.concat([header, await tarOf(whole)]);
     await refused(
-      await sealArchive(directory, tar, key.recipient),
+      await encryptArchive(directory, tar, key.recipient),
       'ARCHIVE_DAMAGED',
       /neither a file nor a directory/,
     );
@@ -269,7 +269,7 @@ describeSealed('what is in it', () => {
 
   it('a tar that is cut in the middle, goes on after its end, or has a damaged header', async () => {
     const tar = Buffer.from(await tarOf(whole));
-    const write = (bytes: Uint8Array) => sealArchive(directory, bytes, key.recipient);
+    const write = (bytes: Uint8Array) => encryptArchive(directory, bytes, key.recipient);
     await refused(await write(tar.subarray(0, tar.length - 30_000)), 'ARCHIVE_DAMAGED', /Unexpected end of data/);
     await refused(await write(Buffer.concat([tar, Buffer.from('more')])), 'ARCHIVE_DAMAGED', /Unexpected end of data/);
     const hidden = await packFiles([{ name: 'etc/evil', mode: 0o600, content: 'x' }]);
@@ -280,24 +280,24 @@ describeSealed('what is in it', () => {
   });
 });
 
-describeSealed('the snapshot', () => {
+describeEncrypted('the snapshot', () => {
   it('is refused without the trailing etcd hash, even if properly encrypted', async () => {
     const snapshot = fakeSnapshot();
     snapshot[1_000] = 0;
     await refused(
-      await sealArchive(directory, contents({}, snapshot), key.recipient),
+      await encryptArchive(directory, contents({}, snapshot), key.recipient),
       'ARCHIVE_DAMAGED',
       /hash that etcd wrote/,
     );
     await refused(
-      await sealArchive(directory, contents({ snapshotBytes: 1 }, Buffer.alloc(0)), key.recipient),
+      await encryptArchive(directory, contents({ snapshotBytes: 1 }, Buffer.alloc(0)), key.recipient),
       'ARCHIVE_DAMAGED',
       /0 bytes/,
     );
   });
 
   it('is refused if etcdutl cannot read it, or its revision differs', async () => {
-    const path = await sealArchive(directory, contents(), key.recipient);
+    const path = await encryptArchive(directory, contents(), key.recipient);
     await fakeEtcdutl(directory, '', 2);
     await refused(path, 'ARCHIVE_DAMAGED', /etcdutl cannot read/);
     await fakeEtcdutl(directory, GOOD.replace('42', '41'));
@@ -311,7 +311,7 @@ describeSealed('the snapshot', () => {
 
 it('an abort leaves nothing', async () => {
   const ctx = recordingContext();
-  const path = await sealArchive(directory, contents(), key.recipient);
+  const path = await encryptArchive(directory, contents(), key.recipient);
   const running = openArchive(ctx, path, options);
   ctx.abort.abort();
   await expect(running).rejects.toMatchObject({ code: 'ABORTED' });

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { expired } from '../../../src/backup/backups.ts';
-import { explain, rcloneEnvironment } from '../../../src/backup-archive/bucket.ts';
+import { expiredArchives } from '../../../src/backup/backups.ts';
+import { rcloneEnvironment, rcloneErrorReason } from '../../../src/backup-archive/bucket.ts';
 import type { ArchiveLabel } from '../../../src/backup-archive/format.ts';
 import {
   chooseArchive,
   fetchArchive,
   LIST_SCRIPT,
   listArchives,
-  merge,
+  mergeListings,
   parseListing,
   removeArchives,
 } from '../../../src/backup-archive/store.ts';
@@ -34,10 +34,10 @@ beforeEach(async () => {
 });
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
-function label(name: string, sealed: string, overrides: Partial<ArchiveLabel> = {}): ArchiveLabel {
+function label(name: string, encrypted: string, overrides: Partial<ArchiveLabel> = {}): ArchiveLabel {
   const [, stamp = '', machine = ''] = name.split('-');
   const takenAt = stamp.replace(/^(....)(..)(..)T(..)(..)(..)Z$/, '$1-$2-$3T$4:$5:$6Z');
-  return { ...labelOf(contents({ takenAt, machine }).meta, name, Buffer.from(sealed), 'age1x'), ...overrides };
+  return { ...labelOf(contents({ takenAt, machine }).meta, name, Buffer.from(encrypted), 'age1x'), ...overrides };
 }
 
 describe('the list of a machine', () => {
@@ -65,14 +65,14 @@ describe('the list of a machine', () => {
 });
 
 describe('merge', () => {
-  const listed = (name: string, sealed: string, text = JSON.stringify(label(name, sealed))) => ({
+  const listed = (name: string, encrypted: string, text = JSON.stringify(label(name, encrypted))) => ({
     name,
-    sizeBytes: sealed.length,
+    sizeBytes: encrypted.length,
     label: text,
   });
 
   it('is one list, the newest first, with all places of each', () => {
-    const { archives, problems } = merge(
+    const { archives, problems } = mergeListings(
       [
         { place: 'cp1', listed: [listed(OLD, 'old'), listed(NEW, 'new')] },
         { place: 'cp2', problem: 'no answer' },
@@ -94,7 +94,7 @@ describe('merge', () => {
     ['a label that is not JSON', listed(NEW, 'new', '{'), /not JSON/],
     ['a label of a later format', listed(NEW, 'new', '{"format":7}'), /format 7/],
   ])('%s is a problem, no archive', (_what, bad, words) => {
-    const { archives, problems } = merge([{ place: 'cp1', listed: [bad, listed(OLD, 'old')] }], 'demo');
+    const { archives, problems } = mergeListings([{ place: 'cp1', listed: [bad, listed(OLD, 'old')] }], 'demo');
     expect(archives.map(({ name }) => name)).toEqual([OLD]);
     expect(problems).toEqual([{ place: 'cp1', problem: expect.stringMatching(words) }]);
   });
@@ -104,17 +104,17 @@ describe('merge', () => {
       { place: 'cp1', listed: [listed(NEW, 'new')] },
       { place: 's3', listed: [listed(NEW, 'NEW')] },
     ];
-    const { archives, problems } = merge(answers, 'demo');
+    const { archives, problems } = mergeListings(answers, 'demo');
     expect(archives[0]?.places).toEqual(['cp1']);
     expect(problems[0]).toMatchObject({ place: 's3', problem: expect.stringContaining('different file on cp1') });
   });
 
   it('names are found with and without suffix; what could not be seen is said', () => {
-    const list = merge([{ place: 'cp1', listed: [listed(OLD, 'old'), listed(NEW, 'new')] }], 'demo');
+    const list = mergeListings([{ place: 'cp1', listed: [listed(OLD, 'old'), listed(NEW, 'new')] }], 'demo');
     expect(chooseArchive(list, 'latest').name).toBe(NEW);
     expect(chooseArchive(list, OLD).name).toBe(OLD);
     expect(chooseArchive(list, `${OLD}.tar.age`).name).toBe(OLD);
-    const unseen = merge([{ place: 'cp3', problem: 'is off' }], 'demo');
+    const unseen = mergeListings([{ place: 'cp3', problem: 'is off' }], 'demo');
     expect(() => chooseArchive(unseen, 'latest')).toThrow(
       expect.objectContaining({ code: 'ARCHIVE_NOT_FOUND', message: expect.stringMatching(/cp3: is off/) }),
     );
@@ -128,7 +128,8 @@ describe('prune', () => {
   });
   const now = Date.parse('2026-11-21T12:00:00Z');
   const DAY = 86_400_000;
-  const kept = (rules: Parameters<typeof expired>[1], at = now) => 5 - expired(archives, rules, at).length;
+  const kept = (rules: Parameters<typeof expiredArchives>[1], at = now) =>
+    5 - expiredArchives(archives, rules, at).length;
 
   it.each([
     [{}, 5],
@@ -144,7 +145,7 @@ describe('prune', () => {
 
   it('the newest stays, however old', () => {
     expect(kept({ olderThanMs: DAY }, now + 1000 * DAY)).toBe(1);
-    expect(expired([], { keep: 1 }, now)).toEqual([]);
+    expect(expiredArchives([], { keep: 1 }, now)).toEqual([]);
   });
 });
 
@@ -161,9 +162,9 @@ describe('a fleet', () => {
     }
   });
 
-  const put = (machine: string, name: string, sealed: string, of = sealed) => {
+  const put = (machine: string, name: string, encrypted: string, of = encrypted) => {
     const inside = driver.inside(spec, machine);
-    inside.files.set(`${DIRECTORY}/${name}.tar.age`, { content: Buffer.from(sealed), mode: 0o600 });
+    inside.files.set(`${DIRECTORY}/${name}.tar.age`, { content: Buffer.from(encrypted), mode: 0o600 });
     inside.rules.push({
       when: (command) => command.argv[2] === LIST_SCRIPT,
       answer: { stdout: `${of.length} ${name} ${JSON.stringify(label(name, of))}\n` },
@@ -239,20 +240,20 @@ describe('the bucket', () => {
 
   it('complains in one line, and says what to change', () => {
     expect(
-      explain('2026/11/21 18:41:32 ERROR : x\n2026/11/21 18:41:33 Failed to lsf: AccessDenied\n\tdetails'),
+      rcloneErrorReason('2026/11/21 18:41:32 ERROR : x\n2026/11/21 18:41:33 Failed to lsf: AccessDenied\n\tdetails'),
     ).toEqual({
       reason: 'Failed to lsf: AccessDenied',
       hint: expect.stringMatching(/credentialsFile/),
     });
     const certificate =
       '2026/11/21 18:41:33 Failed to lsf: RequestError: send request failed\ncaused by: Get "https://s3/b": x509: certificate signed by unknown authority';
-    expect(explain(certificate)).toEqual({
+    expect(rcloneErrorReason(certificate)).toEqual({
       reason: 'x509: certificate signed by unknown authority',
       hint: expect.stringMatching(/caFile/),
     });
     const twice =
       '2026/11/21 18:41:33 Failed to lsf with 2 errors: last error was: error in ListJSON: directory not found';
-    expect(explain(twice).reason).toBe('directory not found');
-    expect(explain('no date')).toEqual({ reason: 'no date' });
+    expect(rcloneErrorReason(twice).reason).toBe('directory not found');
+    expect(rcloneErrorReason('no date')).toEqual({ reason: 'no date' });
   });
 });

@@ -1,7 +1,7 @@
 // The arithmetic of a restore: revisions that never go back, and pods that match the API.
 import { describe, expect, it } from 'vitest';
-import { bumpFor, highestRevision, REVISION_BUMP } from '../../../src/backup/restore/fence.ts';
-import { phantoms } from '../../../src/backup/restore/start.ts';
+import { highestRevision, REVISION_BUMP, revisionBump } from '../../../src/backup/restore/fence.ts';
+import { podMismatches } from '../../../src/backup/restore/start.ts';
 import { requireApprovedSecrets } from '../../../src/backup/restore.ts';
 import type { PodIdentity } from '../../../src/cluster/kube/reconcile.ts';
 import { silentContext } from '../../../src/core/context.ts';
@@ -15,14 +15,14 @@ describe('the bump of a restore', () => {
     ['the first restore of this archive went wrong', 1_500, 1_500 + REVISION_BUMP, 2],
     ['two went wrong', 1_500, 1_500 + 2 * REVISION_BUMP + 77, 3],
   ])('is enough when %s', (_what, revision, floor, billions) => {
-    expect(bumpFor(revision, floor)).toBe(billions * REVISION_BUMP);
+    expect(revisionBump(revision, floor)).toBe(billions * REVISION_BUMP);
   });
 
   it('puts every revision above what was seen', () => {
     for (let seed = 1; seed < 2_000; seed++) {
       const revision = (seed * 7_919) % 5_000_000;
       const floor = (seed * 104_729_461) % (6 * REVISION_BUMP);
-      const bump = bumpFor(revision, floor);
+      const bump = revisionBump(revision, floor);
       expect(revision + bump).toBeGreaterThan(floor);
       expect(bump % REVISION_BUMP).toBe(0);
       expect(bump).toBeGreaterThan(0);
@@ -55,11 +55,13 @@ describe('phantom pods', () => {
   });
 
   it('are none when node and API agree', () => {
-    expect(phantoms('w1', [pod('a'), pod('b', { isRunning: false }), pod('c', { node: 'w2' })], ['a'])).toEqual([]);
+    expect(podMismatches('w1', [pod('a'), pod('b', { isRunning: false }), pod('c', { node: 'w2' })], ['a'])).toEqual(
+      [],
+    );
   });
 
   it('run without being known, or are known without running', () => {
-    expect(phantoms('w1', [pod('a')], ['z'])).toEqual([
+    expect(podMismatches('w1', [pod('a')], ['z'])).toEqual([
       'w1 runs pod z, which the API does not list',
       'the API lists default/a as running on w1, but the pod is not running',
     ]);

@@ -35,19 +35,19 @@ async function machineWith(after: BackupState | undefined) {
     await driver.provider?.start(recordingContext(), spec, machine);
   }
   const inside = driver.inside(spec, 'cp2');
-  let looks = -1;
+  let polls = -1;
   const begin = () => {
-    looks = 0;
+    polls = 0;
     return {};
   };
   inside.rules.push({ when: ['systemctl', 'start'], answer: begin });
   inside.rules.push({
     when: (command) => command.argv[0] === 'sh' && (command.argv[2] ?? '').includes('state.json'),
     answer: () => {
-      if (looks < 0) return { stdout: `inactive\n${JSON.stringify(BEFORE)}\n` };
-      looks += 1;
+      if (polls < 0) return { stdout: `inactive\n${JSON.stringify(BEFORE)}\n` };
+      polls += 1;
       const running = { ...BEFORE, lastAttempt: '2026-11-21T11:45:00Z', outcome: 'running' };
-      if (looks < 3) return { stdout: `activating\n${JSON.stringify(running)}\n` };
+      if (polls < 3) return { stdout: `activating\n${JSON.stringify(running)}\n` };
       return { stdout: `${after?.outcome === 'ok' ? 'inactive' : 'failed'}\n${JSON.stringify(after ?? BEFORE)}\n` };
     },
   });
@@ -107,8 +107,8 @@ it('control planes whose member votes and answers can make one', async () => {
   const observed = await healthyCluster(spec);
   expect(healthyMachines(spec, observed)).toEqual(['cp1', 'cp2', 'cp3']);
   const [first, second, ...rest] = observed.etcd?.members ?? [];
-  const { status: _status, ...silent } = first as NonNullable<typeof first>;
-  const members = [silent, { ...(second as NonNullable<typeof second>), isLearner: true }, ...rest];
+  const { status: _status, ...unreachable } = first as NonNullable<typeof first>;
+  const members = [unreachable, { ...(second as NonNullable<typeof second>), isLearner: true }, ...rest];
   expect(healthyMachines(spec, { ...observed, etcd: { members, alarms: [] } })).toEqual(['cp3']);
   const { etcd: _etcd, ...without } = observed;
   expect(healthyMachines(spec, without)).toEqual([]);

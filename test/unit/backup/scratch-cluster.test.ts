@@ -13,9 +13,9 @@ let access: ApiAccess;
 
 beforeAll(async () => {
   const nowMs = Date.now();
-  const authority = await createCa('test-ca', nowMs);
+  const ca = await createCa('test-ca', nowMs);
   const about = { commonName: 'api', organizations: [], sans: ['127.0.0.1'], usages: ['server', 'client'] as const };
-  const pair = await (await loadCa(authority))({ ...about, ttlMs: 3_600_000 }, nowMs);
+  const pair = await (await loadCa(ca))({ ...about, ttlMs: 3_600_000 }, nowMs);
   // As an API server answers: pages with a token, and null for an empty list.
   server = createServer({ cert: pair.certificate, key: pair.privateKey }, (request, response) => {
     const url = new URL(request.url ?? '', 'https://127.0.0.1');
@@ -30,7 +30,7 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
 
-  access = { port, authority: authority.certificate, client: pair };
+  access = { port, caCertificate: ca.certificate, client: pair };
 });
 afterAll(() => new Promise((resolve) => server.close(resolve)));
 

@@ -1,6 +1,6 @@
 // What could not be checked is neither a good backup nor a damaged one.
 import { describe, expect, it } from 'vitest';
-import { Checks, compareCounts } from '../../../src/backup/rehearse.ts';
+import { CheckRunner, compareCounts } from '../../../src/backup/rehearse.ts';
 import { exitCodeOf } from '../../../src/cli/commands/etcd/snapshot/verify.ts';
 import { ERRORS, type ErrorCode } from '../../../src/core/error-codes.ts';
 import { errorData, QuorateError, toQuorateError } from '../../../src/core/errors.ts';
@@ -36,7 +36,7 @@ describe('etcd snapshot verify', () => {
 });
 
 describe('a rehearsal', () => {
-  const check = (error: Error) => new Checks(recordingContext()).run('a', 'a', () => Promise.reject(error));
+  const check = (error: Error) => new CheckRunner(recordingContext()).run('a', 'a', () => Promise.reject(error));
 
   it.each([
     new QuorateError('COMMAND_FAILED', 'etcdutl: write db: no space left on device'),

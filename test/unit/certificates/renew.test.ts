@@ -1,7 +1,7 @@
 // What `certs renew` plans: which certificates, on which machines, in which order; also when nothing answers any more.
 import { beforeAll, describe, expect, it } from 'vitest';
 import { hasExpired, renewalPhase } from '../../../src/certificates/renew.ts';
-import { type CertificateChoice, refuseUnknownChoice } from '../../../src/certificates/survey.ts';
+import { type CertificateFilter, validateCertificateFilter } from '../../../src/certificates/survey.ts';
 import { SERIAL_LANE } from '../../../src/change/step.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
@@ -14,7 +14,7 @@ beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
-const plan = (choice: CertificateChoice, observed = healthy) => renewalPhase(choice).plan(spec, observed);
+const plan = (choice: CertificateFilter, observed = healthy) => renewalPhase(choice).plan(spec, observed);
 /** The same a year later, with nobody who answers. */
 const dead = (): Observed => {
   const { kube: _kube, etcd: _etcd, ...rest } = healthy;
@@ -68,9 +68,9 @@ describe('the plan of a renewal', () => {
   });
 
   it('takes silence for no proof that anything has ended: it still waits for each machine', () => {
-    const { kube: _kube, etcd: _etcd, ...silent } = healthy;
-    expect(plan({}, silent).map(({ id }) => id)).toEqual(['cp1/renew', 'cp2/renew', 'cp3/renew']);
-    expect([hasExpired(spec, silent), hasExpired(spec, dead())]).toEqual([false, true]);
+    const { kube: _kube, etcd: _etcd, ...unreachable } = healthy;
+    expect(plan({}, unreachable).map(({ id }) => id)).toEqual(['cp1/renew', 'cp2/renew', 'cp3/renew']);
+    expect([hasExpired(spec, unreachable), hasExpired(spec, dead())]).toEqual([false, true]);
   });
 
   it('leaves out a machine that does not answer', () => {
@@ -81,8 +81,12 @@ describe('the plan of a renewal', () => {
 
 describe('a choice', () => {
   it('names what there is', () => {
-    expect(() => refuseUnknownChoice(spec, { names: ['apiserver', 'etcd-peer'], machines: ['cp1'] })).not.toThrow();
-    expect(() => refuseUnknownChoice(spec, { names: ['apiservre'] })).toThrow(/no certificate apiservre to renew/);
-    expect(() => refuseUnknownChoice(spec, { machines: ['cp9'] })).toThrow(/no machine cp9/);
+    expect(() =>
+      validateCertificateFilter(spec, { names: ['apiserver', 'etcd-peer'], machines: ['cp1'] }),
+    ).not.toThrow();
+    expect(() => validateCertificateFilter(spec, { names: ['apiservre'] })).toThrow(
+      /no certificate apiservre to renew/,
+    );
+    expect(() => validateCertificateFilter(spec, { machines: ['cp9'] })).toThrow(/no machine cp9/);
   });
 });

@@ -1,8 +1,8 @@
 // What a stage of a rotation makes of the usual plan, and what other verbs say to one that was ended.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { afterWriting, completeStage, writeStage } from '../../../src/certificates/rotation-files.ts';
+import { completeStage, predictObserved, writeStage } from '../../../src/certificates/rotation-files.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
-import { rotationOf } from '../../../src/change/steps/rotation-state.ts';
+import { currentRotation } from '../../../src/change/steps/rotation-state.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { ENCRYPTION_CONFIG_PATH } from '../../../src/pki/names.ts';
 import {
@@ -32,7 +32,7 @@ beforeAll(async () => {
 });
 
 const state = (stage: RotationStage): RotationState => ({ kind: 'authorities', stage });
-const written = (stage: RotationStage, from = healthy) => afterWriting(spec, from, state(stage), material);
+const written = (stage: RotationStage, from = healthy) => predictObserved(spec, from, state(stage), material);
 const ids = (observed: Observed) =>
   makePlan(spec, observed).flatMap(({ phase, steps }) => steps.map(({ id }) => `${phase.id} ${id}`));
 
@@ -51,8 +51,8 @@ describe('the stage trust', () => {
   });
 
   it('is what the machines say from then on', () => {
-    expect(rotationOf(spec, written('trust'))?.state).toEqual(state('trust'));
-    expect(rotationOf(spec, healthy)).toBeUndefined();
+    expect(currentRotation(spec, written('trust'))?.state).toEqual(state('trust'));
+    expect(currentRotation(spec, healthy)).toBeUndefined();
   });
 });
 

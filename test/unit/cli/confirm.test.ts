@@ -1,15 +1,18 @@
 // --yes skips the question, never the warning.
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { Briefing } from '../../../src/cli/confirm.ts';
+import type { ConfirmationPrompt } from '../../../src/cli/confirm.ts';
 import type { GlobalOptions } from '../../../src/cli/global-options.ts';
 import { openSession } from '../../../src/cli/session.ts';
 import { cli, fakeIo } from './harness.ts';
 
 const RISK = 'etcd would lose its quorum';
-const BRIEFINGS: readonly Briefing[] = [{ warnings: [RISK] }, { warnings: [RISK], details: () => `the plan: ${RISK}` }];
+const BRIEFINGS: readonly ConfirmationPrompt[] = [
+  { warnings: [RISK] },
+  { warnings: [RISK], details: () => `the plan: ${RISK}` },
+];
 
-async function confirmed(briefing: Briefing, options: Partial<GlobalOptions>) {
+async function confirmed(briefing: ConfirmationPrompt, options: Partial<GlobalOptions>) {
   const { io, stderr } = fakeIo({ isTTY: true, stdin: 'y\n' });
   const all = { output: 'plain', yes: false, debug: false, color: false, ...options } as GlobalOptions;
   const { session, close, warnings } = openSession(io, all, false);

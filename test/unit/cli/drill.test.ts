@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { renderCheck } from '../../../src/cli/commands/drill/check.ts';
 import { renderHealing } from '../../../src/cli/commands/drill/heal.ts';
 import { exitCodeOf } from '../../../src/cli/commands/drill/options.ts';
-import { radiusLines, renderRadius } from '../../../src/cli/commands/drill/radius.ts';
+import { blastRadiusLines, renderBlastRadius } from '../../../src/cli/commands/drill/radius.ts';
 import { renderDrillResult } from '../../../src/cli/commands/drill/run.ts';
 import { completionsFor } from '../../../src/cli/completion/candidates.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
@@ -216,7 +216,7 @@ describe('results of drills', () => {
       ],
       5,
     );
-    expect(renderRadius(radius, 7, PLAIN_THEME)).toMatchInlineSnapshot(`
+    expect(renderBlastRadius(radius, 7, PLAIN_THEME)).toMatchInlineSnapshot(`
       "cluster demo: 3 voters, quorum 2, tolerates 1 failure; at the worst moment it tolerates 0 more failures
         api-server-kill  Title of api-server-kill
             hits one of cp1, cp2, cp3
@@ -233,7 +233,7 @@ describe('results of drills', () => {
       ['a', 'b', 'c', 'd', 'e'].map((name) => makeScenario({ name, beyondTolerance: name === 'e' })),
       1,
     );
-    expect(renderRadius(many, 7, PLAIN_THEME)).toMatchInlineSnapshot(`
+    expect(renderBlastRadius(many, 7, PLAIN_THEME)).toMatchInlineSnapshot(`
       "cluster demo: 3 voters, quorum 2, tolerates 1 failure; at the worst moment it tolerates 1 more failure
         a  Title of a
         b  Title of b
@@ -245,7 +245,7 @@ describe('results of drills', () => {
   });
 
   it('say what is done before a drill begins', () => {
-    const lines = radiusLines(scenarioRadius(makeSpec(), { ...SCENARIO, prepare: 'gather-roles' }), PLAIN_THEME);
+    const lines = blastRadiusLines(scenarioRadius(makeSpec(), { ...SCENARIO, prepare: 'gather-roles' }), PLAIN_THEME);
     expect(lines[0]).toBe(
       'before it starts, kube-scheduler and kube-controller-manager on the other control planes are frozen for a few seconds, and restarted if they were the leader',
     );

@@ -13,15 +13,15 @@ const step = { phase: 'form-cluster', step: 'w1/packages', machine: 'w1', title:
 describe('--timeout', () => {
   it('names first what was missing and why, then what was not finished', () => {
     const bus = new EventBus();
-    const underWay = watchInProgress();
-    bus.subscribe(underWay.onEvent);
+    const inProgress = watchInProgress();
+    bus.subscribe(inProgress.onEvent);
     bus.emit('step.started', step);
     bus.emit('step.started', { ...step, step: 'w2/packages', machine: 'w2' });
     bus.emit('step.finished', { ...step, outcome: 'ok', durationMs: 1 });
     bus.emit('condition.changed', { ...wait('etcd answers', 'no member answers'), state: 'running' });
     bus.emit('condition.changed', { ...wait('node w2 has registered', 'registered so far: cp1'), state: 'running' });
     bus.emit('condition.changed', { ...wait('etcd answers'), state: 'ok' });
-    expect(underWay.describe(120_000)).toBe(
+    expect(inProgress.describe(120_000)).toBe(
       [
         'not met: node w2 has registered: registered so far: cp1',
         'not finished: w2: install 3 packages',

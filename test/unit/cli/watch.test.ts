@@ -3,15 +3,15 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { Io } from '../../../src/cli/io.ts';
 import { renderStatus } from '../../../src/cli/screens/status.ts';
 import type { Session } from '../../../src/cli/session.ts';
-import { showPictures } from '../../../src/cli/watch.ts';
+import { showLiveStatus } from '../../../src/cli/watch.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
-import type { Picture } from '../../../src/dashboard/monitor/picture.ts';
+import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import { replay } from '../../../src/dashboard/monitor/replay.ts';
 import { STATES } from '../../helpers/dashboard/states.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { twoPictures } from '../../helpers/pictures.ts';
 
-let pictures: readonly [Picture, Picture];
+let pictures: readonly [ClusterState, ClusterState];
 beforeAll(async () => {
   pictures = await twoPictures();
 });
@@ -30,7 +30,7 @@ async function show(output: 'json' | 'plain', isTTY: boolean, act: (stdin: PassT
   const { written, stdin, session } = sessionOf(output, isTTY);
   const source = replay({ pictures });
   const controller = new AbortController();
-  const shown = showPictures(session, source, controller.signal, renderStatus);
+  const shown = showLiveStatus(session, source, controller.signal, renderStatus);
   await eventually(() => expect(written.length).toBeGreaterThan(isTTY ? 1 : 0));
   source.tell({ type: 'picture', data: { ...pictures[0], takenAtMs: pictures[0].takenAtMs + 1_000 } });
   source.next();
@@ -42,7 +42,7 @@ async function show(output: 'json' | 'plain', isTTY: boolean, act: (stdin: PassT
 describe('quorate status --watch', () => {
   it('with -o json writes one document per line after each change, and only then', async () => {
     const written = await show('json', false, (_stdin, end) => end());
-    const documents = written.map((line) => JSON.parse(line) as Picture & { kind: string });
+    const documents = written.map((line) => JSON.parse(line) as ClusterState & { kind: string });
     expect(documents.map(({ kind, situations }) => [kind, situations.map(({ command }) => command)])).toEqual([
       ['Picture', []],
       ['Picture', ['quorate machine start cp1']],
@@ -62,7 +62,7 @@ describe('quorate status --watch', () => {
     const { picture } = await STATES['one-down']();
     const activity = [{ t: picture.takenAtMs, run: 'drill', text: 'a fault is injected', level: 'info' as const }];
     const { written, stdin, session } = sessionOf('plain', true, 80, 24);
-    const shown = showPictures(
+    const shown = showLiveStatus(
       session,
       replay({ pictures: [picture], activity }),
       new AbortController().signal,

@@ -11,9 +11,9 @@ import { mayDisrupt } from '../../../src/cluster/quorum.ts';
 import { statusReport } from '../../../src/cluster/status.ts';
 import { clusterView } from '../../../src/cluster/view.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { composePicture } from '../../../src/dashboard/monitor/compose.ts';
+import { buildClusterState } from '../../../src/dashboard/monitor/compose.ts';
 import type { MachineSample } from '../../../src/dashboard/monitor/links/sample.ts';
-import { merge } from '../../../src/dashboard/monitor/merge.ts';
+import { mergeSamples } from '../../../src/dashboard/monitor/merge.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import { etcdMachines } from '../../../src/spec/types.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
@@ -99,16 +99,16 @@ it('is told in one way by status, etcd status, health, the gate and the dashboar
       const detail = `${quorum.up} of ${quorum.voters} voters up, ${quorum.needed} needed`;
       expect(condition).toMatchObject({ state: quorum.survives < 0 ? 'failed' : 'ok', detail });
 
-      const looks = { nowMs: observed.takenAtMs + 1, power: {}, leaderSeenMs: 0 };
-      const api = { latencyMs: 1, leases: {}, answeredAtMs: looks.nowMs };
-      const whole = merge(spec, observed, { ...looks, api, machines: {} });
-      expect(composePicture(spec, whole).status.quorum).toMatchObject(quorum);
-      const fresh = merge(
+      const latest = { nowMs: observed.takenAtMs + 1, power: {}, leaderSeenMs: 0 };
+      const api = { latencyMs: 1, leases: {}, answeredAtMs: latest.nowMs };
+      const whole = mergeSamples(spec, observed, { ...latest, api, machines: {} });
+      expect(buildClusterState(spec, whole).status.quorum).toMatchObject(quorum);
+      const fresh = mergeSamples(
         spec,
         { ...healthy, etcd: observed.etcd ?? expect.fail('is there') },
-        { ...looks, api, machines: samples(states) },
+        { ...latest, api, machines: samples(states) },
       );
-      expect(composePicture(spec, fresh).status.quorum).toMatchObject(quorum);
+      expect(buildClusterState(spec, fresh).status.quorum).toMatchObject(quorum);
 
       // A cordoned control plane is about to be taken down: the gate does not count on it.
       const isCounted = ({ state, cordoned }: Plane) =>

@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import {
   afterAction,
   describeQuorum,
+  failureTolerance,
   mayDisrupt,
   type QuorumAction,
   type QuorumView,
   quorum,
-  tolerance,
 } from '../../../src/cluster/quorum.ts';
 
 const view = (ups: string, planned: string[] = [], learners: string[] = []): QuorumView => ({
@@ -32,7 +32,7 @@ describe('quorum and tolerance', () => {
     [8, 5, 3],
     [9, 5, 4],
   ])('%i voters: quorum %i, tolerance %i', (voters, needed, failures) => {
-    expect([quorum(voters), tolerance(voters)]).toEqual([needed, failures]);
+    expect([quorum(voters), failureTolerance(voters)]).toEqual([needed, failures]);
   });
 
   it('any two quorums share a voter, and one fewer is no majority', () => {
@@ -40,7 +40,7 @@ describe('quorum and tolerance', () => {
       fc.property(fc.integer({ min: 1, max: 99 }), (n) => {
         expect(2 * quorum(n)).toBeGreaterThan(n);
         expect(2 * (quorum(n) - 1)).toBeLessThanOrEqual(n);
-        expect(quorum(n) + tolerance(n)).toBe(n);
+        expect(quorum(n) + failureTolerance(n)).toBe(n);
       }),
     );
   });

@@ -3,8 +3,8 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { startControlPlane } from '../../../src/change/phases/start-control-plane.ts';
 import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
-import { type ClusterLife, clusterView, type Stage } from '../../../src/cluster/view.ts';
-import { FORMED_PATH } from '../../../src/node/paths.ts';
+import { type ClusterLifecycle, clusterView, type Stage } from '../../../src/cluster/view.ts';
+import { BOOTSTRAPPED_MARKER_PATH } from '../../../src/node/paths.ts';
 import { controlPlanes } from '../../../src/spec/types.ts';
 import { absentCluster, healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
@@ -31,19 +31,26 @@ const MEMBERS: Record<Member, (member: ObservedMember) => ObservedMember | undef
   none: () => undefined,
 };
 
-function seen(life: ClusterLife, disk: Disk, member: Member, formed = life === 'living' || life === 'down'): Observed {
+function seen(
+  life: ClusterLifecycle,
+  disk: Disk,
+  member: Member,
+  formed = life === 'running' || life === 'down',
+): Observed {
   const members = (healthy.etcd?.members ?? []).flatMap((one) =>
     one.name === 'cp2' ? (MEMBERS[member](one) ?? []) : [one],
   );
   const { etcd: _etcd, ...rest } = healthy;
-  let observed: Observed = life === 'living' ? { ...rest, etcd: { alarms: [], members } } : rest;
+  let observed: Observed = life === 'running' ? { ...rest, etcd: { alarms: [], members } } : rest;
   for (const { name } of spec.machines) {
-    const hasEtcdData = (life === 'living' || life === 'down') && (name !== 'cp2' || disk === 'data');
-    const isUp = life === 'living' && (name !== 'cp2' || member === 'voter');
+    const hasEtcdData = (life === 'running' || life === 'down') && (name !== 'cp2' || disk === 'data');
+    const isUp = life === 'running' && (name !== 'cp2' || member === 'voter');
     observed = withFacts(observed, name, ({ files }) => ({
       hasEtcdData,
       running: isUp ? ['etcd', 'kube-apiserver'] : [],
-      files: formed ? files : Object.fromEntries(Object.entries(files).filter(([path]) => path !== FORMED_PATH)),
+      files: formed
+        ? files
+        : Object.fromEntries(Object.entries(files).filter(([path]) => path !== BOOTSTRAPPED_MARKER_PATH)),
     }));
   }
   if (disk === 'data' || disk === 'empty') return observed;
@@ -51,7 +58,7 @@ function seen(life: ClusterLife, disk: Disk, member: Member, formed = life === '
 }
 
 describe('the stage of a member', () => {
-  it.each<[life: ClusterLife, disk: Disk, member: Member, stage: Stage]>([
+  it.each<[life: ClusterLifecycle, disk: Disk, member: Member, stage: Stage]>([
     // Nothing holds data: all begin together.
     ['new', 'absent', 'none', 'start'],
     ['new', 'empty', 'none', 'start'],
@@ -64,19 +71,19 @@ describe('the stage of a member', () => {
     ['down', 'absent', 'none', 'waiting'],
     ['down', 'unreachable', 'none', 'waiting'],
     // etcd answers.
-    ['living', 'data', 'voter', 'running'],
-    ['living', 'empty', 'voter', 'running'],
-    ['living', 'data', 'silent', 'start'],
-    ['living', 'empty', 'silent', 'lost'],
-    ['living', 'absent', 'silent', 'lost'],
-    ['living', 'empty', 'configured', 'start'],
-    ['living', 'absent', 'configured', 'start'],
-    ['living', 'empty', 'none', 'join'],
-    ['living', 'absent', 'none', 'join'],
-    ['living', 'data', 'learner', 'join'],
-    ['living', 'empty', 'learner', 'join'],
-    ['living', 'unreachable', 'voter', 'waiting'],
-    ['living', 'unreachable', 'none', 'waiting'],
+    ['running', 'data', 'voter', 'running'],
+    ['running', 'empty', 'voter', 'running'],
+    ['running', 'data', 'silent', 'start'],
+    ['running', 'empty', 'silent', 'lost'],
+    ['running', 'absent', 'silent', 'lost'],
+    ['running', 'empty', 'configured', 'start'],
+    ['running', 'absent', 'configured', 'start'],
+    ['running', 'empty', 'none', 'join'],
+    ['running', 'absent', 'none', 'join'],
+    ['running', 'data', 'learner', 'join'],
+    ['running', 'empty', 'learner', 'join'],
+    ['running', 'unreachable', 'voter', 'waiting'],
+    ['running', 'unreachable', 'none', 'waiting'],
   ])('%s etcd, machine %s, member %s: %s', (life, disk, member, stage) => {
     expect(stageOf('cp2', seen(life, disk, member))).toBe(stage);
   });
@@ -102,11 +109,11 @@ describe('the stage of a member', () => {
 });
 
 describe('a process that runs and does not answer', () => {
-  const busy = (life: ClusterLife) =>
+  const busy = (life: ClusterLifecycle) =>
     withFacts(seen(life, 'data', 'silent'), 'cp2', () => ({ running: ['etcd', 'kube-apiserver'] }));
 
-  it('is rolled through the gate in a living cluster, never started beside others', () => {
-    expect(stageOf('cp2', busy('living'))).toBe('running');
+  it('is rolled through the gate in a running cluster, never started beside others', () => {
+    expect(stageOf('cp2', busy('running'))).toBe('running');
   });
 
   it('is let be while nobody answers: it may be electing a leader with the others', () => {
@@ -116,7 +123,7 @@ describe('a process that runs and does not answer', () => {
 
 describe('the life of the cluster', () => {
   it('is told by etcd and by what lies on disks', () => {
-    expect(lifeOf(healthy)).toBe('living');
+    expect(lifeOf(healthy)).toBe('running');
     expect(lifeOf(seen('down', 'data', 'none'))).toBe('down');
     expect(lifeOf(absentCluster(spec))).toBe('new');
   });

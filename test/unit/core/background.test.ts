@@ -5,7 +5,12 @@ import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { startBackground } from '../../../src/core/background.ts';
 import { isProcessAlive } from '../../../src/core/process.ts';
-import { endProcesses, openScratch, parseProcessFile, sweepScratch } from '../../../src/core/scratch.ts';
+import {
+  createScratchDir,
+  killRecordedProcesses,
+  parseProcessFile,
+  removeStaleScratchDirs,
+} from '../../../src/core/scratch.ts';
 import { recordingContext } from '../../helpers/context.ts';
 
 let directory: string;
@@ -55,7 +60,7 @@ it('a background program exits when its context is aborted', async () => {
 it('only the programs of a dead owner are killed', async () => {
   const program = await startBackground(recordingContext(), directory, 'left', ['sleep', '300']);
   const found = await identity('left');
-  await endProcesses(directory);
+  await killRecordedProcesses(directory);
   expect(await isProcessAlive(found)).toBe(false);
   await program.stop();
   expect(parseProcessFile('')).toBeUndefined();
@@ -63,7 +68,7 @@ it('only the programs of a dead owner are killed', async () => {
 });
 
 it('directories of live owners stay, and those of dead owners are removed', async () => {
-  const own = await openScratch(directory, 'work');
+  const own = await createScratchDir(directory, 'work');
   const [name = ''] = await readdir(directory);
   const [, pid, ticks, boot, namespace] = name.split('.');
   const dead = [`work.${pid}.1.${boot}.${namespace}.aa`, `work.${pid}.${ticks}.${'0'.repeat(36)}.1.bb`];
@@ -72,7 +77,7 @@ it('directories of live owners stay, and those of dead owners are removed', asyn
     'mkdir',
     [...dead, ...others].map((other) => join(directory, other)),
   );
-  await sweepScratch(directory, 'work');
+  await removeStaleScratchDirs(directory, 'work');
   expect((await readdir(directory)).sort()).toEqual([name, ...others].sort());
   await own.remove();
   await own.remove();

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { findByName, perObject } from '../../../src/core/per-object.ts';
+import { findByName, memoizeByObject } from '../../../src/core/per-object.ts';
 
-describe('perObject', () => {
+describe('memoizeByObject', () => {
   it('computes once for each object, undefined too', () => {
     let calls = 0;
-    const lookUp = perObject(({ value }: { readonly value?: number }) => {
+    const lookUp = memoizeByObject(({ value }: { readonly value?: number }) => {
       calls += 1;
       return value;
     });
@@ -14,7 +14,7 @@ describe('perObject', () => {
   });
 
   it('tells equal objects apart', () => {
-    const identity = perObject((key: object) => ({ key }));
+    const identity = memoizeByObject((key: object) => ({ key }));
     expect(identity({})).not.toBe(identity({}));
   });
 });

@@ -5,10 +5,10 @@ import { silentContext } from '../../../src/core/context.ts';
 import { scaledTimeout } from '../../../src/core/scaled-timeout.ts';
 import {
   defaultTimeFactor,
-  exactly,
   scaled,
   type Timeout,
   timeFactor,
+  unscaled,
   withTimeFactor,
 } from '../../../src/core/time-factor.ts';
 import { isTimeout } from '../../../src/core/timeout-error.ts';
@@ -70,7 +70,7 @@ describe('with a time factor of 3', () => {
 
   it('a wait for a time that the user typed does not', async () => {
     setVariable('3');
-    const error = await waitInVain(exactly(2_000));
+    const error = await waitInVain(unscaled(2_000));
     expect(error).toMatchObject({ code: 'WAIT_TIMED_OUT', data: { elapsedMs: 2_000 } });
     expect(isTimeout(error)).toBe(false);
   });

@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { Picture } from '../../../src/dashboard/monitor/picture.ts';
-import { codingFor } from '../../../src/dashboard/server/assets.ts';
+import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
+import { negotiateEncoding } from '../../../src/dashboard/server/assets.ts';
 import { Outbox } from '../../../src/dashboard/server/event-stream.ts';
 import { twoPictures } from '../../helpers/pictures.ts';
 
-let pictures: readonly [Picture, Picture];
+let pictures: readonly [ClusterState, ClusterState];
 beforeAll(async () => {
   pictures = await twoPictures();
 });
@@ -40,6 +40,6 @@ describe('the coding of a file', () => {
     ['', 'identity'],
     ['bread', 'identity'],
   ])('for "%s" is %s', (accepted, coding) => {
-    expect(codingFor(accepted)).toBe(coding);
+    expect(negotiateEncoding(accepted)).toBe(coding);
   });
 });

@@ -1,14 +1,14 @@
 import { request } from 'node:http';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
-import type { Picture, Update } from '../../../src/dashboard/monitor/picture.ts';
+import type { ClusterState, Update } from '../../../src/dashboard/monitor/picture.ts';
 import { type Replay, replay } from '../../../src/dashboard/monitor/replay.ts';
 import type { Asset } from '../../../src/dashboard/server/assets.ts';
 import { type Dashboard, startDashboard } from '../../../src/dashboard/server/listen.ts';
-import type { Records } from '../../../src/dashboard/server/records.ts';
+import type { RecordStore } from '../../../src/dashboard/server/records.ts';
 import { twoPictures } from '../../helpers/pictures.ts';
 
-let pictures: readonly [Picture, Picture];
+let pictures: readonly [ClusterState, ClusterState];
 let dashboard: Dashboard;
 let source: Replay;
 let started: string[];
@@ -22,7 +22,7 @@ const assets = new Map([
   ['index.html', asset('text/html; charset=utf-8', '<!doctype html><title>page</title>')],
   ['app.js', asset('text/javascript; charset=utf-8', 'void 0;')],
 ]);
-const records: Records = {
+const records: RecordStore = {
   runs: async () => [],
   run: async (id) => {
     throw new QuorateError('RUN_NOT_FOUND', `no run "${id}"`);
@@ -33,7 +33,7 @@ const records: Records = {
     return '<script>1</script>';
   },
 };
-const withDrills: Records = {
+const withDrills: RecordStore = {
   ...records,
   startDrill: async (scenario) => {
     if (started.length > 0) throw new QuorateError('LOCKED', 'busy');
@@ -67,7 +67,7 @@ const ours = () => ({ cookie, origin: `http://${host()}`, 'content-type': 'appli
 const startDrill = (headers: Record<string, string>, confirm = 'demo') =>
   ask('/api/drills', headers, 'POST', JSON.stringify({ scenario: 'api-server-kill', confirm }));
 
-async function open(own: Records): Promise<void> {
+async function open(own: RecordStore): Promise<void> {
   source = replay({ pictures });
   started = [];
   dashboard = await startDashboard({ cluster: 'demo', source, records: own, assets }, { port: 0 });

@@ -1,10 +1,10 @@
 // `recover`, `plan` and `up` agree: the cause comes before its symptoms, and no advice is refused.
 import { describe, expect, it } from 'vitest';
 import { planOf } from '../../../src/change/change-cluster.ts';
-import { PHASES, UP } from '../../../src/change/phases/index.ts';
+import { PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
 import { retireMachine, withoutMachine } from '../../../src/change/phases/retire-machine.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
-import { judge } from '../../../src/doctor/examine.ts';
+import { evaluateExamination } from '../../../src/doctor/examine.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
@@ -26,7 +26,7 @@ function withMemberDown(name: string): Observed {
 }
 
 const advice = (observed: Observed, of: ClusterSpec = spec) =>
-  judge(of, observed, observed).situations.map(({ id, command }) => `${id}: ${command}`);
+  evaluateExamination(of, observed, observed).situations.map(({ id, command }) => `${id}: ${command}`);
 
 it('a healthy cluster gets no advice', () => {
   expect(advice(healthy)).toEqual([]);
@@ -41,7 +41,7 @@ describe.each(['w1', 'cp2'])('%s gets another address', (name) => {
   };
 
   it('recover and plan name the same two ways, and no address of a pod', () => {
-    const { situations, checks } = judge(spec, moved(''), moved(''));
+    const { situations, checks } = evaluateExamination(spec, moved(''), moved(''));
     const { fix = '', evidence } = checks.find(({ id }) => id === 'machine-address') ?? expect.fail();
     expect(situations).toMatchObject([{ title: `${name} has lost its address`, does: expect.stringContaining(fix) }]);
     expect(fix).toContain(`write ${NEW_ADDRESS} into cluster.yaml, then: quorate machine replace ${name}`);
@@ -51,7 +51,7 @@ describe.each(['w1', 'cp2'])('%s gets another address', (name) => {
   it('with the new address in cluster.yaml, up and recover name machine replace, which accepts it', () => {
     const observed = moved('eth0');
     expect(advice(observed, edited)[0]).toBe(`address-changed: quorate machine replace ${name}`);
-    expect(() => planOf(edited, observed, UP)).toThrow(
+    expect(() => planOf(edited, observed, UP_PHASES)).toThrow(
       expect.objectContaining({ code: 'IMMUTABLE_CHANGE', hint: expect.stringContaining(`machine replace ${name}`) }),
     );
     const [first] = planOf(edited, observed, {
@@ -99,7 +99,9 @@ it('a disk that is not mounted is mounted, not restored or replaced', () => {
   const down: Observed = { ...healthy, etcd: undefined, kube: undefined };
   const all = ['cp1', 'cp2', 'cp3'].reduce((observed, name) => withFacts(observed, name, away), down);
   for (const observed of [all, withFacts(withMemberDown('cp2'), 'cp2', away)]) {
-    expect(judge(spec, observed, observed).situations).toMatchObject([{ does: expect.stringContaining('mount -a') }]);
-    expect(() => planOf(spec, observed, UP)).toThrow('is not mounted');
+    expect(evaluateExamination(spec, observed, observed).situations).toMatchObject([
+      { does: expect.stringContaining('mount -a') },
+    ]);
+    expect(() => planOf(spec, observed, UP_PHASES)).toThrow('is not mounted');
   }
 });

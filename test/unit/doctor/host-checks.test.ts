@@ -3,9 +3,9 @@ import { fileKey, relativePath } from '../../../src/artifacts/cache.ts';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { doctor } from '../../../src/doctor/doctor.ts';
-import { judgeLatency, measureSync, summarise } from '../../../src/doctor/host/disk-latency.ts';
+import { evaluateLatency, measureSync, summariseLatency } from '../../../src/doctor/host/disk-latency.ts';
 import { HOST_CHECKS, runHostCheck } from '../../../src/doctor/host/index.ts';
-import { memoryNeed } from '../../../src/doctor/host/resources.ts';
+import { requiredMemory } from '../../../src/doctor/host/resources.ts';
 import type { HostCheck } from '../../../src/doctor/host/types.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
@@ -330,21 +330,21 @@ describe('host checks', () => {
   });
 
   it('count the memory of every machine', () => {
-    expect(memoryNeed(SPEC) / GIB).toBeCloseTo(0.5 + 3 * 1.2 + 2 * 0.3);
+    expect(requiredMemory(SPEC) / GIB).toBeCloseTo(0.5 + 3 * 1.2 + 2 * 0.3);
   });
 });
 
 describe('the disk measurement', () => {
   it('counts percentiles of single durations', () => {
     const times = Array.from({ length: 200 }, (_, index) => index + 1);
-    expect(summarise(times)).toEqual({ writes: 200, p50Ms: 101, p99Ms: 199, maxMs: 200 });
+    expect(summariseLatency(times)).toEqual({ writes: 200, p50Ms: 101, p99Ms: 199, maxMs: 200 });
   });
 
   it('is content below 10 ms at the 99th percentile, and warns above', () => {
     const latency = { writes: 1000, p50Ms: 1, p99Ms: 9.9, maxMs: 50 };
-    expect(judgeLatency(latency, '/disk').state).toBe('ok');
-    expect(judgeLatency({ ...latency, p99Ms: 10.1 }, '/disk')).toMatchObject({ state: 'warning' });
-    expect(judgeLatency({ ...latency, writes: 12 }, '/disk')).toMatchObject({ state: 'warning' });
+    expect(evaluateLatency(latency, '/disk').state).toBe('ok');
+    expect(evaluateLatency({ ...latency, p99Ms: 10.1 }, '/disk')).toMatchObject({ state: 'warning' });
+    expect(evaluateLatency({ ...latency, writes: 12 }, '/disk')).toMatchObject({ state: 'warning' });
   });
 
   it('really writes, and leaves nothing behind', async () => {

@@ -8,9 +8,9 @@ import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import {
   inspectionRequests,
-  judgeMachines,
   MACHINE_CHECKS,
   machineProblems,
+  runMachineChecks,
 } from '../../../src/doctor/machines/index.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
@@ -20,7 +20,7 @@ import { makeSpec } from '../../helpers/spec.ts';
 
 const GIB = 1024 ** 3;
 const spec = makeSpec({ driver: 'ssh' });
-const GOOD_FACTS = {
+const HEALTHY_FACTS = {
   cpus: 4,
   memoryBytes: 8 * GIB,
   disks: [rootDisk(50 * GIB)],
@@ -28,12 +28,12 @@ const GOOD_FACTS = {
   arch: '',
   units: {},
 };
-const GOOD_LOOK: HostInspection = {
+const HEALTHY_INSPECTION: HostInspection = {
   nameServers: { '/etc/resolv.conf': ['192.0.2.53'] },
   firewalls: [],
   dropping: [],
   listeners: {},
-  silences: {},
+  connectFailures: {},
   disk: { writes: 500, p50Ms: 1, p99Ms: 4 },
   missing: [],
 };
@@ -47,19 +47,26 @@ beforeAll(async () => {
 
 interface Setup {
   readonly facts?: Readonly<Record<string, Partial<MachineFacts>>>;
-  readonly looks?: Readonly<Record<string, Partial<HostInspection>>>;
+  readonly inspections?: Readonly<Record<string, Partial<HostInspection>>>;
   /** Machines that are part of the cluster. */
   readonly joined?: readonly string[];
 }
 
 /** Five good hosts, but for what the setup says. */
-function question({ facts = {}, looks = {}, joined = [] }: Setup) {
+function question({ facts = {}, inspections = {}, joined = [] }: Setup) {
   const machines = Object.fromEntries(
     Object.entries(healthy.machines).map(([name, machine], index) => {
-      const own = { machineId: `id-${index}`, bootId: `boot-${index}`, ...GOOD_FACTS, ...facts[name] };
+      const own = { machineId: `id-${index}`, bootId: `boot-${index}`, ...HEALTHY_FACTS, ...facts[name] };
       const { cluster: _mark, ...host } = machine.facts as MachineFacts;
       const cluster = joined.includes(name) ? { cluster: spec.name } : {};
-      return [name, { ...machine, facts: { ...host, ...cluster, ...own }, look: { ...GOOD_LOOK, ...looks[name] } }];
+      return [
+        name,
+        {
+          ...machine,
+          facts: { ...host, ...cluster, ...own },
+          inspection: { ...HEALTHY_INSPECTION, ...inspections[name] },
+        },
+      ];
     }),
   );
   const observed: Observed = { ...healthy, machines };
@@ -71,7 +78,7 @@ const problems = (setup: Setup) =>
 
 describe('the checks of machines', () => {
   it('are content with good hosts, and say of whom', () => {
-    const results = judgeMachines(question({}));
+    const results = runMachineChecks(question({}));
     expect(results.map(({ id, state }) => [id, state])).toEqual(MACHINE_CHECKS.map(({ id }) => [id, 'ok']));
     expect(results[0]?.machines).toEqual(['cp1', 'cp2', 'cp3', 'w1', 'w2']);
   });
@@ -119,7 +126,7 @@ describe('the checks of machines', () => {
       'failed',
       /^w1 lacks the kernel module vxlan/,
       /w1/,
-      { looks: { w1: { missing: ['the kernel module vxlan'] } } },
+      { inspections: { w1: { missing: ['the kernel module vxlan'] } } },
     ],
     [
       'machine-system',
@@ -156,7 +163,7 @@ describe('the checks of machines', () => {
       'warning',
       /^cp1 takes 40 ms/,
       /SSD/,
-      { looks: { cp1: { disk: { writes: 500, p50Ms: 5, p99Ms: 40 } } } },
+      { inspections: { cp1: { disk: { writes: 500, p50Ms: 5, p99Ms: 40 } } } },
     ],
     [
       'machine-clock',
@@ -170,14 +177,14 @@ describe('the checks of machines', () => {
       'failed',
       /^w1 already uses port 10250\/tcp for kubelet, process 7/,
       /ss -lnp/,
-      { looks: { w1: { listeners: { '10250/tcp': 'kubelet, process 7' } } } },
+      { inspections: { w1: { listeners: { '10250/tcp': 'kubelet, process 7' } } } },
     ],
     [
       'machine-ports',
       'warning',
       /^w1 already uses port 9100\/tcp$/,
       /ss -lnp/,
-      { looks: { w1: { listeners: { '9100/tcp': '' } } } },
+      { inspections: { w1: { listeners: { '9100/tcp': '' } } } },
     ],
     [
       'machine-virtual-ip',
@@ -199,9 +206,9 @@ describe('the checks of machines', () => {
       /^w2 is unreachable from cp1, cp2 on port 10250: ufw drops incoming packets$/,
       /on w2: for from in 10\.42\.0\.0\/16 10\.88\.0\.11 .* ufw allow from/,
       {
-        looks: {
-          cp1: { silences: { '10.88.0.22:10250': 'silent' } },
-          cp2: { silences: { '10.88.0.22:10250': 'silent' } },
+        inspections: {
+          cp1: { connectFailures: { '10.88.0.22:10250': 'silent' } },
+          cp2: { connectFailures: { '10.88.0.22:10250': 'silent' } },
           w2: { firewalls: ['ufw'], dropping: [{ hook: 'input', table: 'ip filter' }] },
         },
       },
@@ -212,8 +219,8 @@ describe('the checks of machines', () => {
       /^cp1 is unreachable from w1 on port 6443: table inet report drops/,
       /accept packets from .* in table inet report/,
       {
-        looks: {
-          w1: { silences: { '10.88.0.11:6443': 'unreachable' } },
+        inspections: {
+          w1: { connectFailures: { '10.88.0.11:6443': 'unreachable' } },
           cp1: { dropping: [{ hook: 'input', table: 'inet report' }] },
         },
       },
@@ -223,28 +230,28 @@ describe('the checks of machines', () => {
       'warning',
       /^w1 drops forwarded packets \(table ip filter\)/,
       /iptables -P FORWARD ACCEPT/,
-      { looks: { w1: { dropping: [{ hook: 'forward', table: 'ip filter' }] } } },
+      { inspections: { w1: { dropping: [{ hook: 'forward', table: 'ip filter' }] } } },
     ],
     [
       'machine-name-servers',
       'failed',
       /^cp2 has no nameserver in \/etc\/resolv\.conf/,
       /add a DNS server that pods can reach/,
-      { looks: { cp2: { nameServers: {} } } },
+      { inspections: { cp2: { nameServers: {} } } },
     ],
     [
       'machine-name-servers',
       'failed',
       /^cp2 has 127\.0\.0\.1 in \/etc\/resolv\.conf, which pods cannot reach/,
       /add a DNS server that pods can reach/,
-      { looks: { cp2: { nameServers: { '/etc/resolv.conf': ['127.0.0.1'] } } } },
+      { inspections: { cp2: { nameServers: { '/etc/resolv.conf': ['127.0.0.1'] } } } },
     ],
     [
       'machine-name-servers',
       'warning',
       /^cp2 has ::1 in/,
       /resolv\.conf/,
-      { looks: { cp2: { nameServers: { '/etc/resolv.conf': ['::1', '192.0.2.53'] } } } },
+      { inspections: { cp2: { nameServers: { '/etc/resolv.conf': ['::1', '192.0.2.53'] } } } },
     ],
   ])('%s (%s) %s', (id, state, evidence, fix, setup) => {
     const found = problems(setup);
@@ -260,8 +267,8 @@ describe('the checks of machines', () => {
     const outside = { ...spec, registries: { mirrors }, proxy };
     const { targets = [] } = inspectionRequests(outside, { onlyNew: false, diskMs: 0 }).w1 ?? {};
     expect(targets.slice(-2)).toEqual(['proxy:3128', 'mirror.example.com:443']);
-    const silences = { 'proxy:3128': 'refused', 'mirror.example.com:443': 'unresolved' } as const;
-    const found = machineProblems({ ...question({ looks: { w1: { silences } } }), spec: outside });
+    const connectFailures = { 'proxy:3128': 'refused', 'mirror.example.com:443': 'unresolved' } as const;
+    const found = machineProblems({ ...question({ inspections: { w1: { connectFailures } } }), spec: outside });
     expect(found.map(({ state, evidence }) => `${state}: ${evidence}`)).toEqual([
       'warning: w1 cannot reach the proxy proxy:3128: nothing listens there',
       'warning: w1 cannot reach the registry mirror.example.com:443: the machine cannot resolve the name',
@@ -270,14 +277,14 @@ describe('the checks of machines', () => {
 
   it('do not judge a disk by the slowest of a few writes', () => {
     const disk = { writes: 160, p50Ms: 1, p99Ms: 40 };
-    expect(problems({ looks: { cp1: { disk } } })).toEqual([]);
-    expect(problems({ looks: { cp1: { disk: { ...disk, p50Ms: 12 } } } })).toMatchObject([{ state: 'warning' }]);
+    expect(problems({ inspections: { cp1: { disk } } })).toEqual([]);
+    expect(problems({ inspections: { cp1: { disk: { ...disk, p50Ms: 12 } } } })).toMatchObject([{ state: 'warning' }]);
   });
 
   it('take the name servers behind systemd-resolved, as the kubelet does', () => {
     const units = { 'systemd-resolved.service': UP };
     const nameServers = { '/etc/resolv.conf': ['127.0.0.53'], '/run/systemd/resolve/resolv.conf': ['192.0.2.53'] };
-    expect(problems({ facts: { w1: { units } }, looks: { w1: { nameServers } } })).toEqual([]);
+    expect(problems({ facts: { w1: { units } }, inspections: { w1: { nameServers } } })).toEqual([]);
   });
 
   it('only warn of a machine that has joined, unless nothing can be written for it', () => {
@@ -285,14 +292,14 @@ describe('the checks of machines', () => {
     const states = problems({
       joined: ['cp1'],
       facts: { cp1: { interface: '' } },
-      looks: { cp1: { nameServers } },
+      inspections: { cp1: { nameServers } },
     }).map(({ id, state }) => `${id} ${state}`);
     expect(states).toEqual(['machine-address failed', 'machine-name-servers warning']);
   });
 
   it('are content with a firewall that lets the others in', () => {
     const dropping = [{ hook: 'input' as const, table: 'ip filter' }];
-    expect(problems({ looks: { w1: { firewalls: ['ufw'], dropping } } })).toEqual([]);
+    expect(problems({ inspections: { w1: { firewalls: ['ufw'], dropping } } })).toEqual([]);
   });
 });
 
@@ -310,12 +317,12 @@ describe('what a machine is asked', () => {
     });
   });
 
-  it('does not count where a living cluster cannot let a new machine in yet, or has its own ports', () => {
-    const looks = {
-      cp3: { silences: { '10.88.0.11:2380': 'silent', '10.88.0.12:6443': 'silent' } as const },
+  it('does not count where a running cluster cannot let a new machine in yet, or has its own ports', () => {
+    const inspections = {
+      cp3: { connectFailures: { '10.88.0.11:2380': 'silent', '10.88.0.12:6443': 'silent' } as const },
       cp1: { listeners: { '6443/tcp': 'kube-apiserver, process 9' } },
     };
-    const found = problems({ joined: ['cp1', 'cp2', 'w1', 'w2'], looks });
+    const found = problems({ joined: ['cp1', 'cp2', 'w1', 'w2'], inspections });
     expect(found.map(({ state, evidence }) => `${state}: ${evidence}`)).toEqual([
       'warning: cp2 is unreachable from cp3 on port 6443',
     ]);
@@ -330,7 +337,7 @@ describe('the inspection', () => {
     const server = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => server.once('listening', resolve));
     const { port } = server.address() as { port: number };
-    const { facts, look } = await inspectMachine(silentContext(), here, {
+    const { facts, inspection } = await inspectMachine(silentContext(), here, {
       request: {
         ...request,
         ports: [`${port}/tcp`, '1/tcp'],
@@ -340,8 +347,8 @@ describe('the inspection', () => {
     });
     server.close();
     expect(facts.cpus).toBeGreaterThan(0);
-    expect(look?.listeners).toEqual({ [`${port}/tcp`]: expect.stringContaining(`process ${process.pid}`) });
-    expect(look?.silences).toEqual({ '127.0.0.1:1': 'refused' });
+    expect(inspection?.listeners).toEqual({ [`${port}/tcp`]: expect.stringContaining(`process ${process.pid}`) });
+    expect(inspection?.connectFailures).toEqual({ '127.0.0.1:1': 'refused' });
     expect(readdirSync('/var/lib').filter((name) => name.startsWith('.quorate'))).toEqual([]);
   });
 
@@ -368,7 +375,7 @@ describe('the inspection', () => {
       firewalls: ['ufw'],
       dropping: [{ hook: 'input', table: 'ip filter' }],
       listeners: { '6443/tcp': 'haproxy, process 9' },
-      silences: { '192.0.2.12:6443': 'silent' },
+      connectFailures: { '192.0.2.12:6443': 'silent' },
       disk: { writes: 104, p50Ms: 0.39, p99Ms: 6.39 },
       missing: ['apt-get'],
     });

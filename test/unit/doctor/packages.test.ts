@@ -5,16 +5,16 @@ import { describe, expect, it } from 'vitest';
 import { binaryRecipes } from '../../../src/artifacts/recipes.ts';
 import { renderDoctor } from '../../../src/cli/commands/doctor.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
-import { lacking, ok } from '../../../src/doctor/host/types.ts';
+import { missingToolsFinding, ok } from '../../../src/doctor/host/types.ts';
 import { HOST_TOOLS } from '../../../src/machines/local/index.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
 
 describe('quorate doctor', () => {
   it('installs all missing packages with one command, each named once', () => {
     const checks = [
-      lacking('failed', 'no mmdebstrap, no ip', ['mmdebstrap', 'iproute2']),
+      missingToolsFinding('failed', 'no mmdebstrap, no ip', ['mmdebstrap', 'iproute2']),
       ok('fine'),
-      lacking('warning', 'no age', ['age', 'mmdebstrap']),
+      missingToolsFinding('warning', 'no age', ['age', 'mmdebstrap']),
     ].map((finding, index) => ({ id: `${index}`, title: `check ${index}`, ...finding }));
     const text = renderDoctor({ cluster: 'demo', verdict: 'failed', checks }, PLAIN_THEME);
     expect(text.match(/apt-get install.*/g)).toEqual(['apt-get install -y mmdebstrap iproute2 age']);

@@ -6,7 +6,7 @@ import type { ObservedMachine } from '../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { HOST_CHECKS, type Host, runHostCheck } from '../../../src/doctor/host/index.ts';
-import { judgeMachines } from '../../../src/doctor/machines/index.ts';
+import { runMachineChecks } from '../../../src/doctor/machines/index.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { fakeHost, SPEC } from '../../helpers/host.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
@@ -50,18 +50,18 @@ describe('a check of this host', () => {
 });
 
 describe('a check of machines', () => {
-  const look: HostInspection = {
+  const inspection: HostInspection = {
     ...{ nameServers: { '/etc/resolv.conf': ['192.0.2.53'] }, firewalls: [], dropping: [], missing: [] },
-    ...{ listeners: {}, silences: {}, disk: { writes: 500, p50Ms: 1, p99Ms: 4 } },
+    ...{ listeners: {}, connectFailures: {}, disk: { writes: 500, p50Ms: 1, p99Ms: 4 } },
   };
 
   async function uncheckedIf(change: Partial<ObservedMachine>, facts: Partial<MachineFacts> = {}) {
     const { machines } = await healthyCluster(spec);
     const all = Object.entries(machines).map(([name, machine]) => {
       const own = name === 'cp2' ? { facts: { ...machine.facts, ...facts }, ...change } : {};
-      return [name, { ...machine, look, ...own }];
+      return [name, { ...machine, inspection, ...own }];
     });
-    const results = judgeMachines({ spec, observed: { machines: Object.fromEntries(all) } });
+    const results = runMachineChecks({ spec, observed: { machines: Object.fromEntries(all) } });
     const open = results.filter(({ unchecked }) => unchecked);
     expect(results.filter(({ id, state }) => state === 'ok' && open.some((other) => other.id === id))).toEqual([]);
     return open.map(({ id, machines }) => `${id.replace('machine-', '')} ${machines}`);
@@ -71,11 +71,11 @@ describe('a check of machines', () => {
     ['nothing', {}, {}, ''],
     [
       'the inspection',
-      { look: undefined },
+      { inspection: undefined },
       {},
       'system disk-latency ports reachability forwarding name-servers outside',
     ],
-    ['the speed of the disk', { look: { ...look, disk: undefined } }, {}, 'disk-latency'],
+    ['the speed of the disk', { inspection: { ...inspection, disk: undefined } }, {}, 'disk-latency'],
     ['its file systems', {}, { disks: [] }, 'disk'],
     ['its addresses', {}, { addresses: [] }, 'address virtual-ip'],
     ['its ids', {}, { bootId: '', machineId: '' }, 'identity'],

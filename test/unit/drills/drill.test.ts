@@ -5,9 +5,9 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vite
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { listScenarios, showScenario } from '../../../src/drills/catalogue.ts';
-import { forgetMachine, healDrills, cleanUp as removeWhatDrillsNeeded } from '../../../src/drills/heal.ts';
+import { forgetMachineFaults, healDrills, cleanUpDrills as removeWhatDrillsNeeded } from '../../../src/drills/heal.ts';
 import type { History } from '../../../src/drills/history/history.ts';
-import type { DrillParts } from '../../../src/drills/parts.ts';
+import type { DrillDependencies } from '../../../src/drills/parts.ts';
 import { derivedSeed } from '../../../src/drills/planning/select.ts';
 import { checkDrill, reportDrills } from '../../../src/drills/reports.ts';
 import type { DrillOptions } from '../../../src/drills/run.ts';
@@ -35,7 +35,7 @@ let healthy: Observed;
 let sick: Observed;
 beforeAll(async () => {
   // With a closer look, waits do not run commands on the fake machines.
-  healthy = { ...(await healthyCluster(spec)), closer: {} };
+  healthy = { ...(await healthyCluster(spec)), inspection: {} };
   sick = { ...healthy, endpoint: { ready: false, detail: 'no answer' } };
 });
 beforeEach(() => {
@@ -51,7 +51,7 @@ afterEach(() => {
 /** A runner that writes a history, and notes what it was given. */
 function makeParts(meanwhile: (repetition: Repetition) => Promise<void> | void = () => {}) {
   const ran: Repetition[] = [];
-  const parts: Partial<DrillParts> = {
+  const parts: Partial<DrillDependencies> = {
     scenarios: CATALOGUE,
     observe: async () => healthy,
     summarize: sumUp,
@@ -68,7 +68,7 @@ function makeParts(meanwhile: (repetition: Repetition) => Promise<void> | void =
   return { ran, parts };
 }
 
-type Settings = Partial<DrillOptions> & { readonly parts: Partial<DrillParts> };
+type Settings = Partial<DrillOptions> & { readonly parts: Partial<DrillDependencies> };
 const drill = (settings: Settings, ctx = recordingContext()) =>
   runDrills(ctx, spec, {
     choice: { names: ['api-server-kill', 'etcd-kill'] },
@@ -229,7 +229,8 @@ describe('a run of drills', () => {
 
   it('stops at the first repetition that does not pass, with --no-keep-going', async () => {
     const { ran, parts } = makeParts();
-    const judgeRun: DrillParts['judgeRun'] = (_history, { name }) => makeRun({ scenario: name, verdict: 'unknown' });
+    const judgeRun: DrillDependencies['judgeRun'] = (_history, { name }) =>
+      makeRun({ scenario: name, verdict: 'unknown' });
     const { stopped } = await drill({ parts: { ...parts, judgeRun }, keepGoing: false });
     expect([ran.length, stopped]).toEqual([1, 'api-server-kill #1 did not pass']);
   });
@@ -267,7 +268,7 @@ describe('what drills put into the cluster', () => {
   it('is removed after Ctrl-C, too', async () => {
     const ctx = recordingContext();
     const { parts } = makeParts(() => ctx.abort.abort(new QuorateError('ABORTED', 'stopped on request (SIGINT)')));
-    const removeWorkload = vi.fn<DrillParts['removeWorkload']>(async ({ signal }) => signal.throwIfAborted());
+    const removeWorkload = vi.fn<DrillDependencies['removeWorkload']>(async ({ signal }) => signal.throwIfAborted());
     await expect(drill({ parts: { ...parts, removeWorkload } }, ctx)).rejects.toMatchObject({ code: 'ABORTED' });
     await expect(removeWorkload.mock.results[0]?.value).resolves.toBeUndefined();
   });
@@ -301,7 +302,7 @@ describe('stored runs', () => {
   it('are judged again from their histories, next to the original verdict', async () => {
     const { parts } = makeParts();
     await drill({ parts, seed: 1 });
-    const judgeRun: DrillParts['judgeRun'] = (_history, { name }) => makeRun({ scenario: name }, 1);
+    const judgeRun: DrillDependencies['judgeRun'] = (_history, { name }) => makeRun({ scenario: name }, 1);
     const today = { parts: { ...parts, judgeRun } };
     const check = await checkDrill('latest', today);
     expect([check.former, check.report.verdict, check.report.lost]).toEqual(['pass', 'fail', 2]);
@@ -323,7 +324,7 @@ describe('stored runs', () => {
 });
 
 describe('healing', () => {
-  const options = (parts: Partial<DrillParts>) => ({
+  const options = (parts: Partial<DrillDependencies>) => ({
     parts,
     healthDeadlineMs: 5,
     drivers: () => createFakeDriver({ power: 'running', rules: [{ when: ['sh'], answer: {} }] }),
@@ -352,13 +353,13 @@ describe('healing', () => {
       }),
     );
     expect(removeWorkload).toHaveBeenCalledOnce();
-    await forgetMachine(recordingContext(), spec.name, 'cp9');
+    await forgetMachineFaults(recordingContext(), spec.name, 'cp9');
     expect(await heal()).toMatchObject({ healed: [], left: [], healthy: true });
   });
 
   it('is not needed for a machine that is gone', async () => {
     await openFaultJournal(spec.name).add(fault('1'));
-    await forgetMachine(recordingContext(), spec.name, 'cp1');
+    await forgetMachineFaults(recordingContext(), spec.name, 'cp1');
     expect(await openFaultJournal(spec.name).list()).toEqual([]);
   });
 });

@@ -10,7 +10,7 @@ import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 // Nothing here connects to the addresses of machines.
-vi.mock('../../../src/cluster/kube/connects.ts', () => ({ connects: () => Promise.reject(new Error('no answer')) }));
+vi.mock('../../../src/cluster/kube/connects.ts', () => ({ probeTcp: () => Promise.reject(new Error('no answer')) }));
 
 const dir = mkdtempSync(join(tmpdir(), 'drill-'));
 vi.stubEnv('QUORATE_STATE_DIR', join(dir, 'state'));

@@ -4,7 +4,7 @@ import { failed, ok } from '../../../src/cluster/health/condition.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import type { Goal } from '../../../src/lab/exercise.ts';
-import { checkGoals, WHOLE_CLUSTER } from '../../../src/lab/goals.ts';
+import { checkGoals, HEALTHY_CLUSTER_GOALS } from '../../../src/lab/goals.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { absentCluster, healthyCluster } from '../../helpers/observed.ts';
@@ -25,12 +25,12 @@ describe('the goals of a whole cluster', () => {
   const ids = ['etcd-members', 'api-servers', 'endpoint', 'nodes'];
 
   it('are reached by one that quorate has built', async () => {
-    expect(await stateOf(WHOLE_CLUSTER, await healthyCluster(spec))).toEqual(ids.map((id) => `${id} ok`));
+    expect(await stateOf(HEALTHY_CLUSTER_GOALS, await healthyCluster(spec))).toEqual(ids.map((id) => `${id} ok`));
   });
 
   it('are open before there is a cluster', async () => {
     const apiServers = spec.machines.map(({ name }) => ({ machine: name, ready: false, detail: 'not installed yet' }));
-    expect(await stateOf(WHOLE_CLUSTER, { ...absentCluster(spec), apiServers })).toEqual(
+    expect(await stateOf(HEALTHY_CLUSTER_GOALS, { ...absentCluster(spec), apiServers })).toEqual(
       ids.map((id) => `${id} failed`),
     );
   });
@@ -41,14 +41,14 @@ describe('the goals of a whole cluster', () => {
     { endpoint: undefined },
     { apiServers: spec.machines.map(({ name }) => ({ machine: name, ready: false, detail: 'no answer' })) },
   ])('are not all reached without %o', async (blind) => {
-    const states = await stateOf(WHOLE_CLUSTER, { ...(await healthyCluster(spec)), ...blind });
+    const states = await stateOf(HEALTHY_CLUSTER_GOALS, { ...(await healthyCluster(spec)), ...blind });
     expect(states).not.toEqual(ids.map((id) => `${id} ok`));
   });
 
   it('are not judged after --timeout', async () => {
     const inspection = inspectionOf(absentCluster(spec));
     inspection.ctx.abort.abort(new QuorateError('WAIT_TIMED_OUT', 'too late'));
-    await expect(checkGoals(WHOLE_CLUSTER, inspection)).rejects.toMatchObject({ code: 'WAIT_TIMED_OUT' });
+    await expect(checkGoals(HEALTHY_CLUSTER_GOALS, inspection)).rejects.toMatchObject({ code: 'WAIT_TIMED_OUT' });
   });
 
   it('name the member that is missing', async () => {
@@ -56,7 +56,7 @@ describe('the goals of a whole cluster', () => {
     const members = (healthy.etcd?.members ?? []).map((one) =>
       one.name === 'cp1' ? { ...one, status: undefined } : one,
     );
-    const [etcd] = await checkGoals(WHOLE_CLUSTER, inspectionOf({ ...healthy, etcd: { members, alarms: [] } }));
+    const [etcd] = await checkGoals(HEALTHY_CLUSTER_GOALS, inspectionOf({ ...healthy, etcd: { members, alarms: [] } }));
     expect(etcd).toMatchObject({ state: 'failed', detail: 'cp1 does not answer' });
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { outlast } from '../../../src/lab/trials.ts';
+import { survivesOutage } from '../../../src/lab/trials.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { skipPauses } from '../../helpers/pauses.ts';
 
@@ -19,7 +19,7 @@ describe('an outage', () => {
   it('passes when writes succeed again, and ends', async () => {
     const cut = outage();
     let attempts = 0;
-    const result = await outlast(recordingContext(), cut, async () => {
+    const result = await survivesOutage(recordingContext(), cut, async () => {
       attempts += 1;
       return attempts > 3 || 'no answer';
     });
@@ -33,7 +33,7 @@ describe('an outage', () => {
   it('fails when one connection in three leads to the dead server', async () => {
     const cut = outage();
     let attempts = 0;
-    const result = await outlast(recordingContext(), cut, async () => {
+    const result = await survivesOutage(recordingContext(), cut, async () => {
       attempts += 1;
       if (attempts % 3 === 0) throw new Error('connection refused');
       return true;
@@ -48,7 +48,7 @@ describe('an outage', () => {
       begunMs = Date.now();
     };
     const told: number[] = [];
-    await outlast(recordingContext(), { ...outage(), begin }, async (sinceMs) => {
+    await survivesOutage(recordingContext(), { ...outage(), begin }, async (sinceMs) => {
       told.push(sinceMs);
       return true;
     });
@@ -59,7 +59,7 @@ describe('an outage', () => {
   it('ends after Ctrl-C, although everything else stops', async () => {
     const cut = outage();
     const ctx = recordingContext();
-    const stopped = outlast(ctx, cut, async () => {
+    const stopped = survivesOutage(ctx, cut, async () => {
       ctx.abort.abort();
       return 'no answer';
     });

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { bareHost } from '../../../src/machines/foreign.ts';
+import { withoutForeignFacts } from '../../../src/machines/foreign.ts';
 import { BINARIES_STAMP } from '../../../src/node/facts.ts';
 import { CLUSTER_PATH } from '../../../src/node/paths.ts';
 import { renderScript } from '../../../src/node/script.ts';
@@ -52,7 +52,7 @@ describe("another cluster's data on a host", () => {
 
   it('is not taken for a part of this cluster', async () => {
     const { facts } = (await healthyCluster(makeSpec())).machines.cp1 ?? expect.fail('is there');
-    const bare = bareHost(facts ?? expect.fail('has facts'));
+    const bare = withoutForeignFacts(facts ?? expect.fail('has facts'));
     expect(bare).toMatchObject({
       files: {},
       certificates: {},

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { allGroups, limitFiles, ownGroups } from '../../../src/machines/local/cgroups.ts';
+import { allCgroups, cgroupLimitFiles, managedCgroups } from '../../../src/machines/local/cgroups.ts';
 import { type HostFacts, parseCgroupLayout } from '../../../src/machines/local/host-facts.ts';
 
 const CONTROLLERS = `#subsys_name\thierarchy\tnum_cgroups\tenabled
@@ -41,7 +41,7 @@ cgroup2 /sys/fs/cgroup/unified cgroup2 rw 0 0
   it('tells a v2 tree that quorate has mounted from that of systemd, because machines need a group there', () => {
     const mounts = 'cgroup /cg/cpu cgroup rw,cpu 0 0\nquorate /run/quorate/cgroup cgroup2 rw 0 0\n';
     const cgroup = parseCgroupLayout(mounts, CONTROLLERS);
-    expect(ownGroups({ cgroup, hasSystemd: true, hasKmsg: true }, 'demo', 'cp1')).toEqual([
+    expect(managedCgroups({ cgroup, hasSystemd: true, hasKmsg: true }, 'demo', 'cp1')).toEqual([
       '/cg/cpu/quorate/demo/cp1',
       '/run/quorate/cgroup/quorate/demo/cp1',
     ]);
@@ -60,17 +60,19 @@ describe('the groups of a machine', () => {
   });
 
   it('are one in every hierarchy where quorate owns them', () => {
-    expect(ownGroups(facts(v1, false), 'demo', 'cp1')).toEqual([
+    expect(managedCgroups(facts(v1, false), 'demo', 'cp1')).toEqual([
       '/cg/cpu/quorate/demo/cp1',
       '/cg/systemd/quorate/demo/cp1',
       '/cg/unified/quorate/demo/cp1',
     ]);
-    expect(ownGroups(facts({ version: 'v2', root: '/cg' }, false), 'demo', 'cp1')).toEqual(['/cg/quorate/demo/cp1']);
+    expect(managedCgroups(facts({ version: 'v2', root: '/cg' }, false), 'demo', 'cp1')).toEqual([
+      '/cg/quorate/demo/cp1',
+    ]);
   });
 
   it('leave the trees of systemd to systemd, and are still found for killing', () => {
-    expect(ownGroups(facts(v1, true), 'demo', 'cp1')).toEqual(['/cg/cpu/quorate/demo/cp1']);
-    expect(allGroups(facts({ version: 'v2', root: '/cg' }, true), 'demo', 'cp1')).toEqual([
+    expect(managedCgroups(facts(v1, true), 'demo', 'cp1')).toEqual(['/cg/cpu/quorate/demo/cp1']);
+    expect(allCgroups(facts({ version: 'v2', root: '/cg' }, true), 'demo', 'cp1')).toEqual([
       '/cg/machine.slice/quorate-demo-cp1.service',
     ]);
   });
@@ -79,15 +81,15 @@ describe('the groups of a machine', () => {
 describe('the limits of a machine', () => {
   it('are written in the format of the cgroup version', () => {
     const limits = { memoryBytes: 1024, cpus: 1.5 };
-    expect(limitFiles('v2', limits)).toEqual([
+    expect(cgroupLimitFiles('v2', limits)).toEqual([
       { file: 'memory.max', value: '1024' },
       { file: 'cpu.max', value: '150000 100000' },
     ]);
-    expect(limitFiles('v1', limits).map(({ value }) => value)).toEqual(['1024', '100000', '150000']);
+    expect(cgroupLimitFiles('v1', limits).map(({ value }) => value)).toEqual(['1024', '100000', '150000']);
   });
 
   it('are lifted where none is given', () => {
-    expect(limitFiles('v2', {}).map(({ value }) => value)).toEqual(['max', 'max 100000']);
-    expect(limitFiles('v1', {}).map(({ value }) => value)).toEqual(['-1', '100000', '-1']);
+    expect(cgroupLimitFiles('v2', {}).map(({ value }) => value)).toEqual(['max', 'max 100000']);
+    expect(cgroupLimitFiles('v1', {}).map(({ value }) => value)).toEqual(['-1', '100000', '-1']);
   });
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
-import { type Cached, INVENTORY_SCRIPT, judgeInventory } from '../../../src/machines/inventory.ts';
+import { type CachedDigests, evaluateInventory, INVENTORY_SCRIPT } from '../../../src/machines/inventory.ts';
 import { BINARIES_STAMP } from '../../../src/node/facts.ts';
 
 const [A, B, C] = ['a', 'b', 'c'].map((letter) => letter.repeat(64)) as [string, string, string];
@@ -32,12 +32,12 @@ haproxy ??5?????? c /etc/haproxy/haproxy.cfg
 
 describe('what is on a machine', () => {
   it('is compared with what was installed, and with what this host has', () => {
-    const cached: Cached = new Map([
+    const cached: CachedDigests = new Map([
       ['/usr/local/bin/kubelet', { digest: `sha256:${A}`, source: 'download' }],
       ['/usr/local/bin/ctr', { digest: `sha256:${B}`, source: 'build' }],
       ['registry.k8s.io/pause:3', { digest: `sha256:${A}`, source: 'bundle' }],
     ]);
-    const states = judgeInventory(OUTPUT, cached).map(({ kind, name, version, state, source }) =>
+    const states = evaluateInventory(OUTPUT, cached).map(({ kind, name, version, state, source }) =>
       [kind, name, version, state, source].join(' ').trim(),
     );
     expect(states).toEqual([
@@ -71,7 +71,7 @@ describe('what is on a machine', () => {
       const script = INVENTORY_SCRIPT.replaceAll(BINARIES_STAMP, join(dir, 'stamp'));
       const env = { PATH: `${join(dir, 'bin')}:${process.env.PATH}` };
       const { stdout } = await execa('sh', ['-c', script, 'inventory', 'jq'], { env });
-      const found = judgeInventory(stdout, new Map()).filter(({ kind }) => kind !== 'image');
+      const found = evaluateInventory(stdout, new Map()).filter(({ kind }) => kind !== 'image');
       expect(found.map(({ name, state }) => `${name} ${state}`)).toEqual(['runc ok', 'gone missing', 'jq changed']);
     } finally {
       rmSync(dir, { recursive: true, force: true });

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
-import { findPart, keepImage, keptLayers, releaseImages } from '../../../src/machines/local/kept-images.ts';
+import { findImagePart, machineLayers, releaseImages, retainImage } from '../../../src/machines/local/kept-images.ts';
 import { machineLayout, rootfsDir } from '../../../src/machines/local/layout.ts';
 import { writeMachineRecord } from '../../../src/machines/local/records.ts';
 
@@ -42,30 +42,30 @@ async function makeMachine(parent: string): Promise<void> {
 describe('the image of a machine', () => {
   it('leaves the cache with the first machine and returns after the last', async () => {
     await makeMachine(tmpdir());
-    expect(await keptLayers(RECORD)).toBeUndefined();
-    expect(await keepImage(ctx, RECORD)).toEqual([]);
+    expect(await machineLayers(RECORD)).toBeUndefined();
+    expect(await retainImage(ctx, RECORD)).toEqual([]);
     expect(existsSync(rootfsDir('a1'))).toBe(false);
     await releaseImages(ctx);
-    const [kept = ''] = (await keptLayers(RECORD)) ?? [];
+    const [kept = ''] = (await machineLayers(RECORD)) ?? [];
     expect(readFileSync(join(kept, 'file'), 'utf8')).toBe('content');
     rmSync(machineLayout('demo', 'cp1').dir, { recursive: true });
     await releaseImages(ctx);
-    expect(await findPart('rootfs', 'a1')).toBe(rootfsDir('a1'));
+    expect(await findImagePart('rootfs', 'a1')).toBe(rootfsDir('a1'));
     expect(existsSync(kept)).toBe(false);
   });
 
   it('is reported as missing when neither the cache nor the state directory has it', async () => {
     await makeMachine(tmpdir());
     rmSync(rootfsDir('a1'), { recursive: true });
-    expect(await keepImage(ctx, { ...RECORD, image: 'b2' })).toEqual(['layers', 'rootfs']);
+    expect(await retainImage(ctx, { ...RECORD, image: 'b2' })).toEqual(['layers', 'rootfs']);
   });
 
   const memory = '/dev/shm';
   const isOther = existsSync(memory) && statSync(memory).dev !== statSync(tmpdir()).dev;
   it.skipIf(!isOther)('is copied from a cache on another file system, for a machine may run on it', async () => {
     await makeMachine(memory);
-    await keepImage(ctx, RECORD);
-    const [kept = ''] = (await keptLayers(RECORD)) ?? [];
+    await retainImage(ctx, RECORD);
+    const [kept = ''] = (await machineLayers(RECORD)) ?? [];
     expect([kept, rootfsDir('a1')].map((path) => readdirSync(path))).toEqual([['file'], ['file']]);
     rmSync(rootfsDir('a1'), { recursive: true });
     rmSync(machineLayout('demo', 'cp1').dir, { recursive: true });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { natRules } from '../../../src/machines/local/firewall.ts';
 import { hostsFile, networkEnv, reachableResolvers, resolvConf } from '../../../src/machines/local/guest-files.ts';
 import { bridgeName, hostMachineName, linkName } from '../../../src/machines/local/layout.ts';
-import { findClash, subnetsInUse } from '../../../src/machines/local/network.ts';
+import { findNetworkConflict, subnetsInUse } from '../../../src/machines/local/network.ts';
 import { makeMachine, makeSpec } from '../../helpers/spec.ts';
 
 const label = fc.stringMatching(/^[a-z]([a-z0-9-]{0,30}[a-z0-9])?$/);
@@ -50,13 +50,13 @@ describe('a clash of subnets', () => {
   const uses = subnetsInUse(routes, addresses);
 
   it('is found with an address, a wider route and a single host, naming the interface', () => {
-    expect(findClash('10.88.0.0/24', uses)).toEqual({ subnet: '10.88.0.200/25', owner: 'eth0' });
-    expect(findClash('10.90.7.0/24', uses)?.owner).toBe('tun0');
-    expect(findClash('10.91.0.0/24', uses)?.owner).toBe('wg0');
+    expect(findNetworkConflict('10.88.0.0/24', uses)).toEqual({ subnet: '10.88.0.200/25', owner: 'eth0' });
+    expect(findNetworkConflict('10.90.7.0/24', uses)?.owner).toBe('tun0');
+    expect(findNetworkConflict('10.91.0.0/24', uses)?.owner).toBe('wg0');
   });
 
   it('is not found with the default route or a neighbour', () => {
-    expect(findClash('10.89.0.0/24', uses)).toBeUndefined();
+    expect(findNetworkConflict('10.89.0.0/24', uses)).toBeUndefined();
   });
 
   it('is not found where ip has nothing to list', () => {

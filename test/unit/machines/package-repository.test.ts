@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execaSync } from 'execa';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { bundleAt } from '../../../src/artifacts/bundle/open.ts';
+import { lazyBundle } from '../../../src/artifacts/bundle/open.ts';
 import { writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { goArch } from '../../../src/artifacts/components.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { writeSourcesOf } from '../../../src/machines/debian.ts';
+import { writeSystemAptSources } from '../../../src/machines/debian.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { makeRepository } from '../../../src/machines/package-repository.ts';
 import { installPackages } from '../../../src/machines/packages.ts';
@@ -80,11 +80,11 @@ case "$*" in *--download-only*) cp ${files.join(' ')} "$to" ;; esac`;
         return { exitCode: 0 };
       },
     } as unknown as Machine;
-    await installPackages(ctx, machine, FACTS, ['jq'], {}, bundleAt(bundle));
+    await installPackages(ctx, machine, FACTS, ['jq'], {}, lazyBundle(bundle));
     expect(calls).toEqual(['jq_1%3a2-3_all.deb true', 'libq_2_all.deb true', 'files: jq']);
     const file = join(bundle, 'packages/debian-12/libq_2_all.deb');
     writeFileSync(file, 'damaged');
-    await expect(installPackages(ctx, machine, FACTS, ['jq'], {}, bundleAt(bundle))).rejects.toMatchObject({
+    await expect(installPackages(ctx, machine, FACTS, ['jq'], {}, lazyBundle(bundle))).rejects.toMatchObject({
       code: 'ARTIFACT_CORRUPT',
       message: expect.stringContaining(`${file} is damaged`),
     });
@@ -98,7 +98,7 @@ case "$*" in *--download-only*) cp ${files.join(' ')} "$to" ;; esac`;
       modes.push(argv[4]);
       return { exitCode: 0 };
     };
-    await installPackages(ctx, { name: 'cp1', exec } as unknown as Machine, FACTS, ['jq'], {}, bundleAt(bundle));
+    await installPackages(ctx, { name: 'cp1', exec } as unknown as Machine, FACTS, ['jq'], {}, lazyBundle(bundle));
     expect(modes).toEqual(['fetch']);
   });
 });
@@ -112,13 +112,13 @@ describe('package sources for other systems', () => {
       path: '/etc/apt/sources.list.d/ubuntu.sources',
       text: sources('noble noble-updates', 'Enabled: no\n'),
     };
-    const [copy = ''] = await writeSourcesOf('ubuntu-24.04', dir, [file]);
+    const [copy = ''] = await writeSystemAptSources('ubuntu-24.04', dir, [file]);
     expect(readFileSync(copy, 'utf8')).toBe(sources('noble noble-updates'));
   });
 
   it('are named if they are missing, with a hint on how to add them', async () => {
     const file = { path: '/etc/apt/sources.list.d/ubuntu.sources', text: sources('xenial') };
-    await expect(writeSourcesOf('ubuntu-26.04', dir, [file])).rejects.toMatchObject({
+    await expect(writeSystemAptSources('ubuntu-26.04', dir, [file])).rejects.toMatchObject({
       code: 'HOST_UNFIT',
       message: '/etc/apt has no package source for ubuntu-26.04 (resolute)',
       hint: expect.stringContaining('Enabled: no'),

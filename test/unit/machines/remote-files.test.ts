@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { type Exec, readFileBy, uploadBy, writeFilesBy } from '../../../src/machines/remote-files.ts';
+import { type Exec, readFileVia, uploadVia, writeFilesVia } from '../../../src/machines/remote-files.ts';
 
 // The scripts are run on this host: they need nothing but a shell and coreutils.
 const ctx = silentContext();
@@ -25,7 +25,7 @@ describe('files by way of commands', () => {
       { path: `${root}/new/directory/b c`, content: 'two', mode: 0o666 },
       { path: `${root}/*`, content: 'star', mode: 0o644 },
     ];
-    await writeFilesBy(exec, ctx, files);
+    await writeFilesVia(exec, ctx, files);
     for (const { path, content, mode } of files) {
       expect(await readFile(path, 'utf8')).toBe(content);
       expect((await stat(path)).mode & 0o777).toBe(mode);
@@ -37,7 +37,7 @@ describe('files by way of commands', () => {
   it('have the time of the change, not that of the archive', async () => {
     // The kernel stamps files with the time of its last tick.
     const begin = Date.now() - 1_000;
-    await writeFilesBy(exec, ctx, [{ path: `${root}/a`, content: 'x', mode: 0o644 }]);
+    await writeFilesVia(exec, ctx, [{ path: `${root}/a`, content: 'x', mode: 0o644 }]);
     expect((await stat(`${root}/a`)).mtimeMs).toBeGreaterThan(begin);
   });
 
@@ -50,7 +50,7 @@ describe('files by way of commands', () => {
       return result;
     };
     const paths = ['z', 'a', 'sub/m', 'b'].map((name) => `${root}/${name}`);
-    await writeFilesBy(
+    await writeFilesVia(
       recording,
       ctx,
       paths.map((path) => ({ path, content: '', mode: 0o644 })),
@@ -59,8 +59,8 @@ describe('files by way of commands', () => {
   });
 
   it('stay as they were when the write fails, and nothing is left', async () => {
-    await writeFilesBy(exec, ctx, [{ path: `${root}/a`, content: 'old', mode: 0o644 }]);
-    const failing = writeFilesBy(exec, ctx, [
+    await writeFilesVia(exec, ctx, [{ path: `${root}/a`, content: 'old', mode: 0o644 }]);
+    const failing = writeFilesVia(exec, ctx, [
       { path: `${root}/a`, content: 'new', mode: 0o644 },
       { path: `${root}/a/below-a-file`, content: 'x', mode: 0o644 },
     ]);
@@ -73,31 +73,31 @@ describe('files by way of commands', () => {
     const old = new Date(Date.now() - 3_600_000);
     for (const name of ['.quorate-dead.0', '.quorate-live.0']) await writeFile(`${root}/${name}`, '');
     await utimes(`${root}/.quorate-dead.0`, old, old);
-    await writeFilesBy(exec, ctx, [{ path: `${root}/a`, content: '', mode: 0o644 }]);
+    await writeFilesVia(exec, ctx, [{ path: `${root}/a`, content: '', mode: 0o644 }]);
     expect((await readdir(root)).sort()).toEqual(['.quorate-live.0', 'a']);
   });
 
   it('are read whole, empty or missing', async () => {
     await writeFile(`${root}/empty`, '');
     await writeFile(`${root}/bytes`, Buffer.from([0, 255, 10]));
-    expect(await readFileBy(exec, ctx, `${root}/empty`)).toEqual(Buffer.alloc(0));
-    expect(await readFileBy(exec, ctx, `${root}/bytes`)).toEqual(Buffer.from([0, 255, 10]));
-    expect(await readFileBy(exec, ctx, `${root}/missing`)).toBeUndefined();
+    expect(await readFileVia(exec, ctx, `${root}/empty`)).toEqual(Buffer.alloc(0));
+    expect(await readFileVia(exec, ctx, `${root}/bytes`)).toEqual(Buffer.from([0, 255, 10]));
+    expect(await readFileVia(exec, ctx, `${root}/missing`)).toBeUndefined();
   });
 
   it('cannot be read when they are directories', async () => {
-    await expect(readFileBy(exec, ctx, root)).rejects.toMatchObject({ code: 'COMMAND_FAILED' });
+    await expect(readFileVia(exec, ctx, root)).rejects.toMatchObject({ code: 'COMMAND_FAILED' });
   });
 
   it('are uploaded with their mode', async () => {
     await writeFile(`${root}/local`, 'content');
-    await uploadBy(exec, ctx, `${root}/local`, `${root}/there/remote`, 0o755);
+    await uploadVia(exec, ctx, `${root}/local`, `${root}/there/remote`, 0o755);
     expect(await readFile(`${root}/there/remote`, 'utf8')).toBe('content');
     expect((await stat(`${root}/there/remote`)).mode & 0o777).toBe(0o755);
   });
 
   it('have absolute paths', async () => {
-    await expect(readFileBy(exec, ctx, 'etc/passwd')).rejects.toThrow('not an absolute path');
+    await expect(readFileVia(exec, ctx, 'etc/passwd')).rejects.toThrow('not an absolute path');
   });
 
   it('are written by scripts that the shell of a small system understands', async () => {
@@ -106,9 +106,9 @@ describe('files by way of commands', () => {
       scripts.push(argv[2] ?? '');
       return runCommand(context, argv, options);
     };
-    await writeFilesBy(collect, ctx, [{ path: `${root}/a`, content: '', mode: 0o644 }]);
-    await readFileBy(collect, ctx, `${root}/a`);
-    await uploadBy(collect, ctx, `${root}/a`, `${root}/b`, 0o644);
+    await writeFilesVia(collect, ctx, [{ path: `${root}/a`, content: '', mode: 0o644 }]);
+    await readFileVia(collect, ctx, `${root}/a`);
+    await uploadVia(collect, ctx, `${root}/a`, `${root}/b`, 0o644);
     for (const script of scripts) await promisify(execFile)('dash', ['-n', '-c', script]);
     expect(scripts.length).toBe(3);
   });

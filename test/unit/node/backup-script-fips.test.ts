@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { cms } from '../../../src/backup-archive/cms.ts';
 import { type OpenArchiveOptions, openArchive } from '../../../src/backup-archive/open.ts';
-import { LIST_SCRIPT, merge, parseListing } from '../../../src/backup-archive/store.ts';
+import { LIST_SCRIPT, mergeListings, parseListing } from '../../../src/backup-archive/store.ts';
 import { fakeSnapshot, flipped, sha256 } from '../../helpers/archive.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import {
@@ -174,6 +174,6 @@ openssl cms -encrypt -binary -aes-256-cbc -in plain -outform DER -out $a certifi
     const name = String(state().archive).replace('.cms.tar', '');
     for (const place of places) expect(names(place)).toEqual([`${name}.cms.tar`, `${name}.json`]);
     const listed = parseListing(execFileSync('sh', ['-c', LIST_SCRIPT, 'sh', directory, 'demo']).toString());
-    expect(merge([{ place: 'cp1', listed }], 'demo')).toMatchObject({ archives: [{ name }], problems: [] });
+    expect(mergeListings([{ place: 'cp1', listed }], 'demo')).toMatchObject({ archives: [{ name }], problems: [] });
   });
 });

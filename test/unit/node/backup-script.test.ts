@@ -37,7 +37,7 @@ describe.skipIf(missing.length > 0)(`a backup (needs ${tools.join(', ')})`, () =
     expect(archiveName).toMatch(/^demo-\d{8}T\d{6}Z-cp1\.tar\.age$/);
     expect(statSync(join(directory, archiveName)).mode & 0o777).toBe(0o600);
     const label = parseLabel(readFileSync(join(directory, labelName), 'utf8'), labelName);
-    const sealed = readFileSync(join(directory, archiveName));
+    const encrypted = readFileSync(join(directory, archiveName));
     const lines = KEYS.filter(({ lease }) => lease === 0).map(
       ({ key, mod, version }) => `${key}\t${mod}\t${version}\n`,
     );
@@ -45,8 +45,8 @@ describe.skipIf(missing.length > 0)(`a backup (needs ${tools.join(', ')})`, () =
       cluster: 'demo',
       machine: 'cp1',
       archive: archiveName,
-      sizeBytes: sealed.length,
-      sha256: createHash('sha256').update(sealed).digest('hex'),
+      sizeBytes: encrypted.length,
+      sha256: createHash('sha256').update(encrypted).digest('hex'),
       revision: 12,
       snapshotBytes: 8,
       etcdVersion: '3.6.16',

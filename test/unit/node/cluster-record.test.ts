@@ -1,17 +1,17 @@
 // The cluster's record of itself: it reads back as it was written, and says before a change what is about to be.
 import { describe, expect, it } from 'vitest';
 import {
-  announcedRecord,
   type ClusterRecord,
-  finishedRecord,
   parseRecord,
   RECORD_NAME,
+  recordAfterChange,
+  recordBeforeChange,
   recordObject,
 } from '../../../src/node/cluster-record.ts';
 import { makeMachine, makeSpec } from '../../helpers/spec.ts';
 
 const spec = makeSpec({ driver: 'local' });
-const record = finishedRecord(spec, undefined);
+const record = recordAfterChange(spec, undefined);
 const dataOf = (content: ClusterRecord) => (recordObject(content) as unknown as { data: Record<string, string> }).data;
 const names = ({ machines }: ClusterRecord) => machines.map(({ name }) => name);
 
@@ -78,7 +78,7 @@ describe('the record', () => {
 describe('the record before a change', () => {
   it('names machines that join, and those that leave', () => {
     const next = makeSpec({ driver: 'local', controlPlanes: 5, workers: 1 });
-    const announced = announcedRecord(
+    const announced = recordBeforeChange(
       next,
       record,
       spec.machines.filter(({ name }) => name === 'w2'),
@@ -91,12 +91,12 @@ describe('the record before a change', () => {
     const old = makeMachine({ name: 'w1', role: 'worker', labels: { disk: 'hdd' } });
     const now = makeMachine({ name: 'w1', role: 'worker', labels: { disk: 'ssd' } });
     const added = makeMachine({ name: 'w9', role: 'worker', labels: { disk: 'nvme' } });
-    const announced = announcedRecord({ ...spec, machines: [now, added] }, { ...record, machines: [old] }, [], 0);
+    const announced = recordBeforeChange({ ...spec, machines: [now, added] }, { ...record, machines: [old] }, [], 0);
     expect(announced.machines.map(({ labels }) => labels.disk)).toEqual(['hdd', 'nvme']);
   });
 
   it('says where an upgrade goes, and keeps where it came from', () => {
-    expect(announcedRecord(spec, { ...record, kubernetesVersion: 'v1.36.1' }, [], 0)).toMatchObject({
+    expect(recordBeforeChange(spec, { ...record, kubernetesVersion: 'v1.36.1' }, [], 0)).toMatchObject({
       kubernetesVersion: 'v1.36.1',
       upgradingTo: 'v1.36.3',
       upgradingSince: '1970-01-01T00:00:00Z',
@@ -112,51 +112,51 @@ describe('the record before a change', () => {
       ['v1.36.0', of({ previousVersion: 'v1.35.4', upgradingTo: 'v1.36.3' })],
     ];
     for (const [to, before] of ways) {
-      const announced = announcedRecord(at(to), before, [], 0);
+      const announced = recordBeforeChange(at(to), before, [], 0);
       expect(announced).toMatchObject({ kubernetesVersion: before.kubernetesVersion, rollingBackTo: to });
       expect(announced).toMatchObject({ upgradingSince: '1970-01-01T00:00:00Z' });
       expect(announced).not.toHaveProperty('upgradingTo');
       // Ended half-way and begun again, by --rollback or by up with the file at that version.
-      expect(announcedRecord(at(to), announced, [], 99_000)).toEqual(announced);
-      expect(finishedRecord(at(to), announced)).not.toHaveProperty('rollingBackTo');
-      const forth = announcedRecord(at('v1.36.3'), announced, [], 0);
+      expect(recordBeforeChange(at(to), announced, [], 99_000)).toEqual(announced);
+      expect(recordAfterChange(at(to), announced)).not.toHaveProperty('rollingBackTo');
+      const forth = recordBeforeChange(at('v1.36.3'), announced, [], 0);
       expect(forth).not.toHaveProperty('rollingBackTo');
     }
   });
 
   it('records no rollback when the cluster moves on to a different version', () => {
     const before = { ...record, kubernetesVersion: 'v1.36.0', upgradingTo: 'v1.36.3' };
-    const announced = announcedRecord({ ...spec, kubernetesVersion: 'v1.36.1' }, before, [], 0);
+    const announced = recordBeforeChange({ ...spec, kubernetesVersion: 'v1.36.1' }, before, [], 0);
     expect(announced).toMatchObject({ kubernetesVersion: 'v1.36.0', upgradingTo: 'v1.36.1' });
     expect(announced).not.toHaveProperty('rollingBackTo');
   });
 
   it('is idempotent', () => {
     const next = makeSpec({ driver: 'local', controlPlanes: 5 });
-    const announced = announcedRecord(next, record, [], 0);
-    expect(dataOf(announcedRecord(next, announced, [], 0))).toEqual(dataOf(announced));
+    const announced = recordBeforeChange(next, record, [], 0);
+    expect(dataOf(recordBeforeChange(next, announced, [], 0))).toEqual(dataOf(announced));
   });
 });
 
 describe('the record after a change', () => {
   it('remembers the version before, through later changes that are no upgrade', () => {
-    const upgraded = finishedRecord(spec, { ...record, kubernetesVersion: 'v1.36.1', upgradingTo: 'v1.36.3' });
+    const upgraded = recordAfterChange(spec, { ...record, kubernetesVersion: 'v1.36.1', upgradingTo: 'v1.36.3' });
     expect(upgraded).toMatchObject({ kubernetesVersion: 'v1.36.3', previousVersion: 'v1.36.1' });
     expect(upgraded).not.toHaveProperty('upgradingTo');
-    expect(finishedRecord(spec, upgraded).previousVersion).toBe('v1.36.1');
+    expect(recordAfterChange(spec, upgraded).previousVersion).toBe('v1.36.1');
     expect(record).not.toHaveProperty('previousVersion');
   });
 
   it('forgets the previous version after a rollback', () => {
     const back = { ...spec, kubernetesVersion: 'v1.36.1' };
-    const returned = finishedRecord(back, { ...record, previousVersion: 'v1.36.1', rollingBackTo: 'v1.36.1' });
+    const returned = recordAfterChange(back, { ...record, previousVersion: 'v1.36.1', rollingBackTo: 'v1.36.1' });
     expect(returned).toMatchObject({ kubernetesVersion: 'v1.36.1' });
     expect(returned).not.toHaveProperty('previousVersion');
   });
 
   it('keeps the version before an upgrade that was undone before it ended', () => {
     const before = { ...record, previousVersion: 'v1.35.4', rollingBackTo: 'v1.36.3', upgradingSince: 'then' };
-    const returned = finishedRecord(spec, before);
+    const returned = recordAfterChange(spec, before);
     expect(returned).toEqual({ ...record, previousVersion: 'v1.35.4' });
   });
 });

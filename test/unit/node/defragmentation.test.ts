@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { whyNotDefragment } from '../../../src/cluster/etcd/space.ts';
+import { defragSkipReason } from '../../../src/cluster/etcd/space.ts';
 import { defragmentation } from '../../../src/node/components/defragmentation.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
@@ -85,7 +85,7 @@ describe('the weekly defragmentation', () => {
     for (const [index, [size, used]] of sizes.entries()) member(`a${index + 2}`, size, used);
     member('a1', 0, 0);
     const worthIt = sizes.flatMap(([dbSizeBytes, dbInUseBytes], index) =>
-      whyNotDefragment({ dbSizeBytes, dbInUseBytes }) === undefined ? [`defrag a${index + 2}`] : [],
+      defragSkipReason({ dbSizeBytes, dbInUseBytes }) === undefined ? [`defrag a${index + 2}`] : [],
     );
     expect(worthIt).toHaveLength(2);
     expect(run().done).toEqual(worthIt);

@@ -1,7 +1,7 @@
 // Facts made by hand, and every file of a machine.
 
 import type { Component } from '../../../src/node/component.ts';
-import { approval } from '../../../src/node/components/approval.ts';
+import { csrApproval } from '../../../src/node/components/approval.ts';
 import { containerd } from '../../../src/node/components/containerd.ts';
 import { etcdFiles } from '../../../src/node/components/etcd-files.ts';
 import { haproxy } from '../../../src/node/components/haproxy.ts';
@@ -10,7 +10,7 @@ import { kubelet } from '../../../src/node/components/kubelet.ts';
 import { network } from '../../../src/node/components/network.ts';
 import { nginx } from '../../../src/node/components/nginx.ts';
 import { podNetwork } from '../../../src/node/components/pod-network.ts';
-import { renewal } from '../../../src/node/components/renewal.ts';
+import { certificateRenewal } from '../../../src/node/components/renewal.ts';
 import { shellProfile } from '../../../src/node/components/shell-profile.ts';
 import { staticPods } from '../../../src/node/components/static-pods.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
@@ -43,7 +43,7 @@ export function makeFacts(fields: Partial<MachineFacts> = {}): MachineFacts {
     files: {},
     units: {},
     certificates: {},
-    authorities: {},
+    embeddedCas: {},
     images: [],
     binaries: {},
     backends: {},
@@ -67,9 +67,9 @@ const SHOWN = [
   network,
   podNetwork,
   etcdFiles,
-  approval,
+  csrApproval,
   shellProfile,
-  renewal,
+  certificateRenewal,
   containerd,
   staticPods,
   kubelet,

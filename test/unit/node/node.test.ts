@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { addonObjects } from '../../../src/node/addons/index.ts';
 import { maxConnections } from '../../../src/node/balancing.ts';
-import { approval } from '../../../src/node/components/approval.ts';
+import { csrApproval } from '../../../src/node/components/approval.ts';
 import { containerdConfig, containerdUnit } from '../../../src/node/components/containerd.ts';
 import { haproxy, haproxyConfig } from '../../../src/node/components/haproxy.ts';
 import { keepalived, keepalivedConfig, virtualRouterId } from '../../../src/node/components/keepalived.ts';
@@ -11,7 +11,7 @@ import { kubeletConfiguration } from '../../../src/node/components/kubelet.ts';
 import { firewallRules, network, networkUnit } from '../../../src/node/components/network.ts';
 import { nginx, nginxConfig } from '../../../src/node/components/nginx.ts';
 import { podNetwork } from '../../../src/node/components/pod-network.ts';
-import { renewal } from '../../../src/node/components/renewal.ts';
+import { certificateRenewal } from '../../../src/node/components/renewal.ts';
 import { sysctlSettings } from '../../../src/node/kernel-settings.ts';
 import { masqueradeRules } from '../../../src/node/masquerade.ts';
 import { kubeletLabels, nodeLabels, nodeTaints } from '../../../src/node/node-labels.ts';
@@ -284,7 +284,9 @@ describe('all files of a machine', () => {
   it('do not depend on the order in which machines are listed', () => {
     const turned = { ...spec, machines: [...spec.machines].reverse() };
     expect(firewallRules(turned)).toBe(firewallRules(spec));
-    const [one, other] = [spec, turned].map((of) => filesOn(of, machineOf(spec, 'cp1'), approval, renewal));
+    const [one, other] = [spec, turned].map((of) =>
+      filesOn(of, machineOf(spec, 'cp1'), csrApproval, certificateRenewal),
+    );
     expect(one).toEqual(other);
   });
 

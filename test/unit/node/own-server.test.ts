@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { balancerSteps } from '../../../src/change/steps/load-balancers.ts';
-import { ownServer } from '../../../src/node/components/own-server.ts';
+import { localApiServerRouting } from '../../../src/node/components/own-server.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
@@ -26,7 +26,8 @@ ip route add default via 10.88.0.1
 
 describe('the redirect to the local API server', () => {
   it('is for control planes of clusters that ask for it', () => {
-    const paths = (spec: ClusterSpec, name: string) => filesOn(spec, machineOf(spec, name), ownServer).length;
+    const paths = (spec: ClusterSpec, name: string) =>
+      filesOn(spec, machineOf(spec, name), localApiServerRouting).length;
     expect([paths(preferring, 'cp1'), paths(preferring, 'w1'), paths(plain, 'cp1')]).toEqual([2, 0, 0]);
   });
 
@@ -42,7 +43,7 @@ describe('the redirect to the local API server', () => {
 
 describe('prefer-own-server', () => {
   const script = fileOf(
-    filesOn(preferring, machineOf(preferring, 'cp1'), ownServer),
+    filesOn(preferring, machineOf(preferring, 'cp1'), localApiServerRouting),
     '/usr/local/lib/quorate/prefer-own-server',
   );
   let dir: string;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { filesOf } from '../../../src/node/component.ts';
 import { backup } from '../../../src/node/components/backup.ts';
 import { containerd } from '../../../src/node/components/containerd.ts';
-import { assignments, proxyVariables } from '../../../src/node/proxy.ts';
+import { envAssignments, proxyVariables } from '../../../src/node/proxy.ts';
 import type { ProxySpec } from '../../../src/spec/types.ts';
 import { nodeInput } from '../../helpers/files.ts';
 import { makeMachine, makeSpec } from '../../helpers/spec.ts';
@@ -28,7 +28,7 @@ describe('proxies of machines', () => {
   });
 
   it('are the same for a shell, whatever the password is', () => {
-    const script = `${assignments(proxyVariables(spec) ?? {})}printf %s "$HTTPS_PROXY"`;
+    const script = `${envAssignments(proxyVariables(spec) ?? {})}printf %s "$HTTPS_PROXY"`;
     expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(URL_WITH_PASSWORD);
   });
 

@@ -14,12 +14,12 @@ const SETTINGS: RegistriesSpec = {
   caFiles: { 'registry.example.com': '~/ca.crt' },
 };
 const ACCESS: RegistryAccess = {
-  logins: new Map([
+  credentials: new Map([
     ['registry.example.com', 'b3BzOnNlY3JldA=='],
     ['docker.io', 'aHViOnNlY3JldA=='],
     ['private.example.com', 'YTpi'],
   ]),
-  authorities: new Map([['registry.example.com', 'PEM\n']]),
+  caBundles: new Map([['registry.example.com', 'PEM\n']]),
 };
 
 function filesWith(settings: RegistriesSpec | undefined, registryAccess?: RegistryAccess) {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
-import { RENEW_PATH, RENEW_TIMER, renewal } from '../../../src/node/components/renewal.ts';
+import { certificateRenewal, RENEW_PATH, RENEW_TIMER } from '../../../src/node/components/renewal.ts';
 import type { RenewalState } from '../../../src/node/facts.ts';
 import { expectedCertificates } from '../../../src/pki/expected.ts';
 import { inspectCertificate } from '../../../src/pki/inspect.ts';
@@ -86,7 +86,7 @@ function run(env: NodeJS.ProcessEnv = {}): Outcome {
   program('etcdctl', '[ "$ETCD_STATUS" != 1 ]');
   program('curl', '[ -z "$SILENT" ] || case "$*" in *"$SILENT"*) exit 7 ;; esac');
   for (const name of ['pgrep', 'pkill']) program(name, `echo ${name} "$@" >> "$DIR/processes"; exit 1`);
-  const text = fileOf(filesOn(spec, CP1, renewal), RENEW_PATH)
+  const text = fileOf(filesOn(spec, CP1, certificateRenewal), RENEW_PATH)
     .replaceAll('/etc/kubernetes', `${dir}/etc/kubernetes`)
     .replaceAll('/var/lib/quorate', `${dir}/state`)
     .replaceAll('/run/quorate', `${dir}/run`)
@@ -222,7 +222,7 @@ describe('renew-certificates', () => {
 describe('the timer', () => {
   const timerOf = (name: string, of: ClusterSpec = spec) => {
     const machine = of.machines.find((candidate) => candidate.name === name) ?? expect.fail(name);
-    const file = filesOn(of, machine, renewal).find(({ path }) => path.endsWith(RENEW_TIMER));
+    const file = filesOn(of, machine, certificateRenewal).find(({ path }) => path.endsWith(RENEW_TIMER));
     return /OnCalendar=(.*)/.exec(String(file?.content))?.[1];
   };
 

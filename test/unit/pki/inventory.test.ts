@@ -1,17 +1,17 @@
 // What `certs list` and `certs check` make of a machine's certificates and of what its ports present.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { judgeSurvey } from '../../../src/certificates/survey.ts';
+import { evaluateCertificates } from '../../../src/certificates/survey.ts';
 import { exitCodeOf } from '../../../src/cli/commands/certs/check.ts';
 import {
-  type CertificateSurvey,
+  type ClusterCertificates,
   checkCertificates,
-  type SurveyedMachine,
+  type MachineCertificates,
 } from '../../../src/cluster/health/certificates.ts';
-import { parseServing } from '../../../src/cluster/observe/served.ts';
+import { parseServingFacts } from '../../../src/cluster/observe/served.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { localServer } from '../../../src/pki/expected.ts';
-import { inventory, type ServedPort, servedPort } from '../../../src/pki/inventory.ts';
+import { localApiServerUrl } from '../../../src/pki/expected.ts';
+import { certificateInventory, type ServedPort, servedPort } from '../../../src/pki/inventory.ts';
 import { certificatePath, SHARED_PATHS } from '../../../src/pki/names.ts';
 import { servingPorts } from '../../../src/pki/serving.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
@@ -50,9 +50,9 @@ describe('what a port presents', () => {
   it('is read from what the script prints', () => {
     const base64 = Buffer.from('PEM').toString('base64');
     const text = `served\ta:1\t${base64}\nserved\tb:2\t\nconf\t/x.conf\thttps://h:6443\t${base64}\nprogram\tkube-scheduler\tstale\nprogram\tkube-scheduler\tfresh\n`;
-    expect(parseServing(text)).toEqual({
+    expect(parseServingFacts(text)).toEqual({
       presented: { 'a:1': 'PEM' },
-      kubeconfigs: [{ path: '/x.conf', server: 'https://h:6443', authority: 'PEM' }],
+      kubeconfigs: [{ path: '/x.conf', server: 'https://h:6443', caBundle: 'PEM' }],
       programs: { 'kube-scheduler': 'stale' },
     });
   });
@@ -61,7 +61,7 @@ describe('what a port presents', () => {
 describe('the inventory', () => {
   it('lists every certificate with the authority that signed it, by signature and not by name', () => {
     const mixed = { ...found, [APISERVER]: other[APISERVER] ?? '' };
-    const { rows, missing } = inventory(SPEC, { machine: CP1, certificates: mixed, served: [] }, NOW_MS);
+    const { rows, missing } = certificateInventory(SPEC, { machine: CP1, certificates: mixed, served: [] }, NOW_MS);
     const authority = Object.fromEntries(rows.map((row) => [row.name, row.authority]));
     expect(authority).toMatchObject({
       ...{ ca: 'self', 'etcd-ca': 'self', 'etcd-server': 'etcd-ca', 'front-proxy-client': 'front-proxy-ca' },
@@ -73,27 +73,27 @@ describe('the inventory', () => {
 
   it('names what ought to be there and is not', () => {
     const { [APISERVER]: _gone, ...rest } = found;
-    const { missing } = inventory(SPEC, { machine: CP1, certificates: rest, served: [] }, NOW_MS);
+    const { missing } = certificateInventory(SPEC, { machine: CP1, certificates: rest, served: [] }, NOW_MS);
     expect(missing).toMatchObject([{ name: 'apiserver', problems: [{ kind: 'missing' }] }]);
   });
 });
 
 describe('certs check', () => {
-  const URL_OF: Record<string, string> = { '/etc/kubernetes/scheduler.conf': localServer(CP1) };
+  const URL_OF: Record<string, string> = { '/etc/kubernetes/scheduler.conf': localApiServerUrl(CP1) };
 
   /** cp1 as it should be, with some of it changed. */
-  function survey(nowMs = NOW_MS, change: Partial<SurveyedMachine> = {}, presented = found): CertificateSurvey {
+  function survey(nowMs = NOW_MS, change: Partial<MachineCertificates> = {}, presented = found): ClusterCertificates {
     const ports = servingPorts(SPEC, CP1)
       .filter(({ name }) => name !== 'kubelet')
       .map((port) => servedPort(port, port.path === undefined ? found[APISERVER] : presented[port.path], found));
     const ca = found[certificatePath('ca')] ?? '';
-    const seen: SurveyedMachine = {
+    const seen: MachineCertificates = {
       machine: CP1,
-      ...inventory(SPEC, { machine: CP1, certificates: found, served: ports }, nowMs),
+      ...certificateInventory(SPEC, { machine: CP1, certificates: found, served: ports }, nowMs),
       ports,
       kubeconfigs: ['admin.conf', 'scheduler.conf'].map((name) => {
         const path = `/etc/kubernetes/${name}`;
-        return { path, server: URL_OF[path] ?? SPEC.endpoint.url, authority: ca };
+        return { path, server: URL_OF[path] ?? SPEC.endpoint.url, caBundle: ca };
       }),
       programs: { 'kube-scheduler': 'fresh' },
       certificates: found,
@@ -103,7 +103,7 @@ describe('certs check', () => {
     return { cluster: 'demo', takenAtMs: nowMs, machines: [seen], silent: [] };
   }
 
-  const failures = (of: CertificateSurvey) =>
+  const failures = (of: ClusterCertificates) =>
     checkCertificates(SPEC, of)
       .filter(({ state }) => state === 'failed')
       .map(({ id, detail }) => `${id}: ${detail}`);
@@ -113,16 +113,18 @@ describe('certs check', () => {
   });
 
   describe('that cannot read everything', () => {
-    function exitCodeIf(change: Partial<SurveyedMachine>, more: Partial<CertificateSurvey>): number {
-      const [seen] = survey().machines as [SurveyedMachine];
-      const kubelet = { path: '/etc/kubernetes/kubelet.conf', server: localServer(CP1), authority: '' };
+    function exitCodeIf(change: Partial<MachineCertificates>, more: Partial<ClusterCertificates>): number {
+      const [seen] = survey().machines as [MachineCertificates];
+      const kubelet = { path: '/etc/kubernetes/kubelet.conf', server: localApiServerUrl(CP1), caBundle: '' };
       const digests = Object.fromEntries(SHARED_PATHS.map((path) => [path, 'aa']));
       const whole = { ...seen, kubeconfigs: [...seen.kubeconfigs, kubelet], digests };
       // The other machine is readable, so that no condition is skipped.
-      return exitCodeOf(judgeSurvey(SPEC, { ...survey(), machines: [{ ...whole, ...change }, whole], ...more }));
+      return exitCodeOf(
+        evaluateCertificates(SPEC, { ...survey(), machines: [{ ...whole, ...change }, whole], ...more }),
+      );
     }
 
-    it.each<[string, number, Partial<SurveyedMachine>, Partial<CertificateSurvey>]>([
+    it.each<[string, number, Partial<MachineCertificates>, Partial<ClusterCertificates>]>([
       ['nothing', 0, {}, {}],
       ['kubeconfigs', 12, { kubeconfigs: [] }, {}],
       ['processes', 12, { programs: {} }, {}],
@@ -146,7 +148,7 @@ describe('certs check', () => {
     expect(nearEnd).toMatch(/not-ending: .*ca of cp1 expires on /);
   });
 
-  it.each<[string, () => CertificateSurvey, RegExp]>([
+  it.each<[string, () => ClusterCertificates, RegExp]>([
     [
       'an old certificate from memory',
       () => survey(NOW_MS, {}, other),
@@ -165,7 +167,7 @@ describe('certs check', () => {
     [
       'a kubeconfig for another server',
       () =>
-        survey(NOW_MS, { kubeconfigs: [{ path: '/etc/kubernetes/admin.conf', server: 'https://x', authority: '' }] }),
+        survey(NOW_MS, { kubeconfigs: [{ path: '/etc/kubernetes/admin.conf', server: 'https://x', caBundle: '' }] }),
       /^kubeconfigs: \/etc\/kubernetes\/admin.conf of cp1 points to https:\/\/x, not https:\/\/10\.87\.0\.10:6443$/,
     ],
     [
@@ -176,7 +178,7 @@ describe('certs check', () => {
             {
               path: '/etc/kubernetes/admin.conf',
               server: SPEC.endpoint.url,
-              authority: other[certificatePath('ca')] ?? '',
+              caBundle: other[certificatePath('ca')] ?? '',
             },
           ],
         }),

@@ -33,14 +33,14 @@ describe.skipIf(!hasProgram('openssl'))('openssl (skipped where it is not instal
   it.each(expectedCertificates(SPEC, CP1))(
     'verifies $path for its purposes and for no other',
     ({ path, issuer, usages }) => {
-      const verify = (purpose: string, authority: string) =>
+      const verify = (purpose: string, caCert: string) =>
         spawnSync('openssl', [
           'verify',
           '-x509_strict',
           '-purpose',
           purpose,
           '-CAfile',
-          at(certificatePath(authority)),
+          at(certificatePath(caCert)),
           at(path),
         ]).status;
       expect(verify('sslclient', issuer)).toBe(usages.includes('client') ? 0 : 2);
@@ -142,14 +142,14 @@ describe.skipIf(!hasProgram('openssl'))('openssl (skipped where it is not instal
       '-out',
       crt,
     );
-    const authority = { certificate: readFileSync(crt, 'utf8'), privateKey: readFileSync(key, 'utf8') };
-    const issue = await loadCa(authority);
+    const caCert = { certificate: readFileSync(crt, 'utf8'), privateKey: readFileSync(key, 'utf8') };
+    const issue = await loadCa(caCert);
     const pair = await issue(
       { commonName: 'x', organizations: [], sans: ['x.example.com'], usages: ['server'] },
       Date.now(),
     );
     writeFileSync(leaf, pair.certificate);
     expect(openssl('verify', '-x509_strict', '-CAfile', crt, leaf)).toContain('OK');
-    expect(inspectCertificate(pair.certificate).issuer).toBe(inspectCertificate(authority.certificate).subject);
+    expect(inspectCertificate(pair.certificate).issuer).toBe(inspectCertificate(caCert.certificate).subject);
   });
 });

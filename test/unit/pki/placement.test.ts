@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { expectedCertificates } from '../../../src/pki/expected.ts';
 import { SHARED_PATHS } from '../../../src/pki/names.ts';
-import { sharedPathsOf, sharingMachines } from '../../../src/pki/shared.ts';
+import { machinesWithSharedPki, sharedPathsOf } from '../../../src/pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
@@ -40,7 +40,7 @@ describe('shared files', () => {
     ['stacked', stacked],
     ['external', external],
   ])('lie between them on the machines that share, %s', (_topology, spec) => {
-    const found = new Set(sharingMachines(spec).flatMap((one) => sharedPathsOf(spec, one)));
+    const found = new Set(machinesWithSharedPki(spec).flatMap((one) => sharedPathsOf(spec, one)));
     expect([...found].sort()).toEqual([...SHARED_PATHS].sort());
   });
 });

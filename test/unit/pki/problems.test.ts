@@ -57,7 +57,7 @@ describe('what has to be issued', () => {
 
   it('is what another authority of the same name has issued', async () => {
     const other = await generateSharedMaterial(silentContext(), NOW_MS);
-    const mixed = { ...found, [CA]: other.authorities.ca.certificate };
+    const mixed = { ...found, [CA]: other.cas.ca.certificate };
     const wrong = kindsAt(NOW_MS, mixed);
     const ofCa = expectedCertificates(SPEC, CP1).filter(({ issuer }) => issuer === 'ca');
     expect(wrong).toEqual(ofCa.map(({ name }) => ({ name, kinds: ['wrong-issuer'] })));
@@ -76,8 +76,8 @@ describe('what has to be issued', () => {
 
 describe('a certificate', () => {
   const expected = () => expectedCertificates(SPEC, CP1)[0] as ReturnType<typeof expectedCertificates>[number];
-  const problemsOf = (actual: string | undefined, authority = found[CA], nowMs = NOW_MS) =>
-    certificateProblems(expected(), actual, authority, nowMs).map(({ kind, detail }) => `${kind}: ${detail}`);
+  const problemsOf = (actual: string | undefined, ca = found[CA], nowMs = NOW_MS) =>
+    certificateProblems(expected(), actual, ca, nowMs).map(({ kind, detail }) => `${kind}: ${detail}`);
 
   it('is reported as a problem, not an error, if it cannot be parsed', () => {
     expect(problemsOf('-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n')).toEqual([

@@ -1,7 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { loadCa } from '../../../src/pki/certificate.ts';
-import { certificatesIn, trustDigest } from '../../../src/pki/inspect.ts';
+import { caBundleDigest, certificatesIn } from '../../../src/pki/inspect.ts';
 import {
   certificatePath,
   ENCRYPTION_CONFIG_PATH,
@@ -11,9 +11,8 @@ import {
 } from '../../../src/pki/names.ts';
 import {
   encryptionKeys,
-  encryptionMark,
-  furthest,
-  keptPath,
+  encryptionPrefix,
+  mostAdvancedState,
   nextKeyName,
   nextStages,
   ROTATION_STATE_PATH,
@@ -22,6 +21,7 @@ import {
   type RotationStage,
   type RotationState,
   rotatedPaths,
+  rotationCopyPath,
   rotationFiles,
   SIGNING_CERTIFICATE_PATH,
   stageContents,
@@ -76,10 +76,10 @@ describe('the files of a stage', () => {
   });
 
   it('leave the set that is trusted as it is between trust and reissue, and change it before and behind', () => {
-    const digest = (stage: RotationStage) => trustDigest(contents('authorities', stage)[CA]);
+    const digest = (stage: RotationStage) => caBundleDigest(contents('authorities', stage)[CA]);
     expect(digest('reissue')).toBe(digest('trust'));
     expect(digest('distrust')).not.toBe(digest('reissue'));
-    expect(digest('trust')).not.toBe(trustDigest(before[CA]));
+    expect(digest('trust')).not.toBe(caBundleDigest(before[CA]));
   });
 
   it('give the signer a file of one certificate', () => {
@@ -93,7 +93,7 @@ describe('the files of a stage', () => {
 
   it('issue with the first certificate of a bundle', async () => {
     const files = { ...before, ...contents('authorities', 'reissue') };
-    const issue = await loadCa(parseSharedMaterial(files).authorities.ca);
+    const issue = await loadCa(parseSharedMaterial(files).cas.ca);
     const request = { commonName: 'x', organizations: [], sans: [], usages: ['client' as const] };
     const leaf = new X509Certificate((await issue(request, Date.now())).certificate);
     const issuer = new X509Certificate(materials.authorities.after[CA] ?? '');
@@ -117,9 +117,9 @@ describe('the files of a stage', () => {
   it.each(['secretbox', 'aescbc'])('keep the provider %s, and know how what it writes begins', (provider) => {
     const text = (before[ENCRYPTION_CONFIG_PATH] ?? '').replace('secretbox', provider);
     const rotated = withEncryptionKeys(text, [{ name: 'key2', secret: 'c2VjcmV0' }]);
-    expect(encryptionMark(rotated)).toBe(`k8s:enc:${provider}:v1:key2:`);
+    expect(encryptionPrefix(rotated)).toBe(`k8s:enc:${provider}:v1:key2:`);
     expect(encryptionKeys(rotated)).toEqual([{ name: 'key2', secret: 'c2VjcmV0' }]);
-    expect(() => encryptionMark(text.replace(provider, 'kms'))).toThrow('does not begin with a key of');
+    expect(() => encryptionPrefix(text.replace(provider, 'kms'))).toThrow('does not begin with a key of');
   });
 
   it('hold no key that a machine has no use for', () => {
@@ -128,7 +128,7 @@ describe('the files of a stage', () => {
       ({ path }) => path,
     );
     expect(paths.filter((path) => path.includes('etcd/ca.key'))).toEqual([]);
-    expect(paths).toContain(keptPath('after', '/etc/kubernetes/pki/etcd/ca.crt'));
+    expect(paths).toContain(rotationCopyPath('after', '/etc/kubernetes/pki/etcd/ca.crt'));
   });
 });
 
@@ -136,7 +136,7 @@ describe('the files of a stage', () => {
 const fresh = (): Record<string, Disk> => Object.fromEntries(MACHINES.map((name) => [name, { ...before }]));
 
 function stateOn(disks: Record<string, Disk>): RotationState | undefined {
-  return furthest(
+  return mostAdvancedState(
     MACHINES.flatMap((name) => {
       const text = disks[name]?.[ROTATION_STATE_PATH] ?? '';
       const state = stateOfDigest(createHash('sha256').update(text).digest('hex'));
@@ -255,8 +255,8 @@ describe('the next stages', () => {
 describe('where a rotation stands', () => {
   it('is what the furthest machine says', () => {
     const states = ['trusted', 'reissue', 'trusted'].map((stage) => ({ kind: 'authorities', stage }) as RotationState);
-    expect(furthest(states)?.stage).toBe('reissue');
-    expect(furthest([])).toBeUndefined();
+    expect(mostAdvancedState(states)?.stage).toBe('reissue');
+    expect(mostAdvancedState([])).toBeUndefined();
   });
 
   it('cannot be two at once', () => {
@@ -264,6 +264,6 @@ describe('where a rotation stands', () => {
       { kind: 'authorities', stage: 'trust' },
       { kind: 'encryption', stage: 'read' },
     ];
-    expect(() => furthest(two)).toThrowError(expect.objectContaining({ code: 'ROTATION_UNFINISHED' }));
+    expect(() => mostAdvancedState(two)).toThrowError(expect.objectContaining({ code: 'ROTATION_UNFINISHED' }));
   });
 });

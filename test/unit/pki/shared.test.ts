@@ -47,7 +47,7 @@ describe('shared material', () => {
       ['etcd/ca', 'etcd-ca'],
       ['front-proxy-ca', 'front-proxy-ca'],
     ] as const) {
-      const pem = material.authorities[name].certificate;
+      const pem = material.cas[name].certificate;
       const info = inspectCertificate(pem);
       expect(info).toMatchObject({ commonName, organizations: [], sans: [commonName] });
       expect(parseCertificate(pem).ca).toBe(true);
@@ -80,10 +80,10 @@ describe('shared material', () => {
   it('teaches the redactor the encryption key and embedded private keys, when made and when read', () => {
     const fresh = silentContext();
     parseSharedMaterial(byPath(sharedFiles(material)), fresh);
-    const embedded = Buffer.from(material.authorities.ca.privateKey).toString('base64');
+    const embedded = Buffer.from(material.cas.ca.privateKey).toString('base64');
     const secret = parse(material.encryptionConfig).resources[0].providers[0].secretbox.keys[0].secret;
     for (const { redactor } of [ctx, fresh]) {
-      expect(redactor.redact(`a ${embedded} b ${secret} c ${material.authorities.ca.privateKey}`)).not.toMatch(
+      expect(redactor.redact(`a ${embedded} b ${secret} c ${material.cas.ca.privateKey}`)).not.toMatch(
         /[A-Za-z0-9+/]{20}/,
       );
     }
@@ -140,16 +140,14 @@ describe('reading shared material', () => {
 describe('the etcd cluster token', () => {
   it('is the same wherever it is computed, and differs between clusters', () => {
     const again = parseSharedMaterial(byPath(sharedFiles(material)));
-    expect(etcdClusterToken(material.authorities['etcd/ca'].certificate, 'demo')).toMatch(/^demo-[0-9a-f]{8}$/);
-    expect(etcdClusterToken(again.authorities['etcd/ca'].certificate, 'demo')).toBe(
-      etcdClusterToken(material.authorities['etcd/ca'].certificate, 'demo'),
+    expect(etcdClusterToken(material.cas['etcd/ca'].certificate, 'demo')).toMatch(/^demo-[0-9a-f]{8}$/);
+    expect(etcdClusterToken(again.cas['etcd/ca'].certificate, 'demo')).toBe(
+      etcdClusterToken(material.cas['etcd/ca'].certificate, 'demo'),
     );
-    expect(etcdClusterToken(other.authorities['etcd/ca'].certificate, 'demo')).not.toBe(
-      etcdClusterToken(material.authorities['etcd/ca'].certificate, 'demo'),
+    expect(etcdClusterToken(other.cas['etcd/ca'].certificate, 'demo')).not.toBe(
+      etcdClusterToken(material.cas['etcd/ca'].certificate, 'demo'),
     );
-    const { fingerprint } = inspectCertificate(material.authorities['etcd/ca'].certificate);
-    expect(etcdClusterToken(material.authorities['etcd/ca'].certificate, 'demo')).toBe(
-      `demo-${fingerprint.slice(0, 8)}`,
-    );
+    const { fingerprint } = inspectCertificate(material.cas['etcd/ca'].certificate);
+    expect(etcdClusterToken(material.cas['etcd/ca'].certificate, 'demo')).toBe(`demo-${fingerprint.slice(0, 8)}`);
   });
 });

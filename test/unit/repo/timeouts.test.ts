@@ -88,7 +88,7 @@ describe('timeouts follow the time factor', () => {
   it('in arguments of other programs', () => {
     expect(
       check(CODE, IN_SHELL, {
-        'src/backup/scratch-cluster.ts': 'etcdctlIn scales it',
+        'src/backup/scratch-cluster.ts': 'runScratchEtcdctl scales it',
         'src/cli/commands/': 'examples',
         'src/cluster/etcd/etcdctl.ts': 'etcdctl() scales it',
         'src/doctor/host/networks.ts': 'the duration of a measurement',

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { exitCodeOf, renderSecurity } from '../../../src/cli/commands/security/check.ts';
 import { makeTheme } from '../../../src/core/terminal/theme.ts';
 import type { MachineDriver } from '../../../src/machines/machine.ts';
-import { checkSecurity, chosenControls, judge } from '../../../src/security/check.ts';
+import { checkSecurity, chosenControls, evaluateControls } from '../../../src/security/check.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
 import { collectSecurityFacts } from '../../../src/security/machine.ts';
 import { readObjects } from '../../../src/security/objects.ts';
@@ -107,7 +107,7 @@ describe('the API', () => {
 
 describe('the report', () => {
   const reportOf = (...machines: ReturnType<typeof hardened>[]) =>
-    judge(CONTROLS, { spec, machines, objects: EMPTY, silent: [] }, ['cp1', 'w1']);
+    evaluateControls(CONTROLS, { spec, machines, objects: EMPTY, silent: [] }, ['cp1', 'w1']);
   const open = changed(hardened('cp1'), { 'kube-scheduler': { 'bind-address': '0.0.0.0' } });
 
   it('begins with the summary, then what fails', async () => {

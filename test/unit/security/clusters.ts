@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { type PlainFile, renderedMachine } from '../../../scripts/docs/rendered-machine.ts';
-import type { Program, ProgramName, SecurityFacts, SeenFile } from '../../../src/security/machine.ts';
-import type { SeenObjects } from '../../../src/security/objects.ts';
+import type { FileFacts, Program, ProgramName, SecurityFacts } from '../../../src/security/machine.ts';
+import type { ClusterObjects } from '../../../src/security/objects.ts';
 
 const GOLDEN = resolve(import.meta.dirname, '../../golden/manifests/3cp-2w');
 
@@ -76,7 +76,7 @@ export function hardened(name: 'cp1' | 'w1'): SecurityFacts {
     },
     { podPidsLimit: 4096, tlsCipherSuites: SUITES.split(','), seccompDefault: true },
   );
-  const own: readonly SeenFile[] = [
+  const own: readonly FileFacts[] = [
     ...ROOT_ONLY.map((path) => ({ path, mode: 0o600, owner: 'root:root' })),
     { path: '/etc/kubernetes/pki/apiserver.crt', mode: 0o644, owner: 'root:root' },
     { path: '/var/lib/etcd', mode: 0o700, owner: 'etcd:etcd', isDirectory: true },
@@ -85,7 +85,7 @@ export function hardened(name: 'cp1' | 'w1'): SecurityFacts {
   return {
     ...machine,
     files: [...machine.files.filter(({ path }) => !paths.includes(path)), ...own],
-    authorities: { '/etc/kubernetes/pki/ca.crt': 'a', '/etc/kubernetes/pki/etcd/ca.crt': 'b' },
+    caDigests: { '/etc/kubernetes/pki/ca.crt': 'a', '/etc/kubernetes/pki/etcd/ca.crt': 'b' },
     providers: ['secretbox', 'identity'],
   };
 }
@@ -131,7 +131,7 @@ export function careless(): SecurityFacts {
       kubelet: { flags: {}, files: { config: { content: kubelet, isStale: false } } },
       'kube-proxy': flags({ 'metrics-bind-address': '0.0.0.0:10249' }),
     },
-    authorities: { '/etc/kubernetes/pki/ca.crt': 'a', '/etc/kubernetes/pki/etcd/ca.crt': 'a' },
+    caDigests: { '/etc/kubernetes/pki/ca.crt': 'a', '/etc/kubernetes/pki/etcd/ca.crt': 'a' },
     providers: ['identity'],
   };
 }
@@ -139,7 +139,7 @@ export function careless(): SecurityFacts {
 const BOOTSTRAPPING = { 'kubernetes.io/bootstrapping': 'rbac-defaults' };
 
 /** A new cluster: Kubernetes' own rights, and the namespace default. */
-export const EMPTY: SeenObjects = {
+export const EMPTY: ClusterObjects = {
   namespaces: ['default', 'kube-system', 'kube-flannel'].map((name) => ({ metadata: { name } })),
   pods: [
     {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type CheckedControl, judge, type Seen } from '../../../src/security/check.ts';
+import { type CheckedControl, type CollectedFacts, evaluateControls } from '../../../src/security/check.ts';
 import type { Control } from '../../../src/security/control.ts';
 import { CONTROLS, SECTIONS, sectionOf } from '../../../src/security/controls/index.ts';
 import { makeSpec } from '../../helpers/spec.ts';
@@ -8,9 +8,9 @@ import { careless, changed, EMPTY, goldenMachine, hardened } from './clusters.ts
 const spec = makeSpec({ controlPlanes: 1, workers: 1 });
 const NAMES = ['cp1', 'w1'];
 
-function check(seen: Partial<Seen>, names = NAMES): (cis: string) => CheckedControl {
+function check(seen: Partial<CollectedFacts>, names = NAMES): (cis: string) => CheckedControl {
   const whole = { spec, machines: [hardened('cp1'), hardened('w1')], objects: EMPTY, silent: [], ...seen };
-  const { controls } = judge(CONTROLS, whole, names);
+  const { controls } = evaluateControls(CONTROLS, whole, names);
   return (cis) => {
     const found = controls.find((control) => control.cis === cis);
     if (found === undefined) throw new Error(`no control ${cis}`);

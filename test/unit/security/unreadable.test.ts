@@ -2,13 +2,13 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { exitCodeOf } from '../../../src/cli/commands/security/check.ts';
 import { firewallRules } from '../../../src/node/components/network.ts';
-import { judge, type SecurityReport, type Seen } from '../../../src/security/check.ts';
-import { IN_FORCE_CONTROLS } from '../../../src/security/controls/in-force.ts';
+import { type CollectedFacts, evaluateControls, type SecurityReport } from '../../../src/security/check.ts';
+import { RUNTIME_STATE_CONTROLS } from '../../../src/security/controls/in-force.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
 import {
   collectSecurityFacts,
   type ProgramName,
-  parseSecurity,
+  parseSecurityFacts,
   type SecurityFacts,
 } from '../../../src/security/machine.ts';
 import { recordingContext } from '../../helpers/context.ts';
@@ -25,9 +25,16 @@ function whole(name: 'cp1' | 'w1'): SecurityFacts {
 }
 
 const [cp1, w1] = [whole('cp1'), whole('w1')];
-const reportOf = (seen: Partial<Seen>) =>
-  judge(CONTROLS, { spec, machines: [cp1, w1], objects: EMPTY, silent: [], ...seen }, ['cp1', 'w1'], IN_FORCE_CONTROLS);
-const onPlane = (change: Partial<SecurityFacts>): Partial<Seen> => ({ machines: [{ ...cp1, ...change }, w1] });
+const reportOf = (seen: Partial<CollectedFacts>) =>
+  evaluateControls(
+    CONTROLS,
+    { spec, machines: [cp1, w1], objects: EMPTY, silent: [], ...seen },
+    ['cp1', 'w1'],
+    RUNTIME_STATE_CONTROLS,
+  );
+const onPlane = (change: Partial<SecurityFacts>): Partial<CollectedFacts> => ({
+  machines: [{ ...cp1, ...change }, w1],
+});
 const idsIn = ({ controls, inForce }: SecurityReport, wanted: string) =>
   [...controls, ...inForce].filter(({ state }) => state === wanted).map(({ id }) => id);
 
@@ -46,7 +53,7 @@ const NEEDED = [
 ];
 const labelled = { ...EMPTY, namespaces: [{ metadata: { name: 'kube-system' } }] };
 
-type Case = readonly [what: string, seen: Partial<Seen>];
+type Case = readonly [what: string, seen: Partial<CollectedFacts>];
 const CASES: readonly Case[] = [
   ['a control plane', { machines: [w1] }],
   ['a worker', { machines: [cp1] }],
@@ -55,7 +62,7 @@ const CASES: readonly Case[] = [
     (kind): Case => [`any ${kind}`, { objects: { ...EMPTY, [kind]: [] } }],
   ),
   ...(['files', 'providers'] as const).map((field): Case => [`any ${field}`, onPlane({ [field]: [] })]),
-  ['the CA certificates', onPlane({ authorities: {} })],
+  ['the CA certificates', onPlane({ caDigests: {} })],
   ['the manifests', onPlane({ manifests: {} })],
   ['nft', onPlane({ firewall: undefined })],
   ...NEEDED.map((path): Case => [path, onPlane({ files: cp1.files.filter((file) => file.path !== path) })]),
@@ -105,7 +112,7 @@ describe('what the script prints', () => {
 
   it.each(['', 'a: [', 'words'])('has no configuration in the text %j', (text) => {
     const records = `word\t7\tkube-proxy\nconfig\t7\tconfig\tfresh\t${Buffer.from(text).toString('base64')}\n`;
-    expect(parseSecurity('cp1', records).programs['kube-proxy']?.files).toEqual({});
+    expect(parseSecurityFacts('cp1', records).programs['kube-proxy']?.files).toEqual({});
   });
 
   it('has the flags of manifests', async () => {

@@ -1,17 +1,17 @@
 // Controls of section 5: rights, pods and namespaces of users.
 import { describe, expect, it } from 'vitest';
-import { type CheckedControl, judge } from '../../../src/security/check.ts';
+import { type CheckedControl, evaluateControls } from '../../../src/security/check.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
 import type { SecurityFacts } from '../../../src/security/machine.ts';
-import type { Pod, SeenObjects } from '../../../src/security/objects.ts';
+import type { ClusterObjects, Pod } from '../../../src/security/objects.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { changed, EMPTY, hardened } from './clusters.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 0 });
 
-function check(objects: Partial<SeenObjects>, machine: SecurityFacts = hardened('cp1')) {
+function check(objects: Partial<ClusterObjects>, machine: SecurityFacts = hardened('cp1')) {
   const seen = { spec, machines: [machine], objects: { ...EMPTY, ...objects }, silent: [] };
-  const { controls } = judge(CONTROLS, seen, ['cp1']);
+  const { controls } = evaluateControls(CONTROLS, seen, ['cp1']);
   return (cis: string) => controls.find((control) => control.cis === cis) as CheckedControl;
 }
 

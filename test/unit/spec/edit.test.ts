@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { decodeText, type Encoding, encodeText } from '../../../src/core/user-text.ts';
-import { dataOf, rewriteKubernetesVersion, withValues } from '../../../src/spec/edit.ts';
+import { parseYamlData, rewriteKubernetesVersion, withValues } from '../../../src/spec/edit.ts';
 
 const TEXT = `# Zoë's
 spec:
@@ -88,7 +88,7 @@ describe('settings in cluster.yaml', () => {
 
 describe('an edit of a file with anchors', () => {
   const edit = (index: number) => ({ path: ['machines', index, 'kubelet', 'maxPods'], value: 200 });
-  const machinesOf = (text: string) => (dataOf(text) as { machines: unknown }).machines;
+  const machinesOf = (text: string) => (parseYamlData(text) as { machines: unknown }).machines;
   const own = { kubelet: { eventBurst: 7 } };
   const changed = { kubelet: { eventBurst: 7, maxPods: 200 } };
 

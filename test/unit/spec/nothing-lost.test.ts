@@ -7,12 +7,14 @@ import { clusterFileText } from '../../../src/spec/export.ts';
 import { type JsonSchema, schemaAt } from '../../../src/spec/json-schema.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { type Fields, nested } from '../../../src/spec/values.ts';
+import { type Fields, nestAtPath } from '../../../src/spec/values.ts';
 import { clusterWith, problemsOf } from '../../helpers/follow-fix.ts';
 
 function examplesOf(schema: JsonSchema | undefined, path: readonly string[]): readonly (readonly [string, Fields])[] {
   return Object.entries(schema?.properties ?? {}).flatMap(([name, field]) => [
-    ...(field.examples ?? []).map((example) => [[...path, name].join('.'), nested([...path, name], example)] as const),
+    ...(field.examples ?? []).map(
+      (example) => [[...path, name].join('.'), nestAtPath([...path, name], example)] as const,
+    ),
     ...examplesOf(field, [...path, name]),
   ]);
 }

@@ -7,7 +7,7 @@ import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { cacheDir } from '../../../src/core/paths.ts';
 import { bakeNodeImage } from '../../../src/machines/local/index.ts';
-import { findPart } from '../../../src/machines/local/kept-images.ts';
+import { findImagePart } from '../../../src/machines/local/kept-images.ts';
 import type { NodeImage } from '../../../src/machines/local/node-image.ts';
 import { ensureBaseImage } from '../../../src/machines/local/rootfs.ts';
 import { mustRun, ROOT, VERSION } from '../../support/cli.ts';
@@ -55,7 +55,7 @@ export async function addCloneAndCache(root: string): Promise<void> {
   const image = await nodeImage();
   await copy(image.storeDir, join(cache, relative(cacheDir(), image.storeDir)), '--link');
   const parts = [['rootfs', await ensureBaseImage(ctx, RELEASE)] as const, ['layers', image.id] as const];
-  for (const [part, id] of parts) await copy((await findPart(part, id)) ?? '', join(cache, part, id));
+  for (const [part, id] of parts) await copy((await findImagePart(part, id)) ?? '', join(cache, part, id));
 }
 
 /** With its npm packages and its bundle. */

@@ -1,17 +1,17 @@
 import { Argument, Option } from 'commander';
 import { checkBundle, openBundle } from '../../../artifacts/bundle/open.ts';
 import { readSigningKey } from '../../../artifacts/bundle/signature.ts';
-import { withRehearsal } from '../../../artifacts/catalog.ts';
+import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { bytes, count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { HOST_SYSTEMS } from '../../../machines/debian.ts';
-import { type BundleReport, makeBundle, reportOf } from '../../bundle/assemble.ts';
+import { type BundleReport, bundleReport, makeBundle } from '../../bundle/assemble.ts';
 import { bundleKeyOption } from '../../bundle/options.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { SELECTION, type SelectionFlags, select } from './shared.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'Bundle',
@@ -31,7 +31,7 @@ export const command: CommandDefinition = {
       '--for <systems>',
       `operating systems of the hosts: ${HOST_SYSTEMS.join(', ')} (default: this host's)`,
     ).argParser(parseSystems),
-    ...SELECTION.options,
+    ...SELECTION_OPTIONS.options,
     new Option('--sign-key <file>', 'sign the bundle with this private key'),
     new Option('--verify', 'verify an existing bundle instead of writing one').conflicts(['for', 'signKey']),
     bundleKeyOption(),
@@ -54,16 +54,19 @@ function parseSystems(text: string): readonly string[] {
   });
 }
 
-export async function run(session: Session, { args: [dir], options }: Call<Flags, [string]>): Promise<Result> {
+export async function run(session: Session, { args: [dir], options }: Invocation<Flags, [string]>): Promise<Result> {
   if (options.verify) {
     const bundle = await openBundle(session.ctx, dir, options.bundleKey);
     await checkBundle(session.ctx, bundle);
-    return bundleResult({ ...reportOf(dir, bundle.sums), signedBy: bundle.signedBy, problems: [] }, 'has not changed');
+    return bundleResult(
+      { ...bundleReport(dir, bundle.sums), signedBy: bundle.signedBy, problems: [] },
+      'has not changed',
+    );
   }
   // Read the key first, to fail before the downloads, which take minutes.
   const key = options.signKey === undefined ? undefined : await readSigningKey(options.signKey);
-  const { artifacts, kubernetesVersion, registries } = await select(session, { args: [[]], options });
-  const cached = await pullArtifacts(session.ctx, withRehearsal(artifacts, kubernetesVersion), { registries });
+  const { artifacts, kubernetesVersion, registries } = await selectArtifacts(session, { args: [[]], options });
+  const cached = await pullArtifacts(session.ctx, withRehearsalPrograms(artifacts, kubernetesVersion), { registries });
   const made = await makeBundle(session.ctx, dir, kubernetesVersion, cached, { systems: options.for, key });
   return bundleResult(made, 'is complete');
 }

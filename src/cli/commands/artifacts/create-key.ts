@@ -1,6 +1,6 @@
 import { Argument } from 'commander';
 import { createSigningKey } from '../../../artifacts/bundle/signature.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'BundleKey',
@@ -14,7 +14,7 @@ export const command: CommandDefinition = {
   arguments: [new Argument('<file>', 'a new file for the private key')],
 };
 
-export async function run(_session: Session, { args: [file] }: Call<object, [string]>): Promise<Result> {
+export async function run(_session: Session, { args: [file] }: Invocation<object, [string]>): Promise<Result> {
   const key = await createSigningKey(file);
   return {
     data: key,

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { SELECTION, type SelectionFlags, select, show } from './shared.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts, showArtifacts } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'ArtifactList',
@@ -12,17 +12,17 @@ export const command: CommandDefinition = {
     ['quorate artifacts list --kubernetes-version v1.35.4', 'for another version'],
   ],
   takes: ['cluster'],
-  arguments: SELECTION.arguments,
-  options: [...SELECTION.options, new Option('--machine <machine>', 'what is installed on this machine')],
+  arguments: SELECTION_OPTIONS.arguments,
+  options: [...SELECTION_OPTIONS.options, new Option('--machine <machine>', 'what is installed on this machine')],
 };
 
 interface ListFlags extends SelectionFlags {
   readonly machine?: string;
 }
 
-export async function run(session: Session, call: Call<ListFlags, [string[]]>): Promise<Result> {
+export async function run(session: Session, call: Invocation<ListFlags, [string[]]>): Promise<Result> {
   const { machine } = call.options;
-  if (machine === undefined) return show(await select(session, call));
+  if (machine === undefined) return showArtifacts(await selectArtifacts(session, call));
   const { showInventory } = await import('./inventory.ts');
   return await showInventory(session, machine, call.args[0]);
 }

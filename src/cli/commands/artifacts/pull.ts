@@ -1,10 +1,10 @@
 import { Option } from 'commander';
-import { withRehearsal } from '../../../artifacts/catalog.ts';
+import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { makeBundle } from '../../bundle/assemble.ts';
-import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../../bundle/options.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { SELECTION, type SelectionFlags, select, show } from './shared.ts';
+import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts, showArtifacts } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'ArtifactList',
@@ -17,9 +17,9 @@ export const command: CommandDefinition = {
     ['quorate artifacts pull --bundle /mnt/usb', 'from a bundle'],
   ],
   takes: ['cluster', 'act'],
-  arguments: SELECTION.arguments,
+  arguments: SELECTION_OPTIONS.arguments,
   options: [
-    ...SELECTION.options,
+    ...SELECTION_OPTIONS.options,
     ...BUNDLE_OPTIONS,
     new Option('--replace-packed', "replace locally packed images with upstream's, if a registry is reachable"),
     new Option('--to-bundle <dir>', 'also write the artifacts to a bundle, like quorate artifacts bundle'),
@@ -31,14 +31,14 @@ interface Flags extends SelectionFlags, BundleFlags {
   readonly toBundle?: string;
 }
 
-export async function run(session: Session, call: Call<Flags, [string[]]>): Promise<Result> {
-  const bundle = bundleOf(call.options);
-  const selection = await select(session, call, bundle);
+export async function run(session: Session, call: Invocation<Flags, [string[]]>): Promise<Result> {
+  const bundle = bundleFromFlags(call.options);
+  const selection = await selectArtifacts(session, call, bundle);
   const { toBundle } = call.options;
   const isWhole = call.args[0].length === 0;
   const cached = await pullArtifacts(
     session.ctx,
-    isWhole ? withRehearsal(selection.artifacts, selection.kubernetesVersion) : selection.artifacts,
+    isWhole ? withRehearsalPrograms(selection.artifacts, selection.kubernetesVersion) : selection.artifacts,
     {
       ...bundle,
       registries: selection.registries,
@@ -49,5 +49,5 @@ export async function run(session: Session, call: Call<Flags, [string[]]>): Prom
     const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, cached);
     for (const text of problems) session.ctx.emit('warning', { text });
   }
-  return show(selection);
+  return showArtifacts(selection);
 }

@@ -1,11 +1,11 @@
 // Options and output that the artifacts commands share.
 import { Argument, Option } from 'commander';
 import type { BundleOpener } from '../../../artifacts/bundle/open.ts';
-import { upstreamOf } from '../../../artifacts/bundle/sbom.ts';
+import { upstreamReference } from '../../../artifacts/bundle/sbom.ts';
 import { allArtifacts, networkImages, requiredArtifacts, testArtifacts, withFips } from '../../../artifacts/catalog.ts';
 import { type ListedArtifact, listArtifacts } from '../../../artifacts/list.ts';
 import { archiveDigest } from '../../../artifacts/oci.ts';
-import { learnRelease } from '../../../artifacts/releases/learn.ts';
+import { discoverRelease } from '../../../artifacts/releases/learn.ts';
 import type { Artifact } from '../../../artifacts/types.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { cacheDir } from '../../../core/paths.ts';
@@ -14,11 +14,11 @@ import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { didYouMean } from '../../../spec/suggest.ts';
 import type { RegistriesSpec } from '../../../spec/types.ts';
-import { withV } from '../../../spec/versions.ts';
-import type { Call, Result, Session } from '../../command.ts';
+import { withVPrefix } from '../../../spec/versions.ts';
+import type { Invocation, Result, Session } from '../../command.ts';
 
 /** Arguments and options that select artifacts; `pull` and `verify` have them too. */
-export const SELECTION = {
+export const SELECTION_OPTIONS = {
   arguments: [new Argument('[artifacts...]', 'names of artifacts (default: all that the cluster needs)')],
   options: [
     new Option('--kubernetes-version <version>', "default: the cluster file's"),
@@ -57,16 +57,16 @@ export interface Selection {
 }
 
 /** `bundle`: searched first. Throws SPEC_UNSUPPORTED for an unknown version, USAGE for an unknown name. */
-export async function select(
+export async function selectArtifacts(
   session: Session,
-  call: Call<SelectionFlags, [string[]]>,
+  call: Invocation<SelectionFlags, [string[]]>,
   bundle: { readonly bundle?: BundleOpener } = {},
 ): Promise<Selection> {
   const { options: flags, args } = call;
   const [names] = args;
   const { registries, monitoring: monitored, networking, ...spec } = await session.spec();
-  const kubernetesVersion = withV(flags.kubernetesVersion ?? spec.kubernetesVersion);
-  await learnRelease(session.ctx, kubernetesVersion, bundle);
+  const kubernetesVersion = withVPrefix(flags.kubernetesVersion ?? spec.kubernetesVersion);
+  await discoverRelease(session.ctx, kubernetesVersion, bundle);
   const fips = flags.fips ?? spec.fips;
   if (names.length > 0) {
     const all = allArtifacts(kubernetesVersion);
@@ -97,10 +97,10 @@ function requireKnown(name: string, artifacts: readonly Artifact[]): void {
 }
 
 /** The result of all three commands: what the cache holds of the selected artifacts. */
-export async function show({ kubernetesVersion, artifacts }: Selection): Promise<Result> {
+export async function showArtifacts({ kubernetesVersion, artifacts }: Selection): Promise<Result> {
   const listed = (await listArtifacts(artifacts)).map(async (entry) => {
     const digest = entry.artifact.kind === 'image' && entry.path ? await archiveDigest(entry.path) : undefined;
-    return { ...entry, digest, upstream: upstreamOf(entry.artifact, entry.source) };
+    return { ...entry, digest, upstream: upstreamReference(entry.artifact, entry.source) };
   });
   const report: ArtifactReport = { kubernetesVersion, cacheDir: cacheDir(), artifacts: await Promise.all(listed) };
   return { data: report, text: (theme) => render(report, theme) };

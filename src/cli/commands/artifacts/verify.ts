@@ -1,6 +1,6 @@
 import { verifyArtifacts } from '../../../artifacts/list.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { SELECTION, type SelectionFlags, select, show } from './shared.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts, showArtifacts } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'ArtifactList',
@@ -8,11 +8,11 @@ export const command: CommandDefinition = {
     'Reads every cached file and compares it with its recorded checksum. Names the files that have changed; the next pull replaces them.',
   examples: [['quorate artifacts verify', '']],
   takes: ['cluster'],
-  ...SELECTION,
+  ...SELECTION_OPTIONS,
 };
 
-export async function run(session: Session, call: Call<SelectionFlags, [string[]]>): Promise<Result> {
-  const selection = await select(session, call);
+export async function run(session: Session, call: Invocation<SelectionFlags, [string[]]>): Promise<Result> {
+  const selection = await selectArtifacts(session, call);
   await verifyArtifacts(session.ctx, selection.artifacts);
-  return show(selection);
+  return showArtifacts(selection);
 }

@@ -4,7 +4,7 @@ import { type Column, renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { CertificateRow, ServedPort } from '../../../pki/inventory.ts';
 import { RENEW_BELOW_DAYS } from '../../../pki/problems.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDays } from '../../duration.ts';
 
 export const command: CommandDefinition = {
@@ -28,7 +28,7 @@ interface ListFlags {
   readonly expiringWithin?: number;
 }
 
-export async function run(session: Session, { options }: Call<ListFlags>): Promise<Result> {
+export async function run(session: Session, { options }: Invocation<ListFlags>): Promise<Result> {
   const { machine, expiringWithin } = options;
   const list = await listCertificates(session.ctx, await session.spec(), {
     machines: machine,

@@ -6,7 +6,7 @@ import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import { changeResult, confirmPlan } from '../../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDays } from '../../duration.ts';
 
 export const command: CommandDefinition = {
@@ -35,7 +35,7 @@ interface RenewFlags {
 
 export async function run(
   session: Session,
-  { args: [names], options }: Call<RenewFlags, [names: readonly string[]]>,
+  { args: [names], options }: Invocation<RenewFlags, [names: readonly string[]]>,
 ): Promise<Result> {
   const { all, machine, within } = options;
   if (all && names.length > 0) throw new QuorateError('USAGE', 'pass either certificate names or --all, not both');

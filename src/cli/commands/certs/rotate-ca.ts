@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import type { RotationStage } from '../../../pki/rotation.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { runRotation } from './rotation.ts';
 
 export const command: CommandDefinition = {
@@ -26,7 +26,7 @@ interface RotateFlags {
   readonly restartWorkloads?: boolean;
 }
 
-export function run(session: Session, { options }: Call<RotateFlags>): Promise<Result> {
+export function run(session: Session, { options }: Invocation<RotateFlags>): Promise<Result> {
   const { until, rollback, restartWorkloads } = options;
   return runRotation(session, {
     kind: 'authorities',

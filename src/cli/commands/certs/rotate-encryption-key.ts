@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { runRotation } from './rotation.ts';
 
 export const command: CommandDefinition = {
@@ -11,6 +11,6 @@ export const command: CommandDefinition = {
   options: [new Option('--rollback', 'remove the new key, if nothing is encrypted with it yet')],
 };
 
-export function run(session: Session, { options }: Call<{ readonly rollback?: boolean }>): Promise<Result> {
+export function run(session: Session, { options }: Invocation<{ readonly rollback?: boolean }>): Promise<Result> {
   return runRotation(session, { kind: 'encryption', direction: options.rollback ? 'rollback' : 'forward' });
 }

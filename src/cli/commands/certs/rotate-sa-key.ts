@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';
 import { runRotation } from './rotation.ts';
 
@@ -28,7 +28,7 @@ interface RotateFlags {
   readonly minAge?: number;
 }
 
-export function run(session: Session, { options }: Call<RotateFlags>): Promise<Result> {
+export function run(session: Session, { options }: Invocation<RotateFlags>): Promise<Result> {
   const { finish, rollback, minAge } = options;
   return runRotation(session, {
     kind: 'service-account',

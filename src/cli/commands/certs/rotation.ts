@@ -5,13 +5,13 @@ import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { RotationKind, RotationStage } from '../../../pki/rotation.ts';
-import { briefingOf } from '../../change.ts';
+import { planSummary } from '../../change.ts';
 import type { Result, Session } from '../../command.ts';
 
 export async function runRotation(session: Session, options: Omit<RotateOptions, 'confirm'>): Promise<Result> {
   const report = await rotate(session.ctx, await session.spec(), {
     ...options,
-    confirm: (plan, stage) => session.confirm(`Run stage "${stage}" on cluster ${plan.cluster}?`, briefingOf(plan)),
+    confirm: (plan, stage) => session.confirm(`Run stage "${stage}" on cluster ${plan.cluster}?`, planSummary(plan)),
   });
   // `kind` is the kind of the JSON document.
   const { kind: rotation, ...data } = report;

@@ -2,8 +2,8 @@ import { Argument } from 'commander';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { renderDrillReport } from '../../../drills/report/terminal.ts';
 import { checkDrill, type DrillCheck } from '../../../drills/reports.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
 import { exitCodeOf } from './options.ts';
 
 export const command: CommandDefinition = {
@@ -16,11 +16,11 @@ export const command: CommandDefinition = {
     ['quorate drill check 20261121T2136', 'an id prefix is enough'],
   ],
   arguments: [new Argument('<drill-run>', 'a run id, an id prefix, or latest')],
-  options: STORED_OPTIONS,
+  options: STORED_RUN_OPTIONS,
 };
 
-export async function run(session: Session, { args: [wanted] }: Call<object, [string]>): Promise<Result> {
-  const check = await checkDrill(wanted, await clusterOf(session));
+export async function run(session: Session, { args: [wanted] }: Invocation<object, [string]>): Promise<Result> {
+  const check = await checkDrill(wanted, await selectedClusterName(session));
   const { report, former } = check;
   return {
     data: { ...report, ...(former === undefined ? {} : { former }) },

@@ -1,8 +1,8 @@
 import { Option } from 'commander';
 import { listScenarios } from '../../../drills/catalogue.ts';
 import { renderScenarioList } from '../../../drills/report/catalogue-screen.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { PART_OPTIONS, type PartFlags } from './options.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { DRILL_FILTER_OPTIONS, type DrillFilterFlags } from './options.ts';
 
 export const command: CommandDefinition = {
   kind: 'DrillList',
@@ -15,14 +15,14 @@ export const command: CommandDefinition = {
     ['quorate drill list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
-  options: [new Option('--probe', 'also inspect the machines'), ...PART_OPTIONS],
+  options: [new Option('--probe', 'also inspect the machines'), ...DRILL_FILTER_OPTIONS],
 };
 
-interface Flags extends PartFlags {
+interface Flags extends DrillFilterFlags {
   readonly probe?: boolean;
 }
 
-export async function run(session: Session, { options }: Call<Flags>): Promise<Result> {
+export async function run(session: Session, { options }: Invocation<Flags>): Promise<Result> {
   const { probe = false, family: families, suite: suites } = options;
   const spec = await session.spec();
   const part = { ...(families && { families }), ...(suites && { suites }) };

@@ -13,22 +13,22 @@ export function parseList(text: string, former: readonly string[] | undefined): 
   return [...(former ?? []), ...text.split(',').filter(Boolean)];
 }
 
-export interface PartFlags {
+export interface DrillFilterFlags {
   readonly family?: readonly string[];
   readonly suite?: readonly string[];
 }
 
-export const PART_OPTIONS: readonly Option[] = [
+export const DRILL_FILTER_OPTIONS: readonly Option[] = [
   new Option('--family <families>', 'all scenarios of these families: etcd,network').argParser(parseList),
   new Option('--suite <suites>', 'all scenarios of these suites: ci,targets').argParser(parseList),
 ];
 
-export interface FileFlags {
+export interface ReportFileFlags {
   readonly html?: string;
   readonly junit?: string;
 }
 
-export const FILE_OPTIONS: readonly Option[] = [
+export const REPORT_FILE_OPTIONS: readonly Option[] = [
   new Option('--html <file>', 'also write the report to a self-contained HTML file'),
   new Option('--junit <file>', 'also write the report as JUnit XML, for CI'),
 ];

@@ -3,13 +3,13 @@ import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { BlastRadius, ScenarioRadius } from '../../../drills/planning/blast-radius.ts';
-import { stayWords } from '../../../drills/report/numbers.ts';
+import { describeFaultDuration } from '../../../drills/report/numbers.ts';
 
 /** With more scenarios than this, details are too long to read. */
 const IN_DETAIL = 4;
 
 /** Shown before the question. */
-export function renderRadius(radius: BlastRadius, seed: number, theme: Theme): string {
+export function renderBlastRadius(radius: BlastRadius, seed: number, theme: Theme): string {
   const { style } = theme;
   const { cluster, quorum, scenarios, repeat, atLeastMs, atMostMs } = radius;
   const isBrief = scenarios.length > IN_DETAIL;
@@ -33,11 +33,11 @@ function briefly({ scenario, title, voters, beyond }: ScenarioRadius, { style }:
 }
 
 function inDetail(radius: ScenarioRadius, theme: Theme): string[] {
-  const lines = radiusLines(radius, theme).map((line) => `      ${line}`);
+  const lines = blastRadiusLines(radius, theme).map((line) => `      ${line}`);
   return [`  ${theme.style.bold(radius.scenario)}  ${radius.title}`, ...lines];
 }
 
-export function radiusLines(
+export function blastRadiusLines(
   { preparation, targets, voters, toleranceLeft, clients, stays, beyond }: ScenarioRadius,
   { style }: Theme,
 ): string[] {
@@ -47,7 +47,7 @@ export function radiusLines(
     ...(preparation === undefined ? [] : [`before it starts, ${preparation}`]),
     ...(targets.length === 0 ? [] : [`hits ${targets.join('; then ')}`]),
     `takes down ${away}: ${left}`,
-    ...(stays === undefined ? [] : [`the fault lasts ${stayWords(stays)}`]),
+    ...(stays === undefined ? [] : [`the fault lasts ${describeFaultDuration(stays)}`]),
     ...clients.map((text) => `clients: ${text}`),
     ...(beyond === undefined ? [] : [style.yellow(`more than the cluster tolerates: ${beyond}`)]),
   ];

@@ -1,9 +1,9 @@
 import { Argument } from 'commander';
 import { renderDrillReport } from '../../../drills/report/terminal.ts';
 import { checkReportFiles, exportReport, reportDrills } from '../../../drills/reports.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
-import { exitCodeOf, FILE_OPTIONS, type FileFlags } from './options.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
+import { exitCodeOf, REPORT_FILE_OPTIONS, type ReportFileFlags } from './options.ts';
 
 export const command: CommandDefinition = {
   kind: 'DrillReport',
@@ -15,12 +15,15 @@ export const command: CommandDefinition = {
     ['quorate drill report latest -o json', 'as JSON'],
   ],
   arguments: [new Argument('[drill-runs...]', 'run ids, id prefixes, or latest')],
-  options: [...STORED_OPTIONS, ...FILE_OPTIONS],
+  options: [...STORED_RUN_OPTIONS, ...REPORT_FILE_OPTIONS],
 };
 
-export async function run(session: Session, { args: [wanted], options }: Call<FileFlags, [string[]]>): Promise<Result> {
+export async function run(
+  session: Session,
+  { args: [wanted], options }: Invocation<ReportFileFlags, [string[]]>,
+): Promise<Result> {
   await checkReportFiles(options);
-  const report = await reportDrills(wanted, await clusterOf(session));
+  const report = await reportDrills(wanted, await selectedClusterName(session));
   await exportReport(session.ctx, report, options);
   return {
     data: report,

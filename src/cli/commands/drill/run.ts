@@ -6,10 +6,17 @@ import { SEED_LIMIT } from '../../../drills/planning/select.ts';
 import { renderDrillReport, renderRunLine } from '../../../drills/report/terminal.ts';
 import { checkReportFiles, exportReport } from '../../../drills/reports.ts';
 import { type DrillOptions, type DrillResult, runDrills } from '../../../drills/run.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';
-import { exitCodeOf, FILE_OPTIONS, type FileFlags, PART_OPTIONS, type PartFlags, parseList } from './options.ts';
-import { renderRadius } from './radius.ts';
+import {
+  DRILL_FILTER_OPTIONS,
+  type DrillFilterFlags,
+  exitCodeOf,
+  parseList,
+  REPORT_FILE_OPTIONS,
+  type ReportFileFlags,
+} from './options.ts';
+import { renderBlastRadius } from './radius.ts';
 
 export const command: CommandDefinition = {
   kind: 'DrillReport',
@@ -25,7 +32,7 @@ export const command: CommandDefinition = {
   takes: ['cluster', 'act'],
   arguments: [new Argument('[scenarios...]', 'names, as shown by quorate drill list')],
   options: [
-    ...PART_OPTIONS,
+    ...DRILL_FILTER_OPTIONS,
     new Option('--all', 'all scenarios that the cluster tolerates; with --beyond-tolerance, every scenario'),
     new Option('--exclude <scenarios>', 'skip these scenarios: a,b').argParser(parseList),
     new Option('--repeat <n>', 'repetitions of each scenario').default(1).argParser(parseRepeat),
@@ -41,7 +48,7 @@ export const command: CommandDefinition = {
     ).argParser(parseDuration),
     new Option('--light-probes', 'probe less often, for a busy host; may miss short outages'),
     new Option('--no-keep-going', 'stop after the first repetition that does not pass'),
-    ...FILE_OPTIONS,
+    ...REPORT_FILE_OPTIONS,
   ],
 };
 
@@ -57,7 +64,7 @@ function parseSeed(text: string): number {
   throw new QuorateError('USAGE', `"${text}" is not a seed`, { hint: `a whole number below ${SEED_LIMIT}` });
 }
 
-interface Flags extends FileFlags, PartFlags {
+interface Flags extends ReportFileFlags, DrillFilterFlags {
   readonly all?: boolean;
   readonly exclude?: readonly string[];
   readonly repeat: number;
@@ -69,7 +76,10 @@ interface Flags extends FileFlags, PartFlags {
   readonly keepGoing: boolean;
 }
 
-export async function run(session: Session, { args: [names], options }: Call<Flags, [string[]]>): Promise<Result> {
+export async function run(
+  session: Session,
+  { args: [names], options }: Invocation<Flags, [string[]]>,
+): Promise<Result> {
   await checkReportFiles(options);
   let radius: BlastRadius | undefined;
   const result = await runDrills(session.ctx, await session.spec(), {
@@ -77,7 +87,7 @@ export async function run(session: Session, { args: [names], options }: Call<Fla
     confirm: async (stated, seed) => {
       radius = stated;
       // Also with --yes: the log must show the possible impact.
-      session.show((theme) => renderRadius(stated, seed, theme));
+      session.show((theme) => renderBlastRadius(stated, seed, theme));
       await session.confirm(`Inject these faults into cluster ${stated.cluster}?`);
     },
     onRun: (one) => session.show((theme) => renderRunLine(one, theme)),

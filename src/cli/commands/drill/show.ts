@@ -2,8 +2,8 @@ import { Argument } from 'commander';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { type ScenarioDetails, showScenario } from '../../../drills/catalogue.ts';
 import { renderScenario } from '../../../drills/report/catalogue-screen.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { radiusLines } from './radius.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { blastRadiusLines } from './radius.ts';
 
 export const command: CommandDefinition = {
   kind: 'DrillScenario',
@@ -14,7 +14,7 @@ export const command: CommandDefinition = {
   arguments: [new Argument('<scenario>', 'name, as shown by quorate drill list')],
 };
 
-export async function run(session: Session, { args: [name] }: Call<object, [string]>): Promise<Result> {
+export async function run(session: Session, { args: [name] }: Invocation<object, [string]>): Promise<Result> {
   const details = showScenario(await session.spec(), name);
   return { data: details, text: (theme) => render(details, theme) };
 }
@@ -25,7 +25,7 @@ function render({ cluster, scenario, radius, skipped }: ScenarioDetails, theme: 
     renderScenario(scenario, theme),
     '',
     style.cyan(`On cluster ${cluster}`),
-    ...radiusLines({ ...radius, clients: [] }, theme).map((line) => `  ${line}`),
+    ...blastRadiusLines({ ...radius, clients: [] }, theme).map((line) => `  ${line}`),
     ...(skipped === undefined ? [] : [`  ${style.yellow(`cannot run here: ${skipped}`)}`]),
   ].join('\n');
 }

@@ -5,8 +5,8 @@ import type { Phase } from '../../../change/step.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { type Compacted, compactSteps } from '../../operations/etcd-compact.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { type CompactionResult, compactSteps } from '../../operations/etcd-compact.ts';
 
 /** Enough for clients that read a long list in pages. */
 const DEFAULT_KEEP = 1000;
@@ -51,7 +51,7 @@ export function compact(
   options: ChangeOptions = {},
 ): Promise<CompactReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'etcd compact' }, async ({ apply }) => {
-    const phase: Phase<Compacted> = {
+    const phase: Phase<CompactionResult> = {
       id: 'compact-etcd',
       title: 'Compact etcd',
       needs: ['etcd', 'kube'],
@@ -69,7 +69,7 @@ export function compact(
   });
 }
 
-export async function run(session: Session, { options }: Call<{ readonly keep: number }>): Promise<Result> {
+export async function run(session: Session, { options }: Invocation<{ readonly keep: number }>): Promise<Result> {
   const report = await compact(session.ctx, await session.spec(), options.keep);
   return { data: report, text: (theme) => render(report, theme) };
 }

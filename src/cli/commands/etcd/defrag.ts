@@ -1,6 +1,6 @@
 import { Argument, Option } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
-import type { Defragmented } from '../../../change/machine/defrag-member.ts';
+import type { DefragResult } from '../../../change/machine/defrag-member.ts';
 import { openEtcd } from '../../../change/open-etcd.ts';
 import type { Phase } from '../../../change/step.ts';
 import type { Context } from '../../../core/context.ts';
@@ -8,7 +8,7 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { confirmPlan } from '../../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import {
   chooseToDefrag,
   defragmentedLines,
@@ -34,7 +34,7 @@ export const command: CommandDefinition = {
 export interface DefragReport {
   readonly cluster: string;
   /** In the order in which they were defragmented. */
-  readonly defragmented: readonly Defragmented[];
+  readonly defragmented: readonly DefragResult[];
   readonly skipped: readonly SkippedMember[];
   readonly durationMs: number;
 }
@@ -56,7 +56,7 @@ export function defragment(
   });
 }
 
-export function defragPhase(words: readonly string[], force: boolean): Phase<Defragmented> {
+export function defragPhase(words: readonly string[], force: boolean): Phase<DefragResult> {
   return {
     id: 'defragment-etcd',
     title: 'Defragment etcd, one member at a time',
@@ -71,7 +71,7 @@ export function defragPhase(words: readonly string[], force: boolean): Phase<Def
 
 export async function run(
   session: Session,
-  { args: [members], options: { force = false } }: Call<{ readonly force?: boolean }, [members: string[]]>,
+  { args: [members], options: { force = false } }: Invocation<{ readonly force?: boolean }, [members: string[]]>,
 ): Promise<Result> {
   const confirm = confirmPlan(session);
   const report = await defragment(session.ctx, await session.spec(), members, { force, confirm });

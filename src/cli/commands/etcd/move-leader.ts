@@ -7,7 +7,7 @@ import { clusterView, type MemberView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'EtcdLeader',
@@ -78,7 +78,10 @@ export function chooseLeader(spec: ClusterSpec, observed: Observed, word?: strin
   });
 }
 
-export async function run(session: Session, { args: [member] }: Call<object, [member?: string]>): Promise<Result> {
+export async function run(
+  session: Session,
+  { args: [member] }: Invocation<object, [member?: string]>,
+): Promise<Result> {
   const report = await moveLeadership(session.ctx, await session.spec(), member);
   const { from, to, moved } = report;
   const text = moved

@@ -1,8 +1,13 @@
 import { openFleet } from '../../../change/open-cluster.ts';
-import { BLOCKED_FIELDS, BLOCKED_FILTERS, BlockedConnections, MINUTES } from '../../../cluster/hubble/blocked.ts';
-import { type Blocked, total, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
+import {
+  BLOCKED_FIELDS,
+  BLOCKED_FILTERS,
+  BLOCKED_WINDOW_MINUTES,
+  BlockedConnections,
+} from '../../../cluster/hubble/blocked.ts';
+import { type BlockedConnection, totalBlocked, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
 import { type Hubble, openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
-import { readClosingPolicies } from '../../../cluster/hubble/isolation.ts';
+import { readIsolatingPolicies } from '../../../cluster/hubble/isolation.ts';
 import { readFlows, type UnreachableNode } from '../../../cluster/hubble/observe.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
@@ -14,7 +19,7 @@ import { warnOfUnreachable } from './flags.ts';
 
 export const command: CommandDefinition = {
   kind: 'HubbleBlocked',
-  description: `Lists the connections that were blocked in the last ${MINUTES} minutes, the most frequent first: between which workloads, on which port, and which policies deny them or fail to allow them. Busy nodes keep their records for a shorter time: see quorate hubble status.`,
+  description: `Lists the connections that were blocked in the last ${BLOCKED_WINDOW_MINUTES} minutes, the most frequent first: between which workloads, on which port, and which policies deny them or fail to allow them. Busy nodes keep their records for a shorter time: see quorate hubble status.`,
   examples: [
     ['quorate hubble blocked', ''],
     ['quorate hubble observe -f --verdict DROPPED', 'each packet, live'],
@@ -23,16 +28,16 @@ export const command: CommandDefinition = {
 };
 
 interface BlockedList {
-  readonly blocked: readonly Blocked[];
+  readonly blocked: readonly BlockedConnection[];
   readonly silent: readonly UnreachableNode[];
 }
 
 /** Throws the errors of readFlows. */
 export async function listBlocked(ctx: Context, hubble: Hubble): Promise<BlockedList> {
-  const filters = [...BLOCKED_FILTERS, ...BLOCKED_FIELDS, `--since=${MINUTES}m`];
+  const filters = [...BLOCKED_FILTERS, ...BLOCKED_FIELDS, `--since=${BLOCKED_WINDOW_MINUTES}m`];
   const [{ flows, silent }, policies] = await Promise.all([
     readFlows(ctx, hubble, { filters }),
-    hubble.client().then(readClosingPolicies),
+    hubble.client().then(readIsolatingPolicies),
   ]);
   const connections = new BlockedConnections();
   for (const { line } of flows) connections.add(line);
@@ -51,15 +56,15 @@ export async function run({ ctx, spec }: Session): Promise<Result> {
   };
 }
 
-export function renderBlocked(blocked: readonly Blocked[], nowMs: number, theme: Theme): string {
-  if (blocked.length === 0) return `No connection was blocked in the last ${MINUTES} minutes.`;
-  return renderTable<Blocked>(
+export function renderBlocked(blocked: readonly BlockedConnection[], nowMs: number, theme: Theme): string {
+  if (blocked.length === 0) return `No connection was blocked in the last ${BLOCKED_WINDOW_MINUTES} minutes.`;
+  return renderTable<BlockedConnection>(
     [
       { header: 'FROM', value: ({ from }) => from },
       { header: 'TO', value: ({ to }) => to },
       { header: 'PORT', value: ({ port }) => port },
       { header: 'WHY', value: whyBlocked, shrinks: true },
-      { header: 'PACKETS', value: (row) => String(total(row)) },
+      { header: 'PACKETS', value: (row) => String(totalBlocked(row)) },
       { header: 'LAST', value: ({ lastMs }) => `${age(nowMs - lastMs)} ago` },
     ],
     blocked,

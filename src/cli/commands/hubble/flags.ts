@@ -69,7 +69,7 @@ const PRINTING = [
 /** Connection flags, which are refused: quorate manages the connection. */
 const CONNECTING = /^(server|tls.*|timeout|port-forward.*|kube.*|basic-auth-.*|config|input-file)$/;
 
-export interface Observe {
+export interface ObserveRequest {
   readonly isFollowing: boolean;
   readonly isJson: boolean;
   readonly limit?: { readonly end: 'first' | 'last'; readonly flows: number };
@@ -81,7 +81,7 @@ export interface Observe {
 const DEFAULT_LAST = 20;
 
 /** Throws USAGE for what cannot work here. Filters are checked by upstream. */
-export function readFlags([first, ...others]: readonly string[]): Observe {
+export function readFlags([first, ...others]: readonly string[]): ObserveRequest {
   if (first !== undefined && /^(agent|debug)-events$/.test(first)) {
     throw new QuorateError('USAGE', `${first} can only be read on a single node`, {
       hint: `run: quorate kubectl -n kube-system exec ds/cilium -c cilium-agent -- hubble observe ${first}`,
@@ -113,7 +113,7 @@ export function readFlags([first, ...others]: readonly string[]): Observe {
   };
 }
 
-function limitOf(given: (name: string) => string | undefined, isUnlimited: boolean): Observe['limit'] {
+function limitOf(given: (name: string) => string | undefined, isUnlimited: boolean): ObserveRequest['limit'] {
   for (const end of ['last', 'first'] as const) {
     const value = given(end);
     if (value === undefined) continue;
@@ -157,9 +157,9 @@ function flagOf(word: string): Omit<Flag, 'value'> & { readonly value: string | 
 }
 
 /** One line for each reason. */
-export function warnOfUnreachable(ctx: Context, silent: readonly UnreachableNode[]): void {
-  for (const reason of new Set(silent.map((one) => one.reason))) {
-    const nodes = silent.filter((one) => one.reason === reason).map(({ node }) => node);
+export function warnOfUnreachable(ctx: Context, unreachable: readonly UnreachableNode[]): void {
+  for (const reason of new Set(unreachable.map((one) => one.reason))) {
+    const nodes = unreachable.filter((one) => one.reason === reason).map(({ node }) => node);
     ctx.emit('warning', { text: `flows are missing from ${nodes.join(', ')}: ${reason}` });
   }
 }

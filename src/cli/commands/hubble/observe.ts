@@ -7,9 +7,9 @@ import { type FlowPrinter, openPrinter } from '../../../cluster/hubble/print.ts'
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { wantsColour } from '../../../core/terminal/style.ts';
-import type { Call, CommandDefinition, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Session } from '../../command.ts';
 import { abortOnSignals } from '../../signals.ts';
-import { OBSERVE_FLAGS, type Observe, readFlags, warnOfUnreachable } from './flags.ts';
+import { OBSERVE_FLAGS, type ObserveRequest, readFlags, warnOfUnreachable } from './flags.ts';
 
 export const command: CommandDefinition = {
   kind: 'HubbleObserve',
@@ -30,7 +30,7 @@ export const command: CommandDefinition = {
   isInteractive: true,
 };
 
-export async function run(session: Session, { args: [words] }: Call<object, [words: string[]]>): Promise<number> {
+export async function run(session: Session, { args: [words] }: Invocation<object, [words: string[]]>): Promise<number> {
   const { options, spec } = session;
   const asked = readFlags(options.output === 'json' ? [...words, '--output=json'] : words);
   const cluster = await spec();
@@ -51,7 +51,12 @@ export async function run(session: Session, { args: [words] }: Call<object, [wor
 type Output = Pick<FlowPrinter, 'print' | 'end' | 'done'>;
 
 /** JSON is printed unchanged. */
-function outputOf({ io, options }: Session, { isJson, printing }: Observe, ctx: Context, hubble: Hubble): Output {
+function outputOf(
+  { io, options }: Session,
+  { isJson, printing }: ObserveRequest,
+  ctx: Context,
+  hubble: Hubble,
+): Output {
   if (isJson) {
     const print = (flows: readonly Flow[]) => io.stdout.write(flows.map(({ line }) => `${line}\n`).join(''));
     return { print, end: () => {}, done: Promise.resolve() };
@@ -61,7 +66,7 @@ function outputOf({ io, options }: Session, { isJson, printing }: Observe, ctx: 
   return openPrinter(ctx, hubble, [...colour, ...printing], (chunk) => io.stdout.write(chunk.toString()));
 }
 
-async function list(ctx: Context, hubble: Hubble, asked: Observe, output: Output): Promise<number> {
+async function list(ctx: Context, hubble: Hubble, asked: ObserveRequest, output: Output): Promise<number> {
   const { flows, silent } = await readFlows(ctx, hubble, asked);
   if (flows.length > 0) output.print(flows);
   output.end();
@@ -71,9 +76,9 @@ async function list(ctx: Context, hubble: Hubble, asked: Observe, output: Output
   return silent.length === 0 ? 0 : FAMILIES.incomplete;
 }
 
-async function follow(ctx: Context, hubble: Hubble, asked: Observe, output: Output): Promise<number> {
+async function follow(ctx: Context, hubble: Hubble, asked: ObserveRequest, output: Output): Promise<number> {
   let before: readonly UnreachableNode[] = [];
-  const onSilent = (silent: readonly UnreachableNode[]) => {
+  const onUnreachable = (silent: readonly UnreachableNode[]) => {
     const isIn = (nodes: readonly UnreachableNode[]) => (one: UnreachableNode) =>
       nodes.some(({ node }) => node === one.node);
     warnOfUnreachable(
@@ -85,6 +90,6 @@ async function follow(ctx: Context, hubble: Hubble, asked: Observe, output: Outp
     before = silent;
   };
   const failed = output.done.then(() => new Promise<never>(() => {}));
-  await Promise.race([followFlows(ctx, hubble, asked, { onFlows: output.print, onSilent }), failed]);
+  await Promise.race([followFlows(ctx, hubble, asked, { onFlows: output.print, onUnreachable }), failed]);
   return FAMILIES.aborted;
 }

@@ -1,6 +1,6 @@
 import { openFleet } from '../../../change/open-cluster.ts';
 import { openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
-import { type NodeRecording, readRecordings } from '../../../cluster/hubble/status.ts';
+import { type HubbleNodeStatus, readHubbleStatus } from '../../../cluster/hubble/status.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
@@ -21,18 +21,18 @@ export const command: CommandDefinition = {
 export async function run({ ctx, spec }: Session): Promise<Result> {
   const cluster = await spec();
   requireHubble(cluster);
-  const nodes = await readRecordings(ctx, openHubble(ctx, openFleet(ctx, cluster)));
+  const nodes = await readHubbleStatus(ctx, openHubble(ctx, openFleet(ctx, cluster)));
   const isComplete = nodes.every(({ problem }) => problem === undefined);
   return {
     data: { nodes },
-    text: (theme) => renderRecordings(nodes, theme),
+    text: (theme) => renderHubbleStatus(nodes, theme),
     exitCode: isComplete ? 0 : FAMILIES.incomplete,
   };
 }
 
-export function renderRecordings(nodes: readonly NodeRecording[], theme: Theme): string {
+export function renderHubbleStatus(nodes: readonly HubbleNodeStatus[], theme: Theme): string {
   const { style } = theme;
-  return renderTable<NodeRecording>(
+  return renderTable<HubbleNodeStatus>(
     [
       { header: 'NODE', value: ({ node }) => node },
       {
@@ -57,7 +57,7 @@ export function renderRecordings(nodes: readonly NodeRecording[], theme: Theme):
 }
 
 /** How far back a node's flows reach. An estimate, because new flows overwrite the oldest. */
-function reach({ recorded = 0, flowsPerSecond = 0, uptimeSeconds = 0 }: NodeRecording): string {
+function reach({ recorded = 0, flowsPerSecond = 0, uptimeSeconds = 0 }: HubbleNodeStatus): string {
   if (recorded === 0) return '-';
   return age(1000 * Math.min(uptimeSeconds, flowsPerSecond === 0 ? uptimeSeconds : recorded / flowsPerSecond));
 }

@@ -41,7 +41,7 @@ export function existingMachinesOf(spec: ClusterSpec, observed: Observed): Exist
     });
   }
   const { etcd, kube, machines } = observed;
-  if (life === 'living' && kube === undefined) {
+  if (life === 'running' && kube === undefined) {
     throw new QuorateError('API_UNREACHABLE', `no API server of ${spec.name} responds, so its nodes are unknown`);
   }
   const names = new Set([...(etcd?.members ?? []), ...(kube?.nodes ?? [])].map(({ name }) => name));

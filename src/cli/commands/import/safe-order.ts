@@ -7,14 +7,14 @@ import { listNames } from '../../../spec/checks/view.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import type { ExistingMachines } from './existing-machines.ts';
 
-export interface Again {
+export interface RetryCommands {
   /** The command that was typed. */
   readonly same: string;
   /** `-f FILE`, if commands need it to find the cluster file. */
   readonly option: readonly string[];
 }
 
-interface Destroyed extends Again {
+interface Destroyed extends RetryCommands {
   /** In cluster.yaml, and not in Terraform. */
   readonly missing: readonly string[];
   /** Re-created under the same name. */
@@ -22,7 +22,7 @@ interface Destroyed extends Again {
 }
 
 /** The changes that remove machines from cluster.yaml. */
-export function leavingChanges(spec: ClusterSpec, names: readonly string[]): readonly TerraformChange[] {
+export function machineRemovals(spec: ClusterSpec, names: readonly string[]): readonly TerraformChange[] {
   return spec.machines
     .filter(({ name }) => names.includes(name))
     .map(({ name, role, address }) => ({
@@ -57,11 +57,11 @@ export function refuseDestroyed(standing: ExistingMachines, { missing, exchanged
 }
 
 /** Before a plan is applied. Throws MACHINE_IN_CLUSTER. */
-export function refusePlan(
+export function refuseUnsafePlan(
   standing: ExistingMachines,
   spec: ClusterSpec,
   { destroys, replaces }: TerraformPlan,
-  { same, option }: Again,
+  { same, option }: RetryCommands,
 ): void {
   const replaced = replaces.filter(standing.has);
   const voters = etcdMachines(spec).filter(({ name }) => replaced.includes(name));
@@ -98,7 +98,11 @@ export function refusePlan(
 }
 
 /** Machines are matched by name, so the plan and the cluster must agree on names. Throws PLAN_UNSAFE. */
-export function refuseStrangers(spec: ClusterSpec, { machines }: TerraformPlan, { option }: Again): void {
+export function refuseUnmatchedMachines(
+  spec: ClusterSpec,
+  { machines }: TerraformPlan,
+  { option }: RetryCommands,
+): void {
   const nameAt = new Map(spec.machines.map(({ name, address }) => [address, name]));
   const shared = machines.filter(({ address = '' }) => nameAt.has(address));
   const renamed = shared.find(({ name, address = '' }) => nameAt.get(address) !== name);

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
-import { findHandChanges } from '../../../change/by-hand/find.ts';
-import { type LeftChange, mergeChanges, type SettingsImport } from '../../../change/by-hand/merge.ts';
+import { findManualChanges } from '../../../change/by-hand/find.ts';
+import { mergeChanges, type SettingsImport, type UnimportedChange } from '../../../change/by-hand/merge.ts';
 import { hideSecrets } from '../../../change/files/changed-lines.ts';
 import { type FleetOptions, machineNamed, openCluster } from '../../../change/open-cluster.ts';
 import type { Context } from '../../../core/context.ts';
@@ -15,7 +15,7 @@ import { CLUSTER_FILE_PATH } from '../../../node/paths.ts';
 import { editSpecFile } from '../../../spec/edit.ts';
 import { formatPath } from '../../../spec/problem.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SettingsImport',
@@ -69,7 +69,7 @@ export async function findSettings(
   for (const name of machines) machineNamed(opened.fleet, name);
   const wanted = machines.length === 0 ? spec.machines.map(({ name }) => name) : machines;
   const read = wanted.filter((name) => opened.observed.machines[name]?.facts !== undefined);
-  const changes = await findHandChanges(ctx, opened, read);
+  const changes = await findManualChanges(ctx, opened, read);
   const { settings: edits, left, warnings } = mergeChanges(spec, read, changes, decodeText(await readFile(file)).text);
   const overriding = changes.filter(({ path }) => path === KUBELET_DEFAULTS_PATH).map(({ machine }) => machine);
   const notes = [
@@ -97,7 +97,7 @@ export async function findSettings(
 
 export async function run(
   session: Session,
-  { args: [machines], options }: Call<{ readonly dryRun?: boolean }, [readonly string[]]>,
+  { args: [machines], options }: Invocation<{ readonly dryRun?: boolean }, [readonly string[]]>,
 ): Promise<Result> {
   const { edits, ...report } = await findSettings(session.ctx, await session.spec(), machines);
   let isShown = false;
@@ -146,6 +146,6 @@ function renderSettings({ settings, left, notes, skipped, file }: SettingsReport
   ].join('\n');
 }
 
-function leftLines({ machine, file, lines, reason }: LeftChange): readonly string[] {
+function leftLines({ machine, file, lines, reason }: UnimportedChange): readonly string[] {
   return [`  ${machine}: ${file}: ${reason}`, ...lines.map((line) => `      ${line}`)];
 }

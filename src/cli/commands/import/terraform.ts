@@ -1,7 +1,12 @@
 import { readFile, stat } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
-import { firstClusterYaml, withSecurityDefaults } from '../../../cloud/first-file.ts';
-import { asFound, compareMachines, type TerraformChange, withChanges } from '../../../cloud/machine-changes.ts';
+import { initialClusterYaml, withSecurityDefaults } from '../../../cloud/first-file.ts';
+import {
+  compareMachines,
+  type TerraformChange,
+  withChanges,
+  withCurrentAddresses,
+} from '../../../cloud/machine-changes.ts';
 import { type RiskyResource, riskyResources } from '../../../cloud/plan-resources.ts';
 import { readTerraform } from '../../../cloud/read-terraform.ts';
 import type { TerraformOutputs, TerraformPlan } from '../../../cloud/terraform.ts';
@@ -16,10 +21,16 @@ import { listNames } from '../../../spec/checks/view.ts';
 import { rewriteSpecFile } from '../../../spec/edit.ts';
 import { loadSpec, parseSpec } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { DEFAULT_FILE } from '../../global-options.ts';
 import { type ExistingMachines, inspectExistingMachines } from './existing-machines.ts';
-import { type Again, leavingChanges, refuseDestroyed, refusePlan, refuseStrangers } from './safe-order.ts';
+import {
+  machineRemovals,
+  type RetryCommands,
+  refuseDestroyed,
+  refuseUnmatchedMachines,
+  refuseUnsafePlan,
+} from './safe-order.ts';
 import { describeResource, unexplainedError, unexplainedOf } from './unexplained.ts';
 
 export const command: CommandDefinition = {
@@ -55,7 +66,7 @@ interface Flags {
 }
 
 /** Finds out which machines the cluster has. */
-type Look = typeof inspectExistingMachines;
+type InspectMachines = typeof inspectExistingMachines;
 
 /** What an import works with. */
 interface Import {
@@ -64,20 +75,20 @@ interface Import {
   /** The Terraform source as the user typed it. */
   readonly source: string;
   readonly flags: Flags;
-  readonly look: Look;
+  readonly inspectMachines: InspectMachines;
 }
 
-export async function run(session: Session, call: Call<Flags, [source: string]>): Promise<Result> {
+export async function run(session: Session, call: Invocation<Flags, [source: string]>): Promise<Result> {
   return importTerraform(session, call, inspectExistingMachines);
 }
 
 /** Throws the errors of readTerraform, loadSpec and inspectExistingMachines, MACHINE_IN_CLUSTER and PLAN_UNSAFE. */
 export async function importTerraform(
   session: Session,
-  { args: [source], options: flags }: Call<Flags, [source: string]>,
-  look: Look,
+  { args: [source], options: flags }: Invocation<Flags, [source: string]>,
+  inspectMachines: InspectMachines,
 ): Promise<Result> {
-  const work: Import = { session, file: session.options.file ?? DEFAULT_FILE, source, flags, look };
+  const work: Import = { session, file: session.options.file ?? DEFAULT_FILE, source, flags, inspectMachines };
   const { content, apply } = await readTerraform(session.ctx, source, session.io.stdin);
   if (content.kind === 'plan') return importPlan(work, content, apply);
   return (await exists(work.file)) ? importMachines(work, content) : writeFirst(work, content);
@@ -89,10 +100,12 @@ async function importMachines(work: Import, found: TerraformOutputs): Promise<Re
   const { keep = [] } = work.flags;
   const { changes, endpoint, missing, exchanged } = compareMachines(spec, found, keep);
   const isRisky = missing.length + exchanged.length > 0 || endpoint !== undefined;
-  const standing = isRisky ? await work.look(work.session.ctx, asFound(spec, found, missing)) : undefined;
+  const standing = isRisky
+    ? await work.inspectMachines(work.session.ctx, withCurrentAddresses(spec, found, missing))
+    : undefined;
   if (standing !== undefined) refuseDestroyed(standing, { missing, exchanged, ...again(work) });
   const isMoved = endpoint !== undefined && standing?.isBuilt === false;
-  const all = [...(isMoved ? [endpoint] : []), ...changes, ...leavingChanges(spec, missing)];
+  const all = [...(isMoved ? [endpoint] : []), ...changes, ...machineRemovals(spec, missing)];
   const notes = endpoint === undefined || isMoved ? [] : [endpointNote(endpoint)];
   return write(work, spec, { changes: all, notes, next: ['quorate', 'up'] });
 }
@@ -112,7 +125,7 @@ async function importPlan(work: Import, plan: TerraformPlan, apply?: readonly st
   if (named.length > 0 && named.length < spec.machines.length) {
     const used = plan.destroys.filter((name) => standing?.has(name));
     const notes = used.length === 0 ? [] : [`do not apply the plan yet: ${listNames(used)} still in the cluster`];
-    const outcome = { changes: leavingChanges(spec, named), notes, next: ['quorate', 'up'] };
+    const outcome = { changes: machineRemovals(spec, named), notes, next: ['quorate', 'up'] };
     const result = await write(work, spec, used.length === 0 ? outcome : { ...outcome, mayApply: false });
     return work.flags.dryRun && used.length > 0 ? { ...result, exitCode: FAMILIES.precondition } : result;
   }
@@ -142,15 +155,15 @@ async function judgePlan(
     });
   }
   if (plan.destroys.length + plan.replaces.length + unexplained().length === 0) return undefined;
-  refuseStrangers(spec, plan, again(work));
-  const standing = await work.look(work.session.ctx, spec).catch((error: unknown) => {
+  refuseUnmatchedMachines(spec, plan, again(work));
+  const standing = await work.inspectMachines(work.session.ctx, spec).catch((error: unknown) => {
     throwIfAborted(work.session.ctx);
     throw unexplained().length === 0 ? error : unexplainedError(spec, unexplained(), again(work), messageOf(error));
   });
   const { foreign = [] } = standing;
   if (!standing.isBuilt && foreign.length > 0 && unexplained().length > 0)
     throw unexplainedError(spec, unexplained(), again(work), `another tool's cluster is on ${listNames(foreign)}`);
-  refusePlan(standing, spec, plan, again(work));
+  refuseUnsafePlan(standing, spec, plan, again(work));
   const open = unexplained(standing);
   if (open.length > 0) throw unexplainedError(spec, open, again(work));
   return standing;
@@ -191,7 +204,7 @@ async function writeFirst({ file, flags }: Import, found: TerraformOutputs): Pro
   const source = `the output "${clusterYaml === undefined ? 'quorate' : 'cluster_yaml'}"`;
   // Parsed separately, so that errors have this text's line numbers.
   if (clusterYaml !== undefined) parseSpec(clusterYaml, source);
-  const text = clusterYaml === undefined ? firstClusterYaml(found) : withSecurityDefaults(clusterYaml);
+  const text = clusterYaml === undefined ? initialClusterYaml(found) : withSecurityDefaults(clusterYaml);
   const { spec } = parseSpec(text, source);
   const notes = [
     ...(clusterYaml === undefined
@@ -220,7 +233,7 @@ function refuseLocal({ machines }: ClusterSpec, { file, source }: Import): void 
 }
 
 /** The command line that repeats this import, for hints. */
-function again({ file, source, flags: { allow = [] } }: Import): Again {
+function again({ file, source, flags: { allow = [] } }: Import): RetryCommands {
   const option = fileOption(file);
   const allowed = allow.length === 0 ? [] : ['--allow', ...allow];
   return { same: shellJoin(['quorate', 'import', 'terraform', source, ...option, ...allowed]), option };

@@ -7,7 +7,7 @@ import { shellJoin } from '../../../core/text.ts';
 import { listNames } from '../../../spec/checks/view.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import type { ExistingMachines } from './existing-machines.ts';
-import type { Again } from './safe-order.ts';
+import type { RetryCommands } from './safe-order.ts';
 
 /** The risky changes of a plan, before the cluster is queried. `allowed`: addresses, with or without keys. */
 export function unexplainedOf(
@@ -55,7 +55,7 @@ export function describeResource({ address, action, machines, attributes }: Risk
 export function unexplainedError(
   spec: ClusterSpec,
   resources: readonly RiskyResource[],
-  again: Again,
+  again: RetryCommands,
   unasked?: string,
 ): QuorateError {
   const updates = resources.filter(({ action }) => action === 'update');
@@ -73,7 +73,11 @@ export function unexplainedError(
   });
 }
 
-function hintsFor(spec: ClusterSpec, resources: readonly RiskyResource[], { same, option }: Again): readonly string[] {
+function hintsFor(
+  spec: ClusterSpec,
+  resources: readonly RiskyResource[],
+  { same, option }: RetryCommands,
+): readonly string[] {
   const owned = resources.filter(({ machines }) => machines.length === 1);
   const first = owned.find(({ action }) => action !== 'update') ?? owned[0];
   const ofFirst = owned.filter(({ machines }) => machines[0] === first?.machines[0]);

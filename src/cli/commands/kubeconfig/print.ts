@@ -7,10 +7,10 @@ import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Context } from '../../../core/context.ts';
 import { shellJoin } from '../../../core/text.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { defaultKubeconfigPath, mergeKubeconfig } from '../../kubeconfig/merge.ts';
 import { kubeconfigText } from '../../kubeconfig/of-cluster.ts';
-import { accessRequest, PERSON_OPTIONS, type PersonFlags, personKubeconfig } from '../../kubeconfig/person.ts';
+import { accessRequest, USER_ACCESS_OPTIONS, type UserAccessFlags, userKubeconfig } from '../../kubeconfig/person.ts';
 
 export const command: CommandDefinition = {
   kind: 'Kubeconfig',
@@ -27,7 +27,7 @@ export const command: CommandDefinition = {
   takes: ['cluster'],
   options: [
     new Option('--merge [file]', 'add it to a kubeconfig file and make its context current'),
-    ...PERSON_OPTIONS,
+    ...USER_ACCESS_OPTIONS,
   ],
 };
 
@@ -40,12 +40,12 @@ export async function kubeconfigFor(
 ): Promise<{ readonly kubeconfig: string; readonly access: Access }> {
   const settings = { verb: 'kubeconfig', isMinor: true };
   const { access, pair } = await changeCluster(ctx, spec, settings, () => grantAccess(ctx, kube, request));
-  return { kubeconfig: personKubeconfig(spec, kube, access, pair), access };
+  return { kubeconfig: userKubeconfig(spec, kube, access, pair), access };
 }
 
 export async function run(
   { ctx, spec }: Session,
-  { options }: Call<PersonFlags & { readonly merge?: string | true }>,
+  { options }: Invocation<UserAccessFlags & { readonly merge?: string | true }>,
 ): Promise<Result> {
   const { merge, ...flags } = options;
   const request = accessRequest(flags);
@@ -72,8 +72,8 @@ export async function run(
 }
 
 function describe({ id, user, groups, role, namespaces, expiresMs }: Access): string {
-  const rights = role === undefined ? `the permissions of ${groups.join(', ')}` : `the role ${role}`;
+  const granted = role === undefined ? `the permissions of ${groups.join(', ')}` : `the role ${role}`;
   const place = namespaces.length === 0 || role === undefined ? '' : ` in ${namespaces.join(', ')}`;
   const end = `${new Date(expiresMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
-  return `${user} has ${rights}${place} until ${end}; to revoke it sooner: ${shellJoin(['quorate', 'kubeconfig', 'revoke', id])}`;
+  return `${user} has ${granted}${place} until ${end}; to revoke it sooner: ${shellJoin(['quorate', 'kubeconfig', 'revoke', id])}`;
 }

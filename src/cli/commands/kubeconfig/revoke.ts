@@ -1,10 +1,10 @@
 import { Argument } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
-import { type EndedAccess, revokeAccess } from '../../../cluster/kube/access.ts';
+import { type RevokedAccess, revokeAccess } from '../../../cluster/kube/access.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { renderActiveAccess } from '../../screens/access.ts';
 
 export const command: CommandDefinition = {
@@ -19,15 +19,18 @@ export const command: CommandDefinition = {
   arguments: [new Argument('<persons...>', 'names or IDs, as shown by quorate kubeconfig list')],
 };
 
-export async function run({ ctx, spec }: Session, { args: [who] }: Call<object, [who: string[]]>): Promise<Result> {
+export async function run(
+  { ctx, spec }: Session,
+  { args: [who] }: Invocation<object, [who: string[]]>,
+): Promise<Result> {
   const cluster = await spec();
   const kube = await connectKube(ctx, openFleet(ctx, cluster));
   const settings = { verb: 'kubeconfig revoke', isMinor: true };
   const report = await changeCluster(ctx, cluster, settings, () => revokeAccess(kube, who));
-  return { data: report, text: (theme) => renderEnded(report, theme) };
+  return { data: report, text: (theme) => renderRevoked(report, theme) };
 }
 
-export function renderEnded({ ended, remaining }: EndedAccess, theme: Theme): string {
+export function renderRevoked({ ended, remaining }: RevokedAccess, theme: Theme): string {
   const { style, glyphs } = theme;
   const done = ended.map(({ id, user }) => `${style.green(glyphs.ok)} revoked the access of ${user} (${id})`);
   if (remaining.length === 0) return done.join('\n');

@@ -3,9 +3,9 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import { checkLab, type LabCheck } from '../../../lab/check.ts';
 import { chooseReadyLab } from '../../../lab/record.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { renderConditions } from '../../screens/conditions.ts';
-import { exerciseNamed, STARTED_LAB } from './choice.ts';
+import { exerciseNamed, STARTED_LAB_ARGUMENT } from './choice.ts';
 
 export const command: CommandDefinition = {
   kind: 'LabCheck',
@@ -16,10 +16,10 @@ export const command: CommandDefinition = {
     ['quorate lab check verify-ha -o json', 'a named lab, as JSON'],
   ],
   takes: ['timeout'],
-  arguments: [STARTED_LAB],
+  arguments: [STARTED_LAB_ARGUMENT],
 };
 
-export async function run({ ctx }: Session, { args: [name] }: Call<object, [name?: string]>): Promise<Result> {
+export async function run({ ctx }: Session, { args: [name] }: Invocation<object, [name?: string]>): Promise<Result> {
   const check = await checkLab(ctx, await chooseReadyLab(exerciseNamed(name)));
   return { data: check, text: (theme) => render(check, theme), exitCode: check.solved ? 0 : FAMILIES.kube };
 }

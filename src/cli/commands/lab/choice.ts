@@ -6,8 +6,10 @@ import { EXERCISES } from '../../../lab/exercises/index.ts';
 
 const NAMES = EXERCISES.map(({ name }) => name);
 
-export const LAB_TO_START = new Argument('<lab>', 'an exercise, as shown by quorate lab list').choices(NAMES);
-export const STARTED_LAB = new Argument('[lab]', "the lab's name; optional if only one lab exists").choices(NAMES);
+export const EXERCISE_ARGUMENT = new Argument('<lab>', 'an exercise, as shown by quorate lab list').choices(NAMES);
+export const STARTED_LAB_ARGUMENT = new Argument('[lab]', "the lab's name; optional if only one lab exists").choices(
+  NAMES,
+);
 
 /** `name` was already validated against the argument's choices. */
 export function exerciseNamed(name: string | undefined): Exercise | undefined {

@@ -1,16 +1,16 @@
 import { chooseReadyLab, writeRecord } from '../../../lab/record.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { exerciseNamed, STARTED_LAB, wrap } from './choice.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { exerciseNamed, STARTED_LAB_ARGUMENT, wrap } from './choice.ts';
 
 export const command: CommandDefinition = {
   kind: 'LabHint',
   description:
     'Shows the next hint. The first hint only points in a direction, and the last is almost the solution. After that, shows all hints.',
   examples: [['quorate lab hint', '']],
-  arguments: [STARTED_LAB],
+  arguments: [STARTED_LAB_ARGUMENT],
 };
 
-export async function run(_session: Session, { args: [name] }: Call<object, [name?: string]>): Promise<Result> {
+export async function run(_session: Session, { args: [name] }: Invocation<object, [name?: string]>): Promise<Result> {
   const lab = await chooseReadyLab(exerciseNamed(name));
   const { exercise, record } = lab;
   const hints = exercise.hints(lab);

@@ -2,7 +2,7 @@ import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { EXERCISES } from '../../../lab/exercises/index.ts';
 import { type Lab, labsOnHost } from '../../../lab/record.ts';
-import { clusterOf } from '../../../lab/scene.ts';
+import { labClusterName } from '../../../lab/scene.ts';
 import type { CommandDefinition, Result } from '../../command.ts';
 
 export const command: CommandDefinition = {
@@ -31,7 +31,7 @@ export async function run(): Promise<Result> {
   const labs = EXERCISES.map((exercise): LabEntry => {
     const { name, title, minutes } = exercise;
     const lab = started.find((one) => one.exercise === exercise);
-    return { name, title, minutes, cluster: clusterOf(exercise), state: stateOf(lab) };
+    return { name, title, minutes, cluster: labClusterName(exercise), state: stateOf(lab) };
   });
   return { data: { labs }, text: (theme) => render(labs, theme) };
 }

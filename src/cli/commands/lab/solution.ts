@@ -1,18 +1,18 @@
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { SolutionStep } from '../../../lab/exercise.ts';
 import { chooseReadyLab } from '../../../lab/record.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
-import { exerciseNamed, STARTED_LAB, wrap } from './choice.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { exerciseNamed, STARTED_LAB_ARGUMENT, wrap } from './choice.ts';
 
 export const command: CommandDefinition = {
   kind: 'LabSolution',
   description:
     'Explains one way to solve the lab, with the commands for each machine and the addresses of this lab. There are other solutions, and the check accepts them all.',
   examples: [['quorate lab solution', '']],
-  arguments: [STARTED_LAB],
+  arguments: [STARTED_LAB_ARGUMENT],
 };
 
-export async function run(_session: Session, { args: [name] }: Call<object, [name?: string]>): Promise<Result> {
+export async function run(_session: Session, { args: [name] }: Invocation<object, [name?: string]>): Promise<Result> {
   const lab = await chooseReadyLab(exerciseNamed(name));
   const steps = lab.exercise.solution(lab);
   const { name: cluster } = lab.spec;

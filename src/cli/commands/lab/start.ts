@@ -5,11 +5,11 @@ import type { Exercise } from '../../../lab/exercise.ts';
 import { findLab, type Lab } from '../../../lab/record.ts';
 import { startLab } from '../../../lab/start.ts';
 import { freeSubnet } from '../../../spec/init.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { removeLab } from '../../operations/down.ts';
 import { usedNetworks } from '../../operations/used-networks.ts';
 import { powerMachines } from '../machine/power.ts';
-import { exerciseNamed, LAB_TO_START } from './choice.ts';
+import { EXERCISE_ARGUMENT, exerciseNamed } from './choice.ts';
 
 export const command: CommandDefinition = {
   kind: 'Lab',
@@ -17,10 +17,10 @@ export const command: CommandDefinition = {
     'Creates the machines and the cluster of an exercise, sets up the problem, and shows the task. It needs root and about 5 GB of free memory, and takes a few minutes. Your own clusters are not touched. If the lab exists already, it starts machines that are off, for example after a reboot of this host, and shows the task again.',
   examples: [['quorate lab start load-balancer', 'the same command shows the task again later']],
   takes: ['timeout'],
-  arguments: [LAB_TO_START],
+  arguments: [EXERCISE_ARGUMENT],
 };
 
-export async function run({ ctx }: Session, { args: [name] }: Call<object, [name: string]>): Promise<Result> {
+export async function run({ ctx }: Session, { args: [name] }: Invocation<object, [name: string]>): Promise<Result> {
   const exercise = exerciseNamed(name) as Exercise;
   const lab = (await resume(ctx, exercise)) ?? (await startLab(ctx, exercise, await chooseSubnet(ctx)));
   const { spec } = lab;

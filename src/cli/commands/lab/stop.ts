@@ -1,8 +1,8 @@
 import { formatDuration } from '../../../core/wait.ts';
 import { chooseLab } from '../../../lab/record.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { removeLab } from '../../operations/down.ts';
-import { exerciseNamed, STARTED_LAB } from './choice.ts';
+import { exerciseNamed, STARTED_LAB_ARGUMENT } from './choice.ts';
 
 export const command: CommandDefinition = {
   kind: 'LabStop',
@@ -13,10 +13,10 @@ export const command: CommandDefinition = {
     ['quorate lab stop etcd-member', 'a named lab'],
   ],
   takes: ['timeout'],
-  arguments: [STARTED_LAB],
+  arguments: [STARTED_LAB_ARGUMENT],
 };
 
-export async function run({ ctx }: Session, { args: [name] }: Call<object, [name?: string]>): Promise<Result> {
+export async function run({ ctx }: Session, { args: [name] }: Invocation<object, [name?: string]>): Promise<Result> {
   const lab = await chooseLab(exerciseNamed(name));
   const { cluster, destroyed, durationMs } = await removeLab(ctx, lab);
   const text = `removed lab ${lab.exercise.name}`;

@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
 import { openFleet } from '../../../change/open-cluster.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'MachineExec',
@@ -23,7 +23,7 @@ export const command: CommandDefinition = {
 
 export async function run(
   { ctx, options, spec }: Session,
-  { args: [machine, words] }: Call<object, [machine: string, words: string[]]>,
+  { args: [machine, words] }: Invocation<object, [machine: string, words: string[]]>,
 ): Promise<Result | number> {
   const argv = words[0] === '--' ? words.slice(1) : words;
   if (argv.length === 0) {

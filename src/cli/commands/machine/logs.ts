@@ -7,7 +7,7 @@ import { hasCode } from '../../../core/errors.ts';
 import type { Emit, EventData } from '../../../core/events.ts';
 import { COMPONENTS, type LogComponent, type LogOptions, reportLog } from '../../../machines/log.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { abortOnSignals } from '../../signals.ts';
 
 export const command: CommandDefinition = {
@@ -53,7 +53,7 @@ const SIGNAL_MS = 200;
 
 export async function run(
   session: Session,
-  { args: [machine], options }: Call<LogFlags, [machine: string]>,
+  { args: [machine], options }: Invocation<LogFlags, [machine: string]>,
 ): Promise<Result | number> {
   const { ctx, io } = session;
   const { follow = false, component } = options;

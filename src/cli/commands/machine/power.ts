@@ -1,6 +1,6 @@
 // What `quorate machine start`, `stop` and `kill` share.
 import { type ChangeSettings, changeCluster } from '../../../change/change-cluster.ts';
-import { riskOfStopping } from '../../../change/engine/gate.ts';
+import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { type DriverOptions, machineNamed, openFleet } from '../../../change/open-cluster.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
@@ -45,7 +45,7 @@ export function powerMachines(
   return changeCluster(ctx, spec, settings, async () => {
     if (verb !== 'start' && machines.some(({ role }) => role !== 'worker')) {
       ctx.emit('note', { text: 'checking whether etcd keeps its quorum' });
-      const risk = riskOfStopping(spec, await observe(ctx, fleet), taken);
+      const risk = quorumRiskOfStopping(spec, await observe(ctx, fleet), taken);
       if (risk !== undefined) await options.confirm(risk);
     }
     if (verb === 'start') await provider.prepareHost(ctx, spec);

@@ -1,15 +1,15 @@
 import { Argument } from 'commander';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../change/change-cluster.ts';
-import { refuseLastCopy } from '../../../change/machine/retire-steps.ts';
+import { refuseLosingLastCaCopy } from '../../../change/machine/retire-steps.ts';
 import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
 import { PHASES } from '../../../change/phases/index.ts';
 import { refuseWithoutEtcd, retireMachine, withoutMachine } from '../../../change/phases/retire-machine.ts';
 import type { Context } from '../../../core/context.ts';
-import { forgetMachine } from '../../../drills/heal.ts';
+import { forgetMachineFaults } from '../../../drills/heal.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../../bundle/options.ts';
+import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';
 import { changeResult, confirmPlan } from '../../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'MachineReplace',
@@ -36,21 +36,21 @@ export function replaceMachine(
     const { fleet, observed } = cluster;
     const machine = machineNamed(fleet, name);
     refuseWithoutEtcd(observed, name);
-    refuseLastCopy(spec, observed, machine);
+    refuseLosingLastCaCopy(spec, observed, machine);
     const { report } = await apply(cluster, {
       phases: [retireMachine(name, `Remove ${name}`, 'it is being replaced')],
       expected: (seen) => withoutMachine(spec, seen, name, fleet.provider !== undefined),
       rest: PHASES,
     });
-    if (fleet.provider) await forgetMachine(ctx, spec.name, name);
+    if (fleet.provider) await forgetMachineFaults(ctx, spec.name, name);
     return report;
   });
 }
 
 export async function run(
   session: Session,
-  { args: [machine], options }: Call<BundleFlags, [machine: string]>,
+  { args: [machine], options }: Invocation<BundleFlags, [machine: string]>,
 ): Promise<Result> {
-  const settings = { ...bundleOf(options), confirm: confirmPlan(session) };
+  const settings = { ...bundleFromFlags(options), confirm: confirmPlan(session) };
   return changeResult(await replaceMachine(session.ctx, await session.spec(), machine, settings));
 }

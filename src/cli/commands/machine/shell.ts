@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
 import { machineNamed, openFleet } from '../../../change/open-cluster.ts';
 import { runCommand } from '../../../core/command.ts';
-import type { Call, CommandDefinition, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'MachineShell',
@@ -12,7 +12,10 @@ export const command: CommandDefinition = {
   isInteractive: true,
 };
 
-export async function run({ ctx, spec }: Session, { args: [name] }: Call<object, [name: string]>): Promise<number> {
+export async function run(
+  { ctx, spec }: Session,
+  { args: [name] }: Invocation<object, [name: string]>,
+): Promise<number> {
   const fleet = openFleet(ctx, await spec());
   const machine = machineNamed(fleet, name);
   const options = { stdio: 'inherit', allowFailure: true } as const;

@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import type { Call, CommandDefinition, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Session } from '../../command.ts';
 import { runPower } from './power.ts';
 
 export const command: CommandDefinition = {
@@ -14,5 +14,5 @@ export const command: CommandDefinition = {
   arguments: [new Argument('[machines...]', 'names, as shown by quorate machine list')],
 };
 
-export const run = (session: Session, { args: [names] }: Call<object, [names: string[]]>) =>
+export const run = (session: Session, { args: [names] }: Invocation<object, [names: string[]]>) =>
   runPower(session, 'start', names, 'started');

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { EXPORT_FORMATS, type ExportFormat, exportMonitoring } from '../../../node/monitoring/export/index.ts';
 import type { OperatorOptions } from '../../../node/monitoring/export/operator.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { writeOutputFile } from '../../output-file.ts';
 
 export const command: CommandDefinition = {
@@ -51,7 +51,7 @@ interface ExportFlags extends OperatorOptions {
 
 export async function run(
   session: Session,
-  { options: { format, dir, ...operator } }: Call<ExportFlags>,
+  { options: { format, dir, ...operator } }: Invocation<ExportFlags>,
 ): Promise<Result> {
   const made = await writeMonitoring(await session.spec(), format, operator, dir);
   const { path, content } = made;

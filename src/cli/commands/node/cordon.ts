@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import type { Call, CommandDefinition, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Session } from '../../command.ts';
 import { runScheduling } from './scheduling.ts';
 
 export const command: CommandDefinition = {
@@ -11,5 +11,5 @@ export const command: CommandDefinition = {
   arguments: [new Argument('<nodes...>', 'names, as shown by quorate node list')],
 };
 
-export const run = (session: Session, { args: [names] }: Call<object, [names: string[]]>) =>
+export const run = (session: Session, { args: [names] }: Invocation<object, [names: string[]]>) =>
   runScheduling(session, 'cordon', names);

@@ -1,6 +1,6 @@
 import { Argument, Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
-import { riskOfStopping } from '../../../change/engine/gate.ts';
+import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
@@ -11,11 +11,11 @@ import type { Observed } from '../../../cluster/observe/observed.ts';
 import type { Context } from '../../../core/context.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { exactly, type Timeout } from '../../../core/time-factor.ts';
+import { type Timeout, unscaled } from '../../../core/time-factor.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { nodesNamed } from './scheduling.ts';
 
 export const command: CommandDefinition = {
@@ -71,7 +71,7 @@ export async function drainNodes(
   const nodes = await nodesNamed(kube, names);
   const drained = await changeCluster(ctx, spec, { verb: 'node drain' }, async ({ alone }) => {
     const observed = await tools.observe();
-    await confirm(nodes, riskOfStopping(spec, observed, nodes));
+    await confirm(nodes, quorumRiskOfStopping(spec, observed, nodes));
     return alone({ fleet, observed }, async (own) => {
       const done: NodeDrainReport['nodes'][number][] = [];
       for (const name of nodes) {
@@ -87,7 +87,7 @@ export async function drainNodes(
 
 export async function run(
   session: Session,
-  { args: [names], options }: Call<{ readonly force?: boolean }, [names: string[]]>,
+  { args: [names], options }: Invocation<{ readonly force?: boolean }, [names: string[]]>,
 ): Promise<Result> {
   const { ctx } = session;
   const { timeoutMs } = session.options;
@@ -96,7 +96,7 @@ export async function run(
   const tools = { spec, fleet, kube: await connectKube(ctx, fleet), observe: () => observe(ctx, fleet) };
   const report = await drainNodes(ctx, tools, names, {
     ...options,
-    ...(timeoutMs === undefined ? {} : { deadlineMs: exactly(timeoutMs) }),
+    ...(timeoutMs === undefined ? {} : { deadlineMs: unscaled(timeoutMs) }),
     confirm: (nodes, risk) =>
       risk === undefined
         ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`)

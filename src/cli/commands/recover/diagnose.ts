@@ -13,7 +13,7 @@ import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { type Examination, examine } from '../../../doctor/examine.ts';
+import { examineMachines, type MachineExamination } from '../../../doctor/examine.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
@@ -31,7 +31,7 @@ export const command: CommandDefinition = {
   takes: ['cluster'],
 };
 
-export interface Diagnosis extends Examination {
+export interface Diagnosis extends MachineExamination {
   readonly cluster: string;
   /** Failed health conditions, whether a situation explains them or not. */
   readonly problems: readonly CheckedCondition[];
@@ -46,7 +46,12 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   if (clusterView(spec, observed).life === 'new')
     return { cluster: spec.name, situations: [await lostCluster(ctx, fleet)], checks: [], problems: [] };
   const problems = evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
-  return { cluster: spec.name, ...(await examine(ctx, fleet, observed)), problems, notes: healthNotes(spec, observed) };
+  return {
+    cluster: spec.name,
+    ...(await examineMachines(ctx, fleet, observed)),
+    problems,
+    notes: healthNotes(spec, observed),
+  };
 }
 
 /** Backups in the bucket show that empty machines once had a cluster. */

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { recoverQuorum } from '../../../change/recovery/recover-quorum.ts';
-import { briefingOf, changeResult } from '../../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { changeResult, planSummary } from '../../change.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'QuorumRecovery',
@@ -27,7 +27,7 @@ interface QuorumFlags {
   readonly confirm?: string;
 }
 
-export async function run(session: Session, { options }: Call<QuorumFlags>): Promise<Result> {
+export async function run(session: Session, { options }: Invocation<QuorumFlags>): Promise<Result> {
   const spec = await session.spec();
   const { survivor, lost, confirm: given } = options;
   const report = await recoverQuorum(session.ctx, spec, {
@@ -35,7 +35,7 @@ export async function run(session: Session, { options }: Call<QuorumFlags>): Pro
     lost,
     confirm: async (plan) => {
       const question = `Everything on ${lost.join(', ')} will be deleted. Type the name of the cluster to continue:`;
-      await session.confirmName(question, spec.name, given, briefingOf(plan));
+      await session.confirmName(question, spec.name, given, planSummary(plan));
     },
   });
   return changeResult(report);

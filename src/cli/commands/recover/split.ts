@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { recoverSplit } from '../../../change/recovery/recover-split.ts';
-import { briefingOf } from '../../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import { planSummary } from '../../change.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SplitRecovery',
@@ -25,14 +25,14 @@ interface SplitFlags {
   readonly confirm?: string;
 }
 
-export async function run(session: Session, { options }: Call<SplitFlags>): Promise<Result> {
+export async function run(session: Session, { options }: Invocation<SplitFlags>): Promise<Result> {
   const spec = await session.spec();
   const names = options.discard.join(', ');
   const report = await recoverSplit(session.ctx, spec, {
     discard: options.discard,
     confirm: async (plan) => {
       const question = `Writes that only ${names} accepted will be lost. Type the name of the cluster to continue:`;
-      await session.confirmName(question, spec.name, options.confirm, briefingOf(plan));
+      await session.confirmName(question, spec.name, options.confirm, planSummary(plan));
     },
   });
   return {

@@ -6,7 +6,7 @@ import { PROFILES, type Rke2Profile, rke2Config, rke2Machines, type Service, ser
 import { installSteps, type Rke2Step } from '../../../rke2/steps.ts';
 import { type UnrenderedSetting, unrenderedSettings } from '../../../rke2/unrendered-settings.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { writeOutputFile } from '../../output-file.ts';
 
 export const command: CommandDefinition = {
@@ -80,7 +80,7 @@ export async function renderRke2(
 
 export async function run(
   session: Session,
-  { args: [names], options }: Call<RenderOptions, [readonly string[]]>,
+  { args: [names], options }: Invocation<RenderOptions, [readonly string[]]>,
 ): Promise<Result> {
   const made = await renderRke2(await session.spec(), names, options);
   for (const { setting, instead } of made.left)

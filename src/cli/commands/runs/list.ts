@@ -6,9 +6,9 @@ import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { paintOutcome } from '../../screens/run-outcome.ts';
-import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
 
 /** Fits on a terminal. */
 const DEFAULT_LINES = 20;
@@ -22,7 +22,10 @@ export const command: CommandDefinition = {
     ['quorate runs list --cluster demo -n 5', ''],
     ['quorate runs list -o json', 'as JSON'],
   ],
-  options: [...STORED_OPTIONS, new Option('-n, --lines <n>', 'how many').default(DEFAULT_LINES).argParser(parseLines)],
+  options: [
+    ...STORED_RUN_OPTIONS,
+    new Option('-n, --lines <n>', 'how many').default(DEFAULT_LINES).argParser(parseLines),
+  ],
 };
 
 function parseLines(text: string): number {
@@ -30,8 +33,11 @@ function parseLines(text: string): number {
   throw new QuorateError('USAGE', `"${text}" is not a number of lines`, { hint: 'pass a whole number, such as 20' });
 }
 
-export async function run(session: Session, { options: { lines } }: Call<{ readonly lines: number }>): Promise<Result> {
-  const runs = await listRuns({ ...(await clusterOf(session)), limit: lines });
+export async function run(
+  session: Session,
+  { options: { lines } }: Invocation<{ readonly lines: number }>,
+): Promise<Result> {
+  const runs = await listRuns({ ...(await selectedClusterName(session)), limit: lines });
   return { data: { runs }, text: (theme) => renderRuns(runs, theme) };
 }
 

@@ -1,12 +1,12 @@
 import { Argument } from 'commander';
 import type { RunOutcome, RunPhase, RunReport, RunStep } from '../../../change/engine/run-report.ts';
 import { showRun } from '../../../change/engine/runs.ts';
-import { clock } from '../../../core/terminal/format.ts';
+import { formatElapsed } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../core/wait.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { paintOutcome } from '../../screens/run-outcome.ts';
-import { clusterOf, STORED_OPTIONS } from '../../stored-runs.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
 
 export const command: CommandDefinition = {
   kind: 'Run',
@@ -17,11 +17,11 @@ export const command: CommandDefinition = {
     ['quorate runs show 20261120T193000', 'a name prefix is enough'],
   ],
   arguments: [new Argument('[run]', "the run's name, as shown by quorate runs list")],
-  options: STORED_OPTIONS,
+  options: STORED_RUN_OPTIONS,
 };
 
-export async function run(session: Session, { args: [name] }: Call<object, [name?: string]>): Promise<Result> {
-  const report = await showRun(name, await clusterOf(session));
+export async function run(session: Session, { args: [name] }: Invocation<object, [name?: string]>): Promise<Result> {
+  const report = await showRun(name, await selectedClusterName(session));
   return { data: report, text: (theme) => renderRun(report, theme) };
 }
 
@@ -58,7 +58,7 @@ function phaseLines(phase: RunPhase, startedMs: number, theme: Theme): string[] 
 /** `✓ +1m02s   Start control planes  12.3 s`. */
 function spanLine(span: RunPhase | RunStep, title: string, startedMs: number, theme: Theme): string {
   const took = span.durationMs === undefined ? span.outcome : formatDuration(span.durationMs);
-  const offset = `+${clock(span.startedMs - startedMs)}`.padEnd(7);
+  const offset = `+${formatElapsed(span.startedMs - startedMs)}`.padEnd(7);
   const sign = paintOutcome(span.outcome, signOf(span.outcome, theme), theme);
   return `${sign} ${theme.style.dim(offset)} ${title}  ${theme.style.dim(took)}`;
 }

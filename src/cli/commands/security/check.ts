@@ -9,9 +9,9 @@ import {
   STATES,
   type State,
 } from '../../../security/check.ts';
-import { BENCHMARK, someOf } from '../../../security/control.ts';
+import { abbreviateNames, BENCHMARK } from '../../../security/control.ts';
 import { SECTIONS } from '../../../security/controls/index.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SecurityCheck',
@@ -33,7 +33,7 @@ interface CheckFlags {
 
 export async function run(
   session: Session,
-  { args: [machines], options: { section } }: Call<CheckFlags, [machines: string[]]>,
+  { args: [machines], options: { section } }: Invocation<CheckFlags, [machines: string[]]>,
 ): Promise<Result> {
   const report = await checkSecurity(session.ctx, await session.spec(), {
     ...(machines.length === 0 ? {} : { machines }),
@@ -130,7 +130,7 @@ function headOf({ cis, title, state, evidence }: CheckedControl, { style, glyphs
 function detailsOf({ state, evidence, fixes }: CheckedControl, { style }: Theme): readonly string[] {
   if (!isOpen(state)) return [];
   return [
-    ...evidence.map(({ found, machines }) => `    ${machines ? `${someOf(machines)}: ` : ''}${found}`),
+    ...evidence.map(({ found, machines }) => `    ${machines ? `${abbreviateNames(machines)}: ` : ''}${found}`),
     ...fixes.map((fix) => `    ${style.dim('fix:')} ${fix}`),
   ];
 }

@@ -10,7 +10,7 @@ import { formatDuration } from '../../../core/wait.ts';
 import { formatBootstrapToken } from '../../../node/bootstrap-token.ts';
 import { caHash } from '../../../pki/inspect.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';
 
 /** kubeadm's own default. */
@@ -72,7 +72,7 @@ interface CreateFlags {
   readonly printJoinCommand?: boolean;
 }
 
-export async function run({ ctx, spec }: Session, { options }: Call<CreateFlags>): Promise<Result> {
+export async function run({ ctx, spec }: Session, { options }: Invocation<CreateFlags>): Promise<Result> {
   const cluster = await spec();
   const { ttl, description, printJoinCommand } = options;
   const kube = await connectKube(ctx, openFleet(ctx, cluster));

@@ -7,7 +7,7 @@ import { revokeToken } from '../../../cluster/kube/tokens.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'TokenRevocation',
@@ -50,7 +50,7 @@ function idOf(ctx: Context, token: string): string {
 
 export async function run(
   { ctx, spec }: Session,
-  { args: [tokens] }: Call<object, [tokens: string[]]>,
+  { args: [tokens] }: Invocation<object, [tokens: string[]]>,
 ): Promise<Result> {
   const cluster = await spec();
   const report = await revokeTokens(ctx, cluster, await connectKube(ctx, openFleet(ctx, cluster)), tokens);

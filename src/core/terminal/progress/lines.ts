@@ -4,7 +4,14 @@ import { formatDuration } from '../../wait.ts';
 import { count } from '../format.ts';
 import type { Theme } from '../theme.ts';
 import { EMPTY_VIEW, type RunView, reduceView } from './view.ts';
-import { artifactReadyWords, artifactWords, commandWords, drillStartWords, drillWords, stepWords } from './words.ts';
+import {
+  describeArtifactProgress,
+  describeArtifactReady,
+  describeCommand,
+  describeDrillProgress,
+  describeDrillStart,
+  describeStep,
+} from './words.ts';
 
 /** How often a long build reports. */
 const HEARTBEAT_MS = 30_000;
@@ -49,14 +56,14 @@ export function plainLine(event: QuorateEvent, before: RunView, theme: Theme, de
     case 'artifact.progress': {
       const { artifact, elapsedMs, finished, ...rest } = event.data;
       if (rest.stage === 'cache' || finished) return undefined;
-      return artifactWords(artifact, { ...rest, startedMs: event.t - elapsedMs }, event.t);
+      return describeArtifactProgress(artifact, { ...rest, startedMs: event.t - elapsedMs }, event.t);
     }
     case 'artifact.ready':
-      return event.data.source === 'cache' ? undefined : artifactReadyWords(event.data);
+      return event.data.source === 'cache' ? undefined : describeArtifactReady(event.data);
     case 'drill.started':
-      return drillStartWords(event.data);
+      return describeDrillStart(event.data);
     case 'drill.run.started':
-      return `${drillWords(event.data)}: ${event.data.title}`;
+      return `${describeDrillProgress(event.data)}: ${event.data.title}`;
     case 'drill.fault':
       return `  ${event.data.phase}: ${event.data.title}`;
     case 'machine.changed':
@@ -67,7 +74,7 @@ export function plainLine(event: QuorateEvent, before: RunView, theme: Theme, de
     case 'note':
       return event.data.text;
     case 'command.finished':
-      return debug ? theme.style.dim(commandWords(event.data)) : undefined;
+      return debug ? theme.style.dim(describeCommand(event.data)) : undefined;
     default:
       return undefined;
   }
@@ -81,10 +88,10 @@ function phaseLine(data: EventData['phase.finished'], before: RunView): string |
 }
 
 function stepLine(data: EventData['step.finished']): string | undefined {
-  if (data.outcome === 'failed') return `  ${stepWords(data)}: failed${tail(data.error?.message.split('\n', 1)[0])}`;
+  if (data.outcome === 'failed') return `  ${describeStep(data)}: failed${tail(data.error?.message.split('\n', 1)[0])}`;
   return data.durationMs < SLOW_MS
     ? undefined
-    : `  ${stepWords(data)}: ${data.outcome}, ${formatDuration(data.durationMs)}`;
+    : `  ${describeStep(data)}: ${data.outcome}, ${formatDuration(data.durationMs)}`;
 }
 
 function conditionLine({ condition, state, detail, elapsedMs }: EventData['condition.changed']): string | undefined {

@@ -2,7 +2,7 @@
 import type { EventData } from '../../events.ts';
 import { shellJoin } from '../../text.ts';
 import { formatDuration } from '../../wait.ts';
-import { clock, count, percent } from '../format.ts';
+import { count, formatElapsed, percent } from '../format.ts';
 import type { RunningArtifact, RunningDrill } from './view.ts';
 
 const STAGE_WORDS = {
@@ -24,12 +24,12 @@ const SOURCE_WORDS = {
 } as const satisfies Record<EventData['artifact.ready']['source'], string>;
 
 /** `building kubelet  42 %  3m10s, 4 min left`. */
-export function artifactWords(name: string, artifact: RunningArtifact, nowMs: number): string {
+export function describeArtifactProgress(name: string, artifact: RunningArtifact, nowMs: number): string {
   const parts = [`${STAGE_WORDS[artifact.stage]} ${name}`];
   if (artifact.fraction !== undefined) parts.push(percent(artifact.fraction));
   const elapsedMs = nowMs - artifact.startedMs;
   const left = artifact.expectedMs === undefined ? '' : `, ${remaining(artifact.expectedMs - elapsedMs)} left`;
-  parts.push(`${clock(elapsedMs)}${left}`);
+  parts.push(`${formatElapsed(elapsedMs)}${left}`);
   if (artifact.detail !== undefined) parts.push(artifact.detail);
   return parts.join('  ');
 }
@@ -39,22 +39,22 @@ function remaining(ms: number): string {
 }
 
 /** `kubernetes built  4 min 55 s`. */
-export function artifactReadyWords({ artifact, source, durationMs }: EventData['artifact.ready']): string {
+export function describeArtifactReady({ artifact, source, durationMs }: EventData['artifact.ready']): string {
   return `${artifact} ${SOURCE_WORDS[source]}  ${formatDuration(durationMs)}`;
 }
 
 /** `cp1: write the etcd manifest`; steps of the whole cluster have no machine. */
-export function stepWords(step: { readonly machine?: string; readonly title: string }): string {
+export function describeStep(step: { readonly machine?: string; readonly title: string }): string {
   return step.machine === undefined ? step.title : `${step.machine}: ${step.title}`;
 }
 
 /** `run 20261121T213600Z-demo: 30 repetitions of 6 scenarios, seed 7`. */
-export function drillStartWords({ run, total, scenarios, seed }: EventData['drill.started']): string {
+export function describeDrillStart({ run, total, scenarios, seed }: EventData['drill.started']): string {
   return `run ${run}: ${count(total, 'repetition')} of ${count(scenarios, 'scenario')}, seed ${seed}`;
 }
 
 /** `api-server-kill 2/5, 7 of 30`. */
-export function drillWords(
+export function describeDrillProgress(
   drill: Pick<RunningDrill, 'scenario' | 'repetition' | 'repeat' | 'position' | 'total'>,
 ): string {
   const { scenario, repetition, repeat, position, total } = drill;
@@ -63,13 +63,13 @@ export function drillWords(
 }
 
 /** `1204 operations, 3 failed; api-write-new has not worked for 1.2 s`. */
-export function probeWords({ operations, failed, silent }: NonNullable<RunningDrill['probes']>): string {
+export function describeProbes({ operations, failed, silent }: NonNullable<RunningDrill['probes']>): string {
   const outages = silent.map(({ series, sinceMs }) => `${series} has been failing for ${formatDuration(sinceMs)}`);
   return [`${count(operations, 'operation')}, ${failed} failed`, ...outages].join('; ');
 }
 
 /** `$ cp1: etcdctl member list  (exit 1, 120 ms)`. */
-export function commandWords({ machine, argv, exitCode, durationMs }: EventData['command.finished']): string {
+export function describeCommand({ machine, argv, exitCode, durationMs }: EventData['command.finished']): string {
   const where = machine === undefined ? '' : `${machine}: `;
   const line = shellJoin(argv).replace(/\s+/g, ' ');
   const shown = line.length > 200 ? `${line.slice(0, 197)}...` : line;

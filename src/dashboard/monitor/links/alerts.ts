@@ -7,7 +7,7 @@ import { monitoringServiceIps, PROMETHEUS_PORT } from '../../../node/monitoring/
 import { renderScript } from '../../../node/script.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Alert } from '../picture.ts';
-import { END_OF_ANSWER, type Link, openLink } from './link.ts';
+import { END_OF_RESPONSE, openPollStream, type PollStream } from './link.ts';
 
 export function hasMonitoring(spec: ClusterSpec): boolean {
   return spec.monitoring.enabled;
@@ -17,7 +17,7 @@ export function hasMonitoring(spec: ClusterSpec): boolean {
 const SCRIPT = renderScript(`while read -r _; do
   echo
   curl -s --max-time $((3 * TIME_FACTOR)) "$1" </dev/null && echo
-  echo ${END_OF_ANSWER}
+  echo ${END_OF_RESPONSE}
 done
 `);
 
@@ -68,11 +68,11 @@ function byGravity(a: Alert, b: Alert): number {
 }
 
 /** Response timeout, milliseconds. curl on the machine gives up after three seconds. */
-const PATIENCE_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 
 export interface AlertWatch {
   /** undefined: no monitoring, or no answer. */
-  look(): readonly Alert[] | undefined;
+  latest(): readonly Alert[] | undefined;
   ask(): void;
   close(): void;
 }
@@ -81,23 +81,23 @@ export interface AlertWatch {
 export function watchAlerts(ctx: Context, fleet: Fleet): AlertWatch {
   let alerts: readonly Alert[] | undefined;
   let turn = 0;
-  let link: Link | undefined;
+  let link: PollStream | undefined;
   const openNext = () => {
     const machine = fleet.controlPlanes[turn++ % fleet.controlPlanes.length];
     if (machine === undefined) return undefined;
-    return openLink({
+    return openPollStream({
       open: () => openAlerts(ctx, fleet.spec, machine),
-      patienceMs: PATIENCE_MS,
+      responseTimeoutMs: RESPONSE_TIMEOUT_MS,
       onAnswer: (lines) => {
         alerts = parseAlerts(lines);
       },
     });
   };
   return {
-    look: () => alerts,
+    latest: () => alerts,
     ask: () => {
       if (!hasMonitoring(fleet.spec)) return;
-      if (link === undefined || link.isSilent()) {
+      if (link === undefined || link.isUnresponsive()) {
         alerts = undefined;
         link?.close();
         link = openNext();

@@ -13,14 +13,14 @@ export interface NodeSample {
 }
 
 /** Nodes as table rows from the API server's cache: a few hundred bytes each, so 500 nodes are cheap. */
-export const NODES_QUESTION = {
+export const NODES_REQUEST = {
   method: 'GET',
   path: '/api/v1/nodes?resourceVersion=0&includeObject=None',
   accept: 'application/json;as=Table;v=v1;g=meta.k8s.io',
 } as const;
 
 /** A component's leader Lease. Uncached, it is a linearizable read, which also shows whether etcd serves. */
-export function leaseQuestion(name: string, isCached: boolean) {
+export function leaseRequest(name: string, isCached: boolean) {
   const path = `/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/${name}${isCached ? '?resourceVersion=0' : ''}`;
   return { method: 'GET', path } as const;
 }

@@ -10,14 +10,14 @@ import { COMPONENT_LEASES } from '../../../cluster/kube/read.ts';
 import type { Context } from '../../../core/context.ts';
 import { scaled } from '../../../core/time-factor.ts';
 import { type Dial, dialTls } from '../../../drills/probes/http1.ts';
-import { keptConnection, type WaitLimits } from '../../../drills/probes/http2.ts';
-import { type Client, notSent, type Question, type Reply } from '../../../drills/probes/operation.ts';
+import { type PingTimeouts, sharedConnectionClient } from '../../../drills/probes/http2.ts';
+import { type Client, type HttpRequest, notSent, type Reply } from '../../../drills/probes/operation.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import { API_SERVER_PORT } from '../../../spec/ports.ts';
 import {
   type LeaseSample,
-  leaseQuestion,
-  NODES_QUESTION,
+  leaseRequest,
+  NODES_REQUEST,
   type NodeSample,
   parseLease,
   parseNodes,
@@ -26,7 +26,7 @@ import {
 /** Request timeout, milliseconds. */
 const DEADLINE_MS = 2_000;
 /** A connection to a powered-off machine hangs. It is closed after 2 s, so the next request fails over. */
-const pings = (): WaitLimits => ({ idleMs: 500, pongMs: scaled(1_500) });
+const pings = (): PingTimeouts => ({ idleMs: 500, pongMs: scaled(1_500) });
 
 /** The latest API responses. */
 export interface ApiSample {
@@ -44,7 +44,7 @@ export interface ApiSample {
 /** Polls the API. */
 export interface ApiWatch {
   /** The newest responses. */
-  look(): ApiSample;
+  latest(): ApiSample;
   /** Reads one Lease per call, in rotation. Never throws. */
   askLease(): Promise<void>;
   /** All nodes, from the cache of an API server. Never throws. */
@@ -59,23 +59,23 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   const { endpoint } = fleet.spec;
   const clients = new Map<string, Client>();
   let identity: ReturnType<typeof apiIdentity> | undefined;
-  let look: ApiSample = { latencyMs: null, leases: {}, answeredAtMs: 0 };
+  let current: ApiSample = { latencyMs: null, leases: {}, answeredAtMs: 0 };
   let turn = 0;
   const drop = () => {
     for (const client of clients.values()) client.close();
     clients.clear();
   };
-  const ask = (host: string, port: number, question: Question): Promise<Reply> => {
+  const ask = (host: string, port: number, question: HttpRequest): Promise<Reply> => {
     if (identity === undefined) return Promise.resolve(notSent('no credentials yet'));
     const dial = dialApi(ctx, fleet, { host, port }, identity);
-    const client = clients.get(host) ?? keptConnection(`https://${host}:${port}`, dial, pings());
+    const client = clients.get(host) ?? sharedConnectionClient(`https://${host}:${port}`, dial, pings());
     clients.set(host, client);
     return client.ask(question, scaled(DEADLINE_MS));
   };
   /** The first API server that answers, beginning with the endpoint. */
-  const askAnybody = async (question: Question): Promise<string | undefined> => {
+  const askAnybody = async (question: HttpRequest): Promise<string | undefined> => {
     const places = fleet.controlPlanes.map(({ address }) => ({ host: address, port: API_SERVER_PORT }));
-    const isServed = look.endpoint?.ready === true;
+    const isServed = current.endpoint?.ready === true;
     for (const { host, port } of isServed ? [endpoint] : places) {
       const body = bodyOf(await ask(host, port, question));
       if (body !== undefined) return body;
@@ -83,27 +83,28 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
     return undefined;
   };
   return {
-    look: () => look,
+    latest: () => current,
     askLease: async () => {
       if (identity === undefined) return;
       const name = COMPONENT_LEASES[turn++ % COMPONENT_LEASES.length] ?? COMPONENT_LEASES[0];
       const start = performance.now();
-      const reply = await ask(endpoint.host, endpoint.port, leaseQuestion(name, false));
+      const reply = await ask(endpoint.host, endpoint.port, leaseRequest(name, false));
       const own = bodyOf(reply);
-      look = {
-        ...look,
+      current = {
+        ...current,
         endpoint: own === undefined ? { ready: false, detail: problemOf(reply) } : { ready: true },
         latencyMs: own === undefined ? null : performance.now() - start,
       };
-      const body = own ?? (await askAnybody(leaseQuestion(name, true)));
+      const body = own ?? (await askAnybody(leaseRequest(name, true)));
       const lease = body === undefined ? undefined : parseLease(body);
-      if (lease !== undefined) look = { ...look, answeredAtMs: Date.now(), leases: { ...look.leases, [name]: lease } };
+      if (lease !== undefined)
+        current = { ...current, answeredAtMs: Date.now(), leases: { ...current.leases, [name]: lease } };
     },
     askNodes: async () => {
       if (identity === undefined) return;
-      const body = await askAnybody(NODES_QUESTION);
+      const body = await askAnybody(NODES_REQUEST);
       const nodes = body === undefined ? undefined : parseNodes(body);
-      if (nodes !== undefined) look = { ...look, answeredAtMs: Date.now(), nodes };
+      if (nodes !== undefined) current = { ...current, answeredAtMs: Date.now(), nodes };
     },
     renew: async () => {
       const kubeconfig = await readOperatorKubeconfig(ctx, fleet).catch(() => undefined);

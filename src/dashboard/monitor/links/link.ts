@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { scaled } from '../../../core/time-factor.ts';
 
 /** The line that ends every response. */
-export const END_OF_ANSWER = 'end';
+export const END_OF_RESPONSE = 'end';
 
 /** Delay before reopening a failed stream, milliseconds. Doubles each time, up to the limit. */
 const FIRST_PAUSE_MS = 1_000;
@@ -12,19 +12,19 @@ const LONGEST_PAUSE_MS = 10_000;
 const MAX_ANSWER = 4 * 1024 * 1024;
 
 /** A polled machine. */
-export interface Link {
+export interface PollStream {
   /** Sends a one-word request unless one is in progress. Opens the stream if needed. */
   ask(question: string): void;
   /** True from a request timeout or the end of the stream until data arrives again. */
-  isSilent(): boolean;
+  isUnresponsive(): boolean;
   close(): void;
 }
 
 /** How a link is opened, and its callbacks. */
-export interface LinkOptions {
+export interface PollStreamOptions {
   readonly open: () => Promise<Duplex>;
   /** Response timeout, milliseconds. */
-  readonly patienceMs: number;
+  readonly responseTimeoutMs: number;
   /** The lines of one response. */
   readonly onAnswer: (lines: readonly string[]) => void;
   /** Milliseconds since the epoch; for tests. */
@@ -32,7 +32,7 @@ export interface LinkOptions {
 }
 
 /** A link to a machine. Opens with the first request. Failures never throw. */
-export function openLink({ open, patienceMs, onAnswer, now = Date.now }: LinkOptions): Link {
+export function openPollStream({ open, responseTimeoutMs, onAnswer, now = Date.now }: PollStreamOptions): PollStream {
   let stream: Duplex | undefined;
   let isOpening = false;
   let isClosed = false;
@@ -41,7 +41,7 @@ export function openLink({ open, patienceMs, onAnswer, now = Date.now }: LinkOpt
   let askedAtMs: number | undefined;
   let retryAtMs = 0;
   let pauseMs = FIRST_PAUSE_MS;
-  const isOverdue = () => askedAtMs !== undefined && now() - askedAtMs > scaled(patienceMs);
+  const isOverdue = () => askedAtMs !== undefined && now() - askedAtMs > scaled(responseTimeoutMs);
   const lose = (lost: Duplex | undefined) => {
     if (lost !== stream) return;
     stream = undefined;
@@ -75,7 +75,7 @@ export function openLink({ open, patienceMs, onAnswer, now = Date.now }: LinkOpt
     }
   };
   return {
-    isSilent: () => isLost || isOverdue(),
+    isUnresponsive: () => isLost || isOverdue(),
     ask: (question) => {
       if (isClosed || isOpening || (stream === undefined && now() < retryAtMs)) return;
       if (stream !== undefined && isOverdue()) return void stream.destroy();
@@ -92,7 +92,7 @@ export function openLink({ open, patienceMs, onAnswer, now = Date.now }: LinkOpt
 }
 
 /** Calls `heard` for any data, and `onAnswer` for each complete response. */
-function readAnswers(stream: Duplex, heard: () => void, onAnswer: LinkOptions['onAnswer']): void {
+function readAnswers(stream: Duplex, heard: () => void, onAnswer: PollStreamOptions['onAnswer']): void {
   let rest = '';
   let lines: string[] = [];
   stream.setEncoding('utf8');
@@ -101,7 +101,7 @@ function readAnswers(stream: Duplex, heard: () => void, onAnswer: LinkOptions['o
     const parts = (rest + chunk).split('\n');
     rest = parts.pop() ?? '';
     for (const line of parts) {
-      if (line !== END_OF_ANSWER) lines.push(line);
+      if (line !== END_OF_RESPONSE) lines.push(line);
       else {
         onAnswer(lines);
         lines = [];

@@ -7,7 +7,7 @@ import type { Machine } from '../../../machines/machine.ts';
 import { renderScript } from '../../../node/script.ts';
 import sample from '../../../node/scripts/sample.sh';
 import { type ClusterSpec, etcdMachines, loadBalancers, type MachineSpec } from '../../../spec/types.ts';
-import { END_OF_ANSWER } from './link.ts';
+import { END_OF_RESPONSE } from './link.ts';
 
 /** A member's own etcd metrics. Missing metrics are absent. */
 export interface MemberSample {
@@ -89,9 +89,9 @@ function nameAndValue(line: string): [string, number] {
 }
 
 /** Requests a heartbeat, which collects nothing. */
-export const BEAT = 'beat';
+export const HEARTBEAT_REQUEST = 'beat';
 /** Requests everything that parseSample reads. */
-export const LOOK = 'look';
+export const SAMPLE_REQUEST = 'look';
 
 /** Names of etcd's metrics that are wanted, without `etcd_`, as an extended regular expression. */
 const METRICS = [
@@ -100,7 +100,7 @@ const METRICS = [
   'mvcc_db_total_size_in_(use_in_)?bytes',
 ].join('|');
 
-export const SAMPLE_SCRIPT = renderScript(sample, { ETCD_METRICS: METRICS, END_OF_ANSWER });
+export const SAMPLE_SCRIPT = renderScript(sample, { ETCD_METRICS: METRICS, END_OF_ANSWER: END_OF_RESPONSE });
 
 /** Runs the sampling script on a machine while the stream is open. Throws the errors of Machine.open. */
 export function openSampler(ctx: Context, spec: ClusterSpec, machine: Machine) {

@@ -4,7 +4,7 @@ import { JOURNAL_SUFFIX, runsDir } from '../../../change/engine/journal.ts';
 import { listRuns, runIds } from '../../../change/engine/runs.ts';
 import type { Activity, Update } from '../picture.ts';
 import { tailJournal } from './tail.ts';
-import { activityWords } from './words.ts';
+import { activityFormatter } from './words.ts';
 
 /** How often the journals are polled, milliseconds. */
 const POLL_MS = 1_000;
@@ -29,7 +29,7 @@ export function followRuns(cluster: string, tell: (update: Update) => void, dir 
   const tellRuns = async () => tell({ type: 'runs', data: await listRuns({ cluster, dir, limit: LISTED_RUNS }) });
   const follow = (id: string) => {
     const next = tailJournal(join(dir, `${id}${JOURNAL_SUFFIX}`));
-    const wordsOf = activityWords(id);
+    const wordsOf = activityFormatter(id);
     let isOther = false;
     return async () => {
       for (const event of await next()) {

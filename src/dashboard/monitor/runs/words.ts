@@ -6,7 +6,7 @@ import { formatDuration } from '../../../core/wait.ts';
 import type { Activity } from '../picture.ts';
 
 /** Returns a function that turns each event of a run into text, or undefined. */
-export function activityWords(run: string): (event: QuorateEvent) => Activity | undefined {
+export function activityFormatter(run: string): (event: QuorateEvent) => Activity | undefined {
   const lineOf = plainLines(PLAIN_THEME, false);
   return (event) => {
     const line = lineOf(event);

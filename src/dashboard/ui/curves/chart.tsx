@@ -1,10 +1,10 @@
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import { useWidth } from '../parts/hooks.ts';
-import type { ChartFaultSpan, Curves } from './table.ts';
+import type { ChartData, ChartFaultSpan } from './table.ts';
 
 export interface ChartProps {
-  readonly curves: Curves;
+  readonly curves: ChartData;
   readonly faults: readonly ChartFaultSpan[];
   /** With its unit: `12 ms`. */
   readonly format: (value: number) => string;

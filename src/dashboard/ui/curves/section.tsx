@@ -1,9 +1,9 @@
 import { useMemo } from 'preact/hooks';
 import { bytes } from '../../../core/terminal/format.ts';
 import type { SeriesId } from '../../monitor/picture.ts';
-import type { Live } from '../model/live.ts';
+import type { LiveState } from '../model/live.ts';
 import { Chart } from './chart.tsx';
-import { type Curves, curvesOf, faultSpans, newest } from './table.ts';
+import { type ChartData, faultSpans, latestValues, toChartData } from './table.ts';
 
 interface Drawn {
   readonly id: SeriesId;
@@ -32,7 +32,7 @@ const CHARTS: readonly Drawn[] = [
   { id: 'etcd-db-size', title: 'etcd database size', atLeast: 1024 ** 2, format: bytes, steps: POWERS },
 ];
 
-export function CurvesSection({ points, activity }: Pick<Live, 'points' | 'activity'>) {
+export function ChartsSection({ points, activity }: Pick<LiveState, 'points' | 'activity'>) {
   const faults = useMemo(() => faultSpans(activity), [activity]);
   return (
     <section aria-labelledby="curves">
@@ -48,13 +48,13 @@ export function CurvesSection({ points, activity }: Pick<Live, 'points' | 'activ
 
 interface FigureProps {
   readonly drawn: Drawn;
-  readonly points: Live['points'][SeriesId];
+  readonly points: LiveState['points'][SeriesId];
   readonly faults: ReturnType<typeof faultSpans>;
 }
 
 function Figure({ drawn, points, faults }: FigureProps) {
   const { title, atLeast, isCounter = false, format, steps } = drawn;
-  const curves = useMemo(() => curvesOf(points ?? [], { isCounter }), [points, isCounter]);
+  const curves = useMemo(() => toChartData(points ?? [], { isCounter }), [points, isCounter]);
   return (
     <figure>
       <figcaption>{title}</figcaption>
@@ -69,10 +69,10 @@ function Figure({ drawn, points, faults }: FigureProps) {
 }
 
 /** The current value of each line, also for screen readers. */
-function Legend({ curves, format }: { readonly curves: Curves } & Pick<Drawn, 'format'>) {
+function Legend({ curves, format }: { readonly curves: ChartData } & Pick<Drawn, 'format'>) {
   return (
     <ul class="legend">
-      {newest(curves).map(([name, value], index) => (
+      {latestValues(curves).map(([name, value], index) => (
         <li key={name}>
           <svg class={`key k${index % 7}`} width="18" height="8" aria-hidden="true">
             <path d="M0 4h18" />

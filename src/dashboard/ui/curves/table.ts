@@ -1,7 +1,7 @@
 // Points as the columns that uPlot needs.
 import type { Activity, Point } from '../../monitor/picture.ts';
 
-export interface Curves {
+export interface ChartData {
   /** Machines, or `endpoint`. */
   readonly names: readonly string[];
   /** Times in seconds, then the values of each name; null: no answer. */
@@ -9,7 +9,7 @@ export interface Curves {
 }
 
 /** For a counter: how much it has grown since the first point. */
-export function curvesOf(points: readonly Point[], { isCounter = false } = {}): Curves {
+export function toChartData(points: readonly Point[], { isCounter = false } = {}): ChartData {
   const names = [...new Set(points.flatMap(({ values }) => Object.keys(values)))];
   const times = points.map(({ t }) => t / 1000);
   const rows = names.map((name) => {
@@ -31,10 +31,10 @@ function growth(row: readonly (number | null)[]): (number | null)[] {
   });
 }
 
-export function newest({
+export function latestValues({
   names,
   columns: [, ...rows],
-}: Curves): readonly (readonly [name: string, value: number | null])[] {
+}: ChartData): readonly (readonly [name: string, value: number | null])[] {
   return names.map((name, index) => [name, rows[index]?.at(-1) ?? null]);
 }
 

@@ -1,17 +1,17 @@
 // What the page knows, and how each update changes it.
 
 import type { RunSummary } from '../../../change/engine/run-report.ts';
-import type { Activity, Picture, Point, SeriesId, Update } from '../../monitor/picture.ts';
+import type { Activity, ClusterState, Point, SeriesId, Update } from '../../monitor/picture.ts';
 
 /** lost: it reconnects. ended: the server no longer knows this page. */
-export type LinkState = 'connecting' | 'live' | 'lost' | 'ended';
+export type ConnectionState = 'connecting' | 'live' | 'lost' | 'ended';
 
 /** The page's state. Unchanged parts keep their object identity. */
-export interface Live {
-  readonly link: LinkState;
+export interface LiveState {
+  readonly link: ConnectionState;
   /** Time of the last update, by the browser's clock. */
   readonly heardAtMs: number;
-  readonly picture?: Picture;
+  readonly picture?: ClusterState;
   readonly points: Readonly<Partial<Record<SeriesId, readonly Point[]>>>;
   /** Oldest first. */
   readonly activity: readonly Activity[];
@@ -19,13 +19,13 @@ export interface Live {
   readonly runs?: readonly RunSummary[];
 }
 
-export const NOTHING: Live = { link: 'connecting', heardAtMs: 0, points: {}, activity: [] };
+export const INITIAL_STATE: LiveState = { link: 'connecting', heardAtMs: 0, points: {}, activity: [] };
 
 /** Matches the server's retention. */
-export const KEPT_MS = 15 * 60_000;
+export const RETENTION_MS = 15 * 60_000;
 const KEPT_LINES = 400;
 
-export function withUpdate(live: Live, update: Update): Live {
+export function withUpdate(live: LiveState, update: Update): LiveState {
   switch (update.type) {
     case 'picture':
       return { ...live, picture: update.data };
@@ -39,7 +39,7 @@ export function withUpdate(live: Live, update: Update): Live {
 }
 
 /** In order, without old points and duplicates. */
-export function withPoints(before: Live['points'], added: readonly Point[]): Live['points'] {
+export function withPoints(before: LiveState['points'], added: readonly Point[]): LiveState['points'] {
   const changed = [...new Set(added.map(({ series }) => series))];
   const merged = changed.map((series): [SeriesId, readonly Point[]] => {
     const known = before[series] ?? [];
@@ -48,7 +48,7 @@ export function withPoints(before: Live['points'], added: readonly Point[]): Liv
     // Older points may be loaded after the first new ones.
     const all = [...known, ...more].sort((a, b) => a.t - b.t);
     const newest = all.at(-1)?.t ?? 0;
-    return [series, all.filter(({ t }) => t > newest - KEPT_MS)];
+    return [series, all.filter(({ t }) => t > newest - RETENTION_MS)];
   });
   return { ...before, ...Object.fromEntries(merged) };
 }

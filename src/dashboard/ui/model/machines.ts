@@ -1,27 +1,27 @@
 // The state of each machine, as the topology labels it.
-import type { Picture } from '../../monitor/picture.ts';
+import type { ClusterState } from '../../monitor/picture.ts';
 
-type Status = Picture['status'];
+type Status = ClusterState['status'];
 type MachineRow = Status['machines'][number];
 
 /** off: down or not ready. */
-export type PartState = 'active' | 'standby' | 'off' | 'unknown';
+export type ComponentState = 'active' | 'standby' | 'off' | 'unknown';
 
-export interface Part {
+export interface ComponentModel {
   readonly name: 'API server' | 'controller-manager' | 'scheduler' | 'etcd';
-  readonly state: PartState;
+  readonly state: ComponentState;
   /** `ready`, `leads`, `follower`. */
   readonly word: string;
 }
 
 /** A control plane, or a machine of external etcd. */
-export interface Plane {
+export interface ControlPlaneModel {
   readonly name: string;
   readonly zone: string;
   readonly address: string;
   /** `switched off`; absent while the machine runs. */
   readonly down?: string;
-  readonly parts: readonly Part[];
+  readonly parts: readonly ComponentModel[];
 }
 
 const DOWN: Readonly<Record<MachineRow['state'], string | undefined>> = {
@@ -32,16 +32,16 @@ const DOWN: Readonly<Record<MachineRow['state'], string | undefined>> = {
 };
 
 /** Undefined while the machine runs. */
-export function downWord({ state }: Pick<MachineRow, 'state'>): string | undefined {
+export function downLabel({ state }: Pick<MachineRow, 'state'>): string | undefined {
   return DOWN[state];
 }
 
 /** The machines of a role, sorted by zone. */
-export function planesOf(status: Status, role: 'control-plane' | 'etcd'): readonly Plane[] {
+export function controlPlaneModels(status: Status, role: 'control-plane' | 'etcd'): readonly ControlPlaneModel[] {
   const isExternal = status.machines.some((machine) => machine.role === 'etcd');
   const rows = status.machines.filter((machine) => machine.role === role);
   const planes = rows.map((machine) => {
-    const down = downWord(machine);
+    const down = downLabel(machine);
     return {
       name: machine.name,
       zone: machine.zone ?? '',
@@ -62,14 +62,14 @@ export function planesOf(status: Status, role: 'control-plane' | 'etcd'): readon
   return planes.sort((a, b) => a.zone.localeCompare(b.zone));
 }
 
-function apiPart({ apiServers }: Status, machine: MachineRow): Part {
+function apiPart({ apiServers }: Status, machine: MachineRow): ComponentModel {
   const isReady = apiServers.find((server) => server.machine === machine.name)?.ready === true;
   return isReady
     ? { name: 'API server', state: 'active', word: 'ready' }
     : { name: 'API server', state: 'off', word: machine.state === 'running' ? 'not ready' : 'down' };
 }
 
-function leasePart({ leases }: Status, machine: MachineRow, name: 'controller-manager' | 'scheduler'): Part {
+function leasePart({ leases }: Status, machine: MachineRow, name: 'controller-manager' | 'scheduler'): ComponentModel {
   if (machine.state !== 'running') return { name, state: 'off', word: 'down' };
   const lease = leases.find((candidate) => candidate.name === `kube-${name}`);
   if (lease === undefined) return { name, state: 'unknown', word: 'unknown' };
@@ -78,7 +78,7 @@ function leasePart({ leases }: Status, machine: MachineRow, name: 'controller-ma
     : { name, state: 'standby', word: 'standby' };
 }
 
-function etcdPart({ etcd }: Status, machine: MachineRow): Part {
+function etcdPart({ etcd }: Status, machine: MachineRow): ComponentModel {
   const role = etcd.find((member) => member.name === machine.name)?.role;
   if (role === 'leader') return { name: 'etcd', state: 'active', word: 'leader' };
   // Without a leader there are no followers.
@@ -99,7 +99,7 @@ export interface Balancer {
 }
 
 /** Empty if the load balancer is outside the cluster. */
-export function balancersOf({ balancers, status }: Picture): readonly Balancer[] {
+export function balancersOf({ balancers, status }: ClusterState): readonly Balancer[] {
   const isRunning = new Map(status.machines.map(({ name, state }) => [name, state === 'running']));
   return balancers.map((name) => ({
     name,
@@ -125,7 +125,7 @@ export function workersOf({ machines }: Status): readonly Worker[] {
 
 function workerOf(machine: MachineRow): Worker {
   const { name, zone = '', node, schedulable } = machine;
-  const down = downWord(machine);
+  const down = downLabel(machine);
   if (node === 'Ready' && down === undefined)
     return {
       name,

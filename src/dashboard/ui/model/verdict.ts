@@ -1,9 +1,9 @@
 // The answer to the main question: does this cluster survive the next failure?
 import type { Situation } from '../../../cluster/health/situations.ts';
-import { yetToJoin } from '../../../cluster/pending-joins.ts';
+import { describePendingJoins } from '../../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../../cluster/powered-off.ts';
 import { count } from '../../../core/terminal/format.ts';
-import type { Picture } from '../../monitor/picture.ts';
+import type { ClusterState } from '../../monitor/picture.ts';
 
 /** warning: the next failure stops writes. bad: the cluster does not serve. */
 export type Tone = 'good' | 'warning' | 'bad';
@@ -16,7 +16,7 @@ export interface HealthVerdict {
   readonly way?: Pick<Situation, 'title' | 'command' | 'does'>;
 }
 
-export function verdictOf({ status, situations }: Picture): HealthVerdict {
+export function verdictOf({ status, situations }: ClusterState): HealthVerdict {
   const [gravest] = situations;
   return {
     ...words(status),
@@ -24,9 +24,10 @@ export function verdictOf({ status, situations }: Picture): HealthVerdict {
   };
 }
 
-function words({ quorum, endpoint, machines }: Picture['status']): Omit<HealthVerdict, 'way'> {
+function words({ quorum, endpoint, machines }: ClusterState['status']): Omit<HealthVerdict, 'way'> {
   const off = poweredOffText(machines);
-  if (off !== undefined) return { tone: 'bad', headline: capitalised(off.headline), detail: sentence(off.detail) };
+  if (off !== undefined)
+    return { tone: 'bad', headline: capitalised(off.headline), detail: formatSentence(off.detail) };
   const { voters, up, needed, survives, designed } = quorum;
   const have = `${up} of ${count(voters, 'etcd voter')} up, ${needed} needed.`;
   if (survives < 0) {
@@ -48,20 +49,20 @@ function words({ quorum, endpoint, machines }: Picture['status']): Omit<HealthVe
   if (survives > 0) {
     return { tone: 'good', headline: `Survives ${count(survives, 'more failure')}`, detail: `${have}${whole}` };
   }
-  const toCome = yetToJoin(voters, machines);
+  const toCome = describePendingJoins(voters, machines);
   const why = whole || (toCome === undefined ? ' Three voters survive one failure.' : ` ${toCome}.`);
   return { tone: 'warning', headline: 'Survives no failure', detail: `${have} The next failure stops writes.${why}` };
 }
 
 /** One etcd voter. */
-export interface Slot {
+export interface VoterSlot {
   readonly isUp: boolean;
   /** Part of the quorum; the others may fail. */
   readonly isNeeded: boolean;
 }
 
 /** Voters that are up come first. */
-export function slotsOf({ voters, up, needed }: Picture['status']['quorum']): readonly Slot[] {
+export function voterSlots({ voters, up, needed }: ClusterState['status']['quorum']): readonly VoterSlot[] {
   return Array.from({ length: voters }, (_, index) => ({ isUp: index < up, isNeeded: index < needed }));
 }
 
@@ -72,6 +73,6 @@ export function capitalised(text: string): string {
   return isWord ? first.charAt(0).toUpperCase() + text.slice(1) : text;
 }
 
-export function sentence(text: string): string {
+export function formatSentence(text: string): string {
   return `${capitalised(text)}${/[.?!]$/.test(text) ? '' : '.'}`;
 }

@@ -1,10 +1,10 @@
 import { age } from '../../../core/terminal/format.ts';
-import type { Alert, Picture } from '../../monitor/picture.ts';
-import { sentence } from '../model/verdict.ts';
+import type { Alert, ClusterState } from '../../monitor/picture.ts';
+import { formatSentence } from '../model/verdict.ts';
 import { Command } from './command.tsx';
 
 /** Alerts, failed health conditions, notes, and situations except the first, which is at the top of the page. */
-export function Attention({ picture }: { readonly picture: Picture }) {
+export function ProblemsSection({ picture }: { readonly picture: ClusterState }) {
   const { situations, alerts = [], status, takenAtMs } = picture;
   const others = situations.slice(1);
   if (others.length + alerts.length + status.warnings.length + status.notes.length === 0) return null;
@@ -14,9 +14,9 @@ export function Attention({ picture }: { readonly picture: Picture }) {
       <ul class="issues">
         {others.map(({ id, title, does, command }) => (
           <li key={`${id} ${command}`}>
-            <b>{sentence(title)}</b>
+            <b>{formatSentence(title)}</b>
             <p>
-              <Command text={command} /> {sentence(does)}
+              <Command text={command} /> {formatSentence(does)}
             </p>
           </li>
         ))}
@@ -34,7 +34,7 @@ export function Attention({ picture }: { readonly picture: Picture }) {
         ))}
         {status.notes.map(({ id, text, fix, more }) => (
           <li key={text}>
-            <b>{id === 'next-boot' ? text : sentence(text)}</b>
+            <b>{id === 'next-boot' ? text : formatSentence(text)}</b>
             {fix !== undefined && (
               <p>
                 Fix: <code>{fix}</code>
@@ -56,7 +56,7 @@ function AlertItem({ alert, now }: { readonly alert: Alert; readonly now: number
         {name} <span class={`tag ${state}`}>{`${severity}, ${state} for ${age(now - activeAtMs)}`}</span>
       </b>
       <p>
-        {sentence(summary)}{' '}
+        {formatSentence(summary)}{' '}
         {runbookUrl?.startsWith('https://') && (
           <a href={runbookUrl} target="_blank" rel="noopener noreferrer">
             What to do

@@ -1,9 +1,9 @@
 import { age, bytes, count, formatDuration } from '../../../core/terminal/format.ts';
-import type { Picture } from '../../monitor/picture.ts';
+import type { ClusterState } from '../../monitor/picture.ts';
 
-type Status = Picture['status'];
+type Status = ClusterState['status'];
 
-export function Care({ status }: { readonly status: Status }) {
+export function MaintenanceSection({ status }: { readonly status: Status }) {
   return (
     <section aria-labelledby="care">
       <h2 id="care">Certificates and backups</h2>

@@ -1,7 +1,7 @@
-import { type Blocked, total, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
+import { type BlockedConnection, totalBlocked, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
 import { age, count } from '../../../core/terminal/format.ts';
 import type { Connections } from '../../monitor/connections.ts';
-import { sentence } from '../model/verdict.ts';
+import { formatSentence } from '../model/verdict.ts';
 import { Command } from './command.tsx';
 import { usePolled } from './hooks.ts';
 
@@ -44,7 +44,7 @@ function Problems({ connections: { problem, silent }, error }: ProblemsProps) {
   const broken = error ?? problem;
   return (
     <>
-      {broken !== undefined && <p class="note bad">{sentence(broken)}</p>}
+      {broken !== undefined && <p class="note bad">{formatSentence(broken)}</p>}
       {silent.map(({ node, reason }) => (
         <p key={node} class="note bad">
           The connections of {node} are missing: {reason}
@@ -54,7 +54,7 @@ function Problems({ connections: { problem, silent }, error }: ProblemsProps) {
   );
 }
 
-function Row({ row }: { readonly row: Blocked }) {
+function Row({ row }: { readonly row: BlockedConnection }) {
   const { from, to, port, nodes, perMinute, lastMs } = row;
   return (
     <li>
@@ -66,11 +66,11 @@ function Row({ row }: { readonly row: Blocked }) {
         <b>{to}</b> <span class="port">{port}</span>
       </p>
       <p class="why">
-        {sentence(whyBlocked(row))} <span class="where">Seen on {nodes.join(', ')}.</span>
+        {formatSentence(whyBlocked(row))} <span class="where">Seen on {nodes.join(', ')}.</span>
       </p>
       <Minutes perMinute={perMinute} />
       <p class="often">
-        <b>{total(row)}</b> {total(row) === 1 ? 'packet' : 'packets'}, {age(Date.now() - lastMs)} ago
+        <b>{totalBlocked(row)}</b> {totalBlocked(row) === 1 ? 'packet' : 'packets'}, {age(Date.now() - lastMs)} ago
       </p>
     </li>
   );
@@ -80,7 +80,7 @@ const WIDTH = 6;
 const HEIGHT = 22;
 
 /** A bar for each minute. */
-function Minutes({ perMinute }: Pick<Blocked, 'perMinute'>) {
+function Minutes({ perMinute }: Pick<BlockedConnection, 'perMinute'>) {
   const most = Math.max(1, ...perMinute);
   return (
     <svg class="minutes" width={perMinute.length * (WIDTH + 2)} height={HEIGHT} aria-hidden="true">

@@ -2,15 +2,15 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { count } from '../../../core/terminal/format.ts';
 import { FAMILIES } from '../../../drills/scenarios/families.ts';
 import type { DrillEntry, DrillRequest, DrillRun, DrillsDocument } from '../../server/records.ts';
-import { refusal } from '../connect.ts';
-import { sentence } from '../model/verdict.ts';
+import { readErrorMessage } from '../connect.ts';
+import { formatSentence } from '../model/verdict.ts';
 import { Command } from './command.tsx';
-import { useLoaded } from './hooks.ts';
-import { Moment } from './runs.tsx';
+import { useFetch } from './hooks.ts';
+import { Timestamp } from './runs.tsx';
 
 /** The catalogue, and earlier drills. `version` changes when a run starts or ends. */
 export function Drills({ version }: { readonly version: string }) {
-  const { data, error } = useLoaded<DrillsDocument>('api/drills', version);
+  const { data, error } = useFetch<DrillsDocument>('api/drills', version);
   const [family, setFamily] = useState<string>();
   const [chosen, setChosen] = useState<DrillEntry>();
   if (data === undefined) return <p class="note">{error ?? ''}</p>;
@@ -53,7 +53,7 @@ function Entry({ entry, mayStart, choose }: EntryProps) {
     <li>
       <div class="entry">
         <b>{title}</b>
-        <span class="note">{skipped === undefined ? entry.radius.targets.join('; ') : sentence(skipped)}</span>
+        <span class="note">{skipped === undefined ? entry.radius.targets.join('; ') : formatSentence(skipped)}</span>
       </div>
       {skipped === undefined && mayStart && (
         <button type="button" onClick={() => choose(entry)} aria-label={`Start: ${title}`}>
@@ -75,7 +75,7 @@ function PastRuns({ runs }: { readonly runs: readonly DrillRun[] }) {
           <li key={id}>
             <span class={`outcome ${verdict ?? outcome}`}>{verdict ?? outcome}</span>
             <span class="entry">{scenarios.length > 2 ? `${scenarios.length} scenarios` : scenarios.join(', ')}</span>
-            <Moment ms={Date.parse(startedAt)} />
+            <Timestamp ms={Date.parse(startedAt)} />
             {hasReport && (
               <a href={`api/drills/${encodeURIComponent(id)}/report.html`} target="_blank" rel="noopener">
                 Report
@@ -163,7 +163,7 @@ async function post(request: DrillRequest): Promise<string | undefined> {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(request),
     });
-    return answer.ok ? undefined : await refusal(answer);
+    return answer.ok ? undefined : await readErrorMessage(answer);
   } catch {
     return 'the dashboard is unreachable';
   }

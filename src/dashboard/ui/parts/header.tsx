@@ -1,9 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 import { age } from '../../../core/terminal/format.ts';
-import type { Live } from '../model/live.ts';
+import type { LiveState } from '../model/live.ts';
 import { useNow } from './hooks.ts';
 
-export function Header({ live }: { readonly live: Live }) {
+export function Header({ live }: { readonly live: LiveState }) {
   const status = live.picture?.status;
   return (
     <header class="top">
@@ -21,7 +21,7 @@ const WORDS = { connecting: 'Connecting', live: 'Live', lost: 'Reconnecting', en
 /** Data of this age is still current. */
 const FRESH_MS = 10_000;
 
-function Line({ live: { link, heardAtMs } }: { readonly live: Live }) {
+function Line({ live: { link, heardAtMs } }: { readonly live: LiveState }) {
   const old = useNow() - heardAtMs;
   const isOld = heardAtMs > 0 && (link !== 'live' || old > FRESH_MS);
   return (

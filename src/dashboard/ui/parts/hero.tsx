@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import { age, count } from '../../../core/terminal/format.ts';
-import type { Picture } from '../../monitor/picture.ts';
-import { type HealthVerdict, type Slot, sentence, slotsOf, verdictOf } from '../model/verdict.ts';
+import type { ClusterState } from '../../monitor/picture.ts';
+import { formatSentence, type HealthVerdict, type VoterSlot, verdictOf, voterSlots } from '../model/verdict.ts';
 import { Command } from './command.tsx';
 import { useNow } from './hooks.ts';
 
 /** Whether the cluster survives the next failure, and what to do if not. */
-export function Hero({ picture }: { readonly picture: Picture }) {
+export function HealthBanner({ picture }: { readonly picture: ClusterState }) {
   const verdict = verdictOf(picture);
   const { headline, tone, detail, way } = verdict;
   useEffect(() => {
@@ -22,9 +22,9 @@ export function Hero({ picture }: { readonly picture: Picture }) {
         </p>
         {way !== undefined && (
           <div class="way">
-            <p class="happened">{sentence(way.title)}</p>
+            <p class="happened">{formatSentence(way.title)}</p>
             <Command text={way.command} />
-            <p class="does">{sentence(way.does)}</p>
+            <p class="does">{formatSentence(way.does)}</p>
           </div>
         )}
       </div>
@@ -44,7 +44,7 @@ function iconOf(tone: HealthVerdict['tone']): string {
   return `data:image/svg+xml,${encodeURIComponent(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16">${drawn[tone]}</svg>`)}`;
 }
 
-function Since({ picture: { survivesSinceMs } }: { readonly picture: Picture }) {
+function Since({ picture: { survivesSinceMs } }: { readonly picture: ClusterState }) {
   const now = useNow();
   if (survivesSinceMs === undefined) return null;
   return <span class="since">Unchanged for {age(now - survivesSinceMs)}.</span>;
@@ -68,8 +68,8 @@ function Announcer({ verdict: { headline, detail, tone, way } }: { readonly verd
 }
 
 /** A block for each etcd voter: first the quorum, then those that may fail. */
-function Quorum({ quorum }: { readonly quorum: Picture['status']['quorum'] }) {
-  const slots = slotsOf(quorum);
+function Quorum({ quorum }: { readonly quorum: ClusterState['status']['quorum'] }) {
+  const slots = voterSlots(quorum);
   const needed = slots.filter(({ isNeeded }) => isNeeded);
   const spare = slots.filter(({ isNeeded }) => !isNeeded);
   return (
@@ -84,7 +84,7 @@ function Quorum({ quorum }: { readonly quorum: Picture['status']['quorum'] }) {
   );
 }
 
-function Slots({ slots, label }: { readonly slots: readonly Slot[]; readonly label: string }) {
+function Slots({ slots, label }: { readonly slots: readonly VoterSlot[]; readonly label: string }) {
   return (
     <div class="slots" aria-hidden="true">
       <div>

@@ -1,10 +1,10 @@
 import { Component, type ComponentType, createElement } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { connect, get } from '../connect.ts';
-import { type Live, NOTHING } from '../model/live.ts';
+import { INITIAL_STATE, type LiveState } from '../model/live.ts';
 
-export function useLive(): Live {
-  const [live, setLive] = useState<Live>(NOTHING);
+export function useLive(): LiveState {
+  const [live, setLive] = useState<LiveState>(INITIAL_STATE);
   useEffect(() => connect(setLive), []);
   return live;
 }
@@ -32,14 +32,14 @@ export function useNow(): number {
   return now;
 }
 
-export interface Loaded<T> {
+export interface FetchState<T> {
   readonly data?: T;
   readonly error?: string;
 }
 
 /** Loads again when `version` changes, and keeps the old data until then. */
-export function useLoaded<T>(path: string | undefined, version: unknown = 0): Loaded<T> {
-  const [loaded, setLoaded] = useState<Loaded<T>>({});
+export function useFetch<T>(path: string | undefined, version: unknown = 0): FetchState<T> {
+  const [loaded, setLoaded] = useState<FetchState<T>>({});
   useEffect(() => {
     if (path === undefined) return;
     let isWanted = true;
@@ -59,7 +59,7 @@ export function usePolled<T>(path: string, everyMs: number) {
   const ref = useRef<HTMLDivElement>(null);
   const [isSeen, setSeen] = useState(false);
   const [turn, setTurn] = useState(0);
-  const loaded = useLoaded<T | null>(isSeen ? path : undefined, turn);
+  const loaded = useFetch<T | null>(isSeen ? path : undefined, turn);
   useEffect(() => {
     if (!ref.current) return;
     const observer = new IntersectionObserver(([entry]) => setSeen(entry?.isIntersecting === true), {
@@ -79,7 +79,7 @@ export function usePolled<T>(path: string, everyMs: number) {
 }
 
 /** Re-renders a component only if a prop has changed. There can be 500 tiles. */
-export function pure<P extends object>(Inner: ComponentType<P>): ComponentType<P> {
+export function memo<P extends object>(Inner: ComponentType<P>): ComponentType<P> {
   return class extends Component<P> {
     override shouldComponentUpdate(next: Readonly<P>): boolean {
       const [before, after] = [this.props as Record<string, unknown>, next as Record<string, unknown>];

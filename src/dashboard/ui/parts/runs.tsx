@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { RunOutcome, RunReport, RunSummary } from '../../../change/engine/run-report.ts';
 import { formatDuration } from '../../../core/terminal/format.ts';
-import { useLoaded } from './hooks.ts';
+import { useFetch } from './hooks.ts';
 
 /** More are shown on request. */
 const SHOWN = 8;
@@ -36,9 +36,9 @@ function Run({ run }: { readonly run: RunSummary }) {
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
         <summary>
           <b>{verb}</b>
-          <OutcomeWord outcome={outcome} />
+          <OutcomeLabel outcome={outcome} />
           <span class="fact">{`${steps === 0 ? '' : `${steps} ${steps === 1 ? 'step' : 'steps'}, `}${formatDuration(durationMs)}`}</span>
-          <Moment ms={startedMs} />
+          <Timestamp ms={startedMs} />
         </summary>
         {isOpen && <Phases id={id} version={`${outcome} ${steps}`} />}
       </details>
@@ -46,25 +46,25 @@ function Run({ run }: { readonly run: RunSummary }) {
   );
 }
 
-export function OutcomeWord({ outcome }: { readonly outcome: RunOutcome }) {
+export function OutcomeLabel({ outcome }: { readonly outcome: RunOutcome }) {
   return <span class={`outcome ${outcome}`}>{outcome}</span>;
 }
 
 /** In the time zone of the reader. */
-export function Moment({ ms }: { readonly ms: number }) {
+export function Timestamp({ ms }: { readonly ms: number }) {
   const date = new Date(ms);
   const text = date.toLocaleString('en-GB', { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' });
   return <time dateTime={date.toISOString()}>{text}</time>;
 }
 
 function Phases({ id, version }: { readonly id: string; readonly version: string }) {
-  const { data: run, error } = useLoaded<RunReport>(`api/runs/${encodeURIComponent(id)}`, version);
+  const { data: run, error } = useFetch<RunReport>(`api/runs/${encodeURIComponent(id)}`, version);
   if (run === undefined) return <p class="note">{error ?? 'Reading…'}</p>;
   return (
     <ol class="phases">
       {run.phases.map((phase) => (
         <li key={phase.id}>
-          <b>{phase.title}</b> <OutcomeWord outcome={phase.outcome} />
+          <b>{phase.title}</b> <OutcomeLabel outcome={phase.outcome} />
           <ul>
             {phase.steps.map((step) => (
               <li key={step.id}>

@@ -1,21 +1,21 @@
-import type { Picture } from '../../monitor/picture.ts';
-import type { Part } from '../model/machines.ts';
+import type { ClusterState } from '../../monitor/picture.ts';
+import type { ComponentModel } from '../model/machines.ts';
 import {
+  type BalancersLayout,
   type Box,
+  type ControlPlaneLayout,
+  type DiagramLayout,
   type DiagramLink,
-  type DiagramScene,
-  HEAD,
-  PAD,
-  type PlacedBalancers,
-  type PlacedPlane,
-  type PlacedRows,
-  sceneOf,
+  HEADER_HEIGHT,
+  layOutDiagram,
+  PADDING,
+  type RowsLayout,
 } from './layout.ts';
-import { Label, Sign, wordWidth } from './text.tsx';
+import { Label, StatusIcon, wordWidth } from './text.tsx';
 
 /** Clients, load balancer, and control planes with their etcd members. */
-export function Diagram({ picture, width }: { readonly picture: Picture; readonly width: number }) {
-  const scene = sceneOf(picture, width);
+export function Diagram({ picture, width }: { readonly picture: ClusterState; readonly width: number }) {
+  const scene = layOutDiagram(picture, width);
   return (
     <svg class="diagram" width={width} height={scene.height} role="img" aria-labelledby="diagram-title diagram-desc">
       <title id="diagram-title">Topology of {picture.status.cluster}</title>
@@ -28,7 +28,7 @@ export function Diagram({ picture, width }: { readonly picture: Picture; readonl
   );
 }
 
-function Clients({ width }: Pick<DiagramScene, 'width'>) {
+function Clients({ width }: Pick<DiagramLayout, 'width'>) {
   const middle = width / 2;
   return (
     <g class="clients">
@@ -41,7 +41,7 @@ function Clients({ width }: Pick<DiagramScene, 'width'>) {
   );
 }
 
-function Balancers({ placed, picture }: { readonly placed: PlacedBalancers; readonly picture: Picture }) {
+function Balancers({ placed, picture }: { readonly placed: BalancersLayout; readonly picture: ClusterState }) {
   const { endpoint } = picture.status;
   const { x, y, width, height, places } = placed;
   const address = endpoint.url.replace('https://', '');
@@ -52,11 +52,11 @@ function Balancers({ placed, picture }: { readonly placed: PlacedBalancers; read
     <g class={endpoint.ready ? 'balancers' : 'balancers down'}>
       <title>{`${kind}, ${address}: ${endpoint.detail ?? word}`}</title>
       <rect class="frame" x={x + 0.5} y={y + 0.5} width={width - 1} height={height - 1} rx="6" />
-      <Label x={x + PAD + 2} y={y + 25} room={width - wordRoom - 5 * PAD} kind="name">
+      <Label x={x + PADDING + 2} y={y + 25} room={width - wordRoom - 5 * PADDING} kind="name">
         {width < 480 ? address : `${kind}  ${address}`}
       </Label>
-      <Sign x={x + width - PAD - wordRoom - 14} y={y + 21} state={endpoint.ready ? 'active' : 'off'} />
-      <Label x={x + width - PAD - 2} y={y + 25} room={wordRoom + 1} kind="word" class="state" end>
+      <StatusIcon x={x + width - PADDING - wordRoom - 14} y={y + 21} state={endpoint.ready ? 'active' : 'off'} />
+      <Label x={x + width - PADDING - 2} y={y + 25} room={wordRoom + 1} kind="word" class="state" end>
         {word}
       </Label>
       {places.map((place) => (
@@ -66,7 +66,7 @@ function Balancers({ placed, picture }: { readonly placed: PlacedBalancers; read
   );
 }
 
-function BalancerPlace({ balancer, x, y, width, height }: PlacedBalancers['places'][number]) {
+function BalancerPlace({ balancer, x, y, width, height }: BalancersLayout['places'][number]) {
   const { name, isDown, holdsAddress } = balancer;
   const word = isDown ? 'down' : holdsAddress ? 'virtual IP' : 'standby';
   const middle = y + height / 2;
@@ -74,7 +74,7 @@ function BalancerPlace({ balancer, x, y, width, height }: PlacedBalancers['place
     <g class={`place${isDown ? ' down' : holdsAddress ? ' holder' : ''}`}>
       <title>{`${name}: ${word}`}</title>
       <rect class="cell" x={x + 0.5} y={y + 0.5} width={width - 1} height={height - 1} rx="4" />
-      <Sign x={x + 12} y={middle} state={isDown ? 'off' : holdsAddress ? 'active' : 'standby'} />
+      <StatusIcon x={x + 12} y={middle} state={isDown ? 'off' : holdsAddress ? 'active' : 'standby'} />
       <Label x={x + 24} y={middle + 4.5} room={width - wordWidth(word) - 40} kind="part">
         {name}
       </Label>
@@ -85,13 +85,19 @@ function BalancerPlace({ balancer, x, y, width, height }: PlacedBalancers['place
   );
 }
 
-function Rows({ rows }: { readonly rows: PlacedRows }) {
+function Rows({ rows }: { readonly rows: RowsLayout }) {
   return (
     <g>
       {rows.zones.map(({ name, x, y, width, height }) => (
         <g key={`${name} ${y} ${x}`}>
           <rect class="zone" x={x} y={y} width={width} height={height} rx="10" />
-          <Label x={x + PAD + 2} y={y + 16} room={(rows.planes[0]?.width ?? 0) / 2 - PAD} kind="word" class="note">
+          <Label
+            x={x + PADDING + 2}
+            y={y + 16}
+            room={(rows.planes[0]?.width ?? 0) / 2 - PADDING}
+            kind="word"
+            class="note"
+          >
             {name === '' ? 'no zone' : `zone ${name}`}
           </Label>
         </g>
@@ -99,7 +105,7 @@ function Rows({ rows }: { readonly rows: PlacedRows }) {
       <Lines class="link" links={rows.links} />
       <Lines class="raft" links={rows.raft} />
       {rows.planes.map((placed) => (
-        <PlaneBox key={placed.plane.name} {...placed} />
+        <ControlPlaneBox key={placed.plane.name} {...placed} />
       ))}
     </g>
   );
@@ -119,7 +125,7 @@ function Lines({ links, class: kind }: { readonly links: readonly DiagramLink[];
   );
 }
 
-export function PlaneBox({ plane, x, y, width, height, parts }: PlacedPlane) {
+export function ControlPlaneBox({ plane, x, y, width, height, parts }: ControlPlaneLayout) {
   const note = plane.down ?? plane.address;
   const noteRoom = Math.min(wordWidth(note), width / 2);
   const said = parts.map(({ part }) => `${part.name}: ${part.word}`).join('\n');
@@ -127,13 +133,13 @@ export function PlaneBox({ plane, x, y, width, height, parts }: PlacedPlane) {
     <g class={plane.down === undefined ? 'plane' : 'plane down'}>
       <title>{`${plane.name}, ${note}\n${said}`}</title>
       <rect class="frame" x={x + 0.5} y={y + 0.5} width={width - 1} height={height - 1} rx="6" />
-      <Label x={x + PAD + 2} y={y + 25} room={width - noteRoom - 3 * PAD - 4} kind="name">
+      <Label x={x + PADDING + 2} y={y + 25} room={width - noteRoom - 3 * PADDING - 4} kind="name">
         {plane.name}
       </Label>
-      <Label x={x + width - PAD - 2} y={y + 25} room={noteRoom + 1} kind="word" class="note" end>
+      <Label x={x + width - PADDING - 2} y={y + 25} room={noteRoom + 1} kind="word" class="note" end>
         {note}
       </Label>
-      <path class="rule" d={`M${x + PAD} ${y + HEAD - 4.5}h${width - 2 * PAD}`} />
+      <path class="rule" d={`M${x + PADDING} ${y + HEADER_HEIGHT - 4.5}h${width - 2 * PADDING}`} />
       {parts.map(({ part, ...box }) => (
         <PartRow key={part.name} part={part} box={box} />
       ))}
@@ -141,9 +147,9 @@ export function PlaneBox({ plane, x, y, width, height, parts }: PlacedPlane) {
   );
 }
 
-const KINDS: Partial<Record<Part['name'], string>> = { etcd: ' member', 'API server': ' api' };
+const KINDS: Partial<Record<ComponentModel['name'], string>> = { etcd: ' member', 'API server': ' api' };
 
-function PartRow({ part, box: { x, y, width, height } }: { readonly part: Part; readonly box: Box }) {
+function PartRow({ part, box: { x, y, width, height } }: { readonly part: ComponentModel; readonly box: Box }) {
   const middle = y + height / 2;
   const word = wordWidth(part.word);
   return (
@@ -151,7 +157,7 @@ function PartRow({ part, box: { x, y, width, height } }: { readonly part: Part; 
       {part.name === 'etcd' && (
         <rect class="cell" x={x + 0.5} y={y + 2.5} width={width - 1} height={height - 5} rx="4" />
       )}
-      <Sign x={x + 10} y={middle} state={part.state} />
+      <StatusIcon x={x + 10} y={middle} state={part.state} />
       <Label x={x + 22} y={middle + 4.5} room={width - word - 36} kind="part">
         {part.name}
       </Label>

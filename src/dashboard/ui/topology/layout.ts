@@ -1,7 +1,13 @@
 // Positions of everything in the topology, for a width in pixels. It is never scaled, so that text stays readable.
 
-import type { Picture } from '../../monitor/picture.ts';
-import { type Balancer, balancersOf, type Part, type Plane, planesOf } from '../model/machines.ts';
+import type { ClusterState } from '../../monitor/picture.ts';
+import {
+  type Balancer,
+  balancersOf,
+  type ComponentModel,
+  type ControlPlaneModel,
+  controlPlaneModels,
+} from '../model/machines.ts';
 
 export interface Box {
   readonly x: number;
@@ -17,13 +23,13 @@ export interface DiagramLink {
   readonly isBroken: boolean;
 }
 
-export interface PlacedPlane extends Box {
-  readonly plane: Plane;
-  readonly parts: readonly (Box & { readonly part: Part })[];
+export interface ControlPlaneLayout extends Box {
+  readonly plane: ControlPlaneModel;
+  readonly parts: readonly (Box & { readonly part: ComponentModel })[];
 }
 
-export interface PlacedRows {
-  readonly planes: readonly PlacedPlane[];
+export interface RowsLayout {
+  readonly planes: readonly ControlPlaneLayout[];
   /** Frames around adjacent machines of the same zone. */
   readonly zones: readonly (Box & { readonly name: string })[];
   /** Lines from the box above to each machine. */
@@ -34,10 +40,10 @@ export interface PlacedRows {
 }
 
 /** Height of the heading of a machine. */
-export const HEAD = 40;
-export const PART = 28;
+export const HEADER_HEIGHT = 40;
+export const COMPONENT_HEIGHT = 28;
 /** Between a frame and its content. */
-export const PAD = 10;
+export const PADDING = 10;
 const MIN_COLUMN = 190;
 const MAX_COLUMN = 420;
 /** Space above a row for lines, and for names of zones. */
@@ -56,7 +62,7 @@ interface Grid {
 }
 
 /** Places the machines below `top`, in rows of equal height. */
-export function placePlanes(planes: readonly Plane[], width: number, top: number): PlacedRows {
+export function layOutControlPlanes(planes: readonly ControlPlaneModel[], width: number, top: number): RowsLayout {
   const grid = gridOf(planes, width, top);
   const placed = planes.map((plane, index) => placePlane(plane, index, grid));
   const last = placed.at(-1);
@@ -65,14 +71,14 @@ export function placePlanes(planes: readonly Plane[], width: number, top: number
     zones: grid.hasZones ? zonesOf(placed, grid) : [],
     links: linksTo(placed, grid, top),
     raft: grid.perRow === 1 ? [] : raftOf(placed),
-    bottom: last === undefined ? top : last.y + last.height + (grid.hasZones ? PAD : 0),
+    bottom: last === undefined ? top : last.y + last.height + (grid.hasZones ? PADDING : 0),
   };
 }
 
-function gridOf(planes: readonly Plane[], width: number, top: number): Grid {
+function gridOf(planes: readonly ControlPlaneModel[], width: number, top: number): Grid {
   const hasZones = planes.some(({ zone }) => zone !== '');
   const gap = hasZones ? 28 : 16;
-  const margin = hasZones ? PAD : 0;
+  const margin = hasZones ? PADDING : 0;
   const fits = (room: number) => Math.max(1, Math.floor((room + gap) / (MIN_COLUMN + gap)));
   const rows = Math.ceil(planes.length / fits(width - 2 * margin));
   const perRow = Math.ceil(planes.length / rows);
@@ -81,7 +87,7 @@ function gridOf(planes: readonly Plane[], width: number, top: number): Grid {
   const room = width - gutter - 2 * margin;
   const column = Math.min(MAX_COLUMN, (room - (perRow - 1) * gap) / perRow);
   const used = perRow * column + (perRow - 1) * gap;
-  const rowHeight = HEAD + (planes[0]?.parts.length ?? 0) * PART + PAD;
+  const rowHeight = HEADER_HEIGHT + (planes[0]?.parts.length ?? 0) * COMPONENT_HEIGHT + PADDING;
   const zoneHead = hasZones ? ZONE_HEAD : 0;
   return {
     perRow,
@@ -89,35 +95,35 @@ function gridOf(planes: readonly Plane[], width: number, top: number): Grid {
     gap,
     left: gutter + margin + (room - used) / 2,
     rowHeight,
-    pitch: rowHeight + zoneHead + (perRow === 1 ? 12 : DROP) + (hasZones ? PAD : 0),
+    pitch: rowHeight + zoneHead + (perRow === 1 ? 12 : DROP) + (hasZones ? PADDING : 0),
     top: top + DROP + zoneHead,
     hasZones,
   };
 }
 
-function placePlane(plane: Plane, index: number, grid: Grid): PlacedPlane {
+function placePlane(plane: ControlPlaneModel, index: number, grid: Grid): ControlPlaneLayout {
   const x = grid.left + (index % grid.perRow) * (grid.column + grid.gap);
   const y = grid.top + Math.floor(index / grid.perRow) * grid.pitch;
   const parts = plane.parts.map((part, at) => ({
     part,
-    x: x + PAD,
-    y: y + HEAD + at * PART,
-    width: grid.column - 2 * PAD,
-    height: PART,
+    x: x + PADDING,
+    y: y + HEADER_HEIGHT + at * COMPONENT_HEIGHT,
+    width: grid.column - 2 * PADDING,
+    height: COMPONENT_HEIGHT,
   }));
   return { plane, x, y, width: grid.column, height: grid.rowHeight, parts };
 }
 
-function zonesOf(placed: readonly PlacedPlane[], grid: Grid): (Box & { name: string })[] {
+function zonesOf(placed: readonly ControlPlaneLayout[], grid: Grid): (Box & { name: string })[] {
   const zones: (Box & { name: string })[] = [];
   for (const { plane, x, y, width, height } of placed) {
     const last = zones.at(-1);
     const box = {
       name: plane.zone,
-      x: x - PAD,
+      x: x - PADDING,
       y: y - ZONE_HEAD,
-      width: width + 2 * PAD,
-      height: height + ZONE_HEAD + PAD,
+      width: width + 2 * PADDING,
+      height: height + ZONE_HEAD + PADDING,
     };
     if (last?.name === plane.zone && last.y === box.y)
       zones.splice(-1, 1, { ...last, width: box.x + box.width - last.x });
@@ -126,15 +132,15 @@ function zonesOf(placed: readonly PlacedPlane[], grid: Grid): (Box & { name: str
   return grid.hasZones ? zones : [];
 }
 
-function linksTo(placed: readonly PlacedPlane[], grid: Grid, top: number): DiagramLink[] {
+function linksTo(placed: readonly ControlPlaneLayout[], grid: Grid, top: number): DiagramLink[] {
   const spine = 6;
   return placed.flatMap(({ plane, x, y, width }, index): DiagramLink[] => {
     const isBroken = plane.down !== undefined || plane.parts[0]?.state === 'off';
     const middle = x + width / 2;
     const row = Math.floor(index / grid.perRow);
     if (grid.perRow === 1 && placed.length > 1) {
-      const turn = y + HEAD / 2;
-      const above = index === 0 ? top : grid.top + (index - 1) * grid.pitch + HEAD / 2;
+      const turn = y + HEADER_HEIGHT / 2;
+      const above = index === 0 ? top : grid.top + (index - 1) * grid.pitch + HEADER_HEIGHT / 2;
       return [
         { from: [spine, above], to: [spine, turn], isBroken: false },
         { from: [spine, turn], to: [x, turn], isBroken },
@@ -151,7 +157,7 @@ function linksTo(placed: readonly PlacedPlane[], grid: Grid, top: number): Diagr
   });
 }
 
-function raftOf(placed: readonly PlacedPlane[]): DiagramLink[] {
+function raftOf(placed: readonly ControlPlaneLayout[]): DiagramLink[] {
   const members = placed.flatMap(({ parts }) => parts.filter(({ part }) => part.name === 'etcd'));
   return members.slice(1).flatMap((member, index): DiagramLink[] => {
     const before = members[index];
@@ -163,17 +169,17 @@ function raftOf(placed: readonly PlacedPlane[]): DiagramLink[] {
 }
 
 /** As wide as the diagram, with a slot for each load balancer machine. */
-export interface PlacedBalancers extends Box {
+export interface BalancersLayout extends Box {
   readonly places: readonly (Box & { readonly balancer: Balancer })[];
 }
 
-export interface DiagramScene {
+export interface DiagramLayout {
   readonly width: number;
   readonly height: number;
-  readonly balancers: PlacedBalancers;
-  readonly controlPlanes: PlacedRows;
+  readonly balancers: BalancersLayout;
+  readonly controlPlanes: RowsLayout;
   /** Machines of external etcd. */
-  readonly etcd?: PlacedRows;
+  readonly etcd?: RowsLayout;
 }
 
 /** Height of the clients above the load balancer. */
@@ -181,13 +187,13 @@ const CLIENTS = 44;
 /** Wide enough for a name and a state. */
 const MIN_PLACE = 150;
 
-export function sceneOf(picture: Picture, width: number): DiagramScene {
-  const planes = planesOf(picture.status, 'control-plane');
-  const members = planesOf(picture.status, 'etcd');
+export function layOutDiagram(picture: ClusterState, width: number): DiagramLayout {
+  const planes = controlPlaneModels(picture.status, 'control-plane');
+  const members = controlPlaneModels(picture.status, 'etcd');
   // Columns do not depend on the height at which they start.
-  const balancers = placeBalancers(balancersOf(picture), placePlanes(planes, width, 0), width);
-  const controlPlanes = placePlanes(planes, width, balancers.y + balancers.height);
-  const etcd = members.length === 0 ? undefined : placePlanes(members, width, controlPlanes.bottom);
+  const balancers = placeBalancers(balancersOf(picture), layOutControlPlanes(planes, width, 0), width);
+  const controlPlanes = layOutControlPlanes(planes, width, balancers.y + balancers.height);
+  const etcd = members.length === 0 ? undefined : layOutControlPlanes(members, width, controlPlanes.bottom);
   return {
     width,
     height: Math.ceil((etcd ?? controlPlanes).bottom) + 1,
@@ -198,24 +204,24 @@ export function sceneOf(picture: Picture, width: number): DiagramScene {
 }
 
 /** If the control planes are also the load balancers, each slot is above its machine. */
-function placeBalancers(balancers: readonly Balancer[], { planes }: PlacedRows, width: number): PlacedBalancers {
+function placeBalancers(balancers: readonly Balancer[], { planes }: RowsLayout, width: number): BalancersLayout {
   const columns = new Map(planes.map((plane) => [plane.plane.name, plane]));
   const rows = [...new Set(planes.map(({ y }) => y))];
   const isAligned =
     (planes.length === 1 || planes.length > rows.length) && balancers.every(({ name }) => columns.has(name));
-  const perRow = Math.max(1, Math.min(balancers.length, Math.floor((width - PAD) / (MIN_PLACE + PAD))));
-  const even = (width - PAD) / perRow - PAD;
+  const perRow = Math.max(1, Math.min(balancers.length, Math.floor((width - PADDING) / (MIN_PLACE + PADDING))));
+  const even = (width - PADDING) / perRow - PADDING;
   const places = balancers.map((balancer, index) => {
     const own = isAligned ? columns.get(balancer.name) : undefined;
     const row = own === undefined ? Math.floor(index / perRow) : rows.indexOf(own.y);
     return {
       balancer,
-      x: own === undefined ? PAD + (index % perRow) * (even + PAD) : own.x + PAD,
-      y: CLIENTS + HEAD + row * (PART + 6),
-      width: own === undefined ? even : own.width - 2 * PAD,
-      height: PART,
+      x: own === undefined ? PADDING + (index % perRow) * (even + PADDING) : own.x + PADDING,
+      y: CLIENTS + HEADER_HEIGHT + row * (COMPONENT_HEIGHT + 6),
+      width: own === undefined ? even : own.width - 2 * PADDING,
+      height: COMPONENT_HEIGHT,
     };
   });
-  const bottom = Math.max(CLIENTS + HEAD, ...places.map(({ y, height }) => y + height + PAD));
+  const bottom = Math.max(CLIENTS + HEADER_HEIGHT, ...places.map(({ y, height }) => y + height + PADDING));
   return { x: 0, y: CLIENTS, width, height: bottom - CLIENTS, places };
 }

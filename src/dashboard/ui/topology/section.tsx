@@ -1,12 +1,12 @@
 import { useMemo } from 'preact/hooks';
-import type { Picture } from '../../monitor/picture.ts';
-import { downWord, planesOf, workersOf } from '../model/machines.ts';
+import type { ClusterState } from '../../monitor/picture.ts';
+import { controlPlaneModels, downLabel, workersOf } from '../model/machines.ts';
 import { useWidth } from '../parts/hooks.ts';
 import { Diagram } from './diagram.tsx';
 import { Workers } from './workers.tsx';
 
 /** The machines as a drawing and as a table. */
-export function Topology({ picture }: { readonly picture: Picture }) {
+export function Topology({ picture }: { readonly picture: ClusterState }) {
   const [ref, width] = useWidth();
   const { status } = picture;
   const workers = useMemo(() => workersOf(status), [status]);
@@ -26,8 +26,8 @@ export function Topology({ picture }: { readonly picture: Picture }) {
 }
 
 /** For screen readers, and for copying. */
-function PlaneTable({ status }: { readonly status: Picture['status'] }) {
-  const planes = [...planesOf(status, 'control-plane'), ...planesOf(status, 'etcd')];
+function PlaneTable({ status }: { readonly status: ClusterState['status'] }) {
+  const planes = [...controlPlaneModels(status, 'control-plane'), ...controlPlaneModels(status, 'etcd')];
   const holders = status.endpoint.vipHolders;
   return (
     <div class="scroll">
@@ -48,7 +48,8 @@ function PlaneTable({ status }: { readonly status: Picture['status'] }) {
               </th>
               <td>{zone || '-'}</td>
               <td>
-                {downWord(status.machines.find((machine) => machine.name === name) ?? { state: 'absent' }) ?? 'running'}{' '}
+                {downLabel(status.machines.find((machine) => machine.name === name) ?? { state: 'absent' }) ??
+                  'running'}{' '}
                 at {address}
                 {holders.includes(name) && ', holds the virtual IP'}
               </td>

@@ -1,6 +1,6 @@
 // SVG neither wraps nor cuts text, so it is measured and shortened here.
 import { useMemo } from 'preact/hooks';
-import type { PartState } from '../model/machines.ts';
+import type { ComponentState } from '../model/machines.ts';
 
 let pen: CanvasRenderingContext2D | null | undefined;
 
@@ -53,7 +53,15 @@ export function wordWidth(text: string): number {
 }
 
 /** Shapes can be told apart without colours. */
-export function Sign({ x, y, state }: { readonly x: number; readonly y: number; readonly state: PartState }) {
+export function StatusIcon({
+  x,
+  y,
+  state,
+}: {
+  readonly x: number;
+  readonly y: number;
+  readonly state: ComponentState;
+}) {
   if (state === 'active') return <circle class="sign active" cx={x} cy={y} r="4.5" />;
   if (state === 'standby') return <circle class="sign standby" cx={x} cy={y} r="3.75" />;
   if (state === 'off') return <path class="sign off" d={`M${x - 4} ${y - 4}l8 8m0-8l-8 8`} />;

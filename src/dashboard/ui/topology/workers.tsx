@@ -1,7 +1,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../../core/terminal/format.ts';
 import type { Worker, WorkerState } from '../model/machines.ts';
-import { pure } from '../parts/hooks.ts';
+import { memo } from '../parts/hooks.ts';
 
 /** Above this count, workers are drawn as small squares without names. */
 const NAMED = 48;
@@ -97,7 +97,7 @@ function Tiles({ workers }: { readonly workers: readonly Worker[] }) {
   );
 }
 
-const Tile = pure(({ name, zone, state, word }: Worker) => (
+const Tile = memo(({ name, zone, state, word }: Worker) => (
   <li class={`tile ${state}`} title={`${name}: ${word}`}>
     <b dir="auto">{name}</b>
     <span>{state !== 'ready' ? word : zone === '' ? '' : `zone ${zone}`}</span>
@@ -133,7 +133,7 @@ function Field({ workers, isChosen }: FieldProps) {
   );
 }
 
-const Square = pure(
+const Square = memo(
   ({ name, state, word, isFaint }: Pick<Worker, 'name' | 'state' | 'word'> & { readonly isFaint: boolean }) => (
     <i class={isFaint ? `${state} faint` : state} title={`${name}: ${word}`} />
   ),

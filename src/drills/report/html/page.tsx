@@ -6,11 +6,11 @@ import COLOURS from '../../../core/page/colours.css';
 import { count } from '../../../core/terminal/format.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { DrillReport } from '../../judging/report-model.ts';
-import { amount, moment, thousands } from '../numbers.ts';
-import { groupScenarios, headline, shortfalls, tally, worstOutage } from '../summary.ts';
-import { printable } from '../text.ts';
+import { formatAmount, formatCount, formatTimestamp } from '../numbers.ts';
+import { countOutcomes, failureReasons, groupScenarios, headline, worstOutage } from '../summary.ts';
+import { escapeControlCharacters } from '../text.ts';
 import STYLES from './report.css';
-import { Num, Outcome, Scenario, Table, wordsOf } from './scenario.tsx';
+import { NumberCell, Outcome, Scenario, searchableText, Table } from './scenario.tsx';
 import { SCRIPT } from './script.ts';
 import { Legend } from './timeline.tsx';
 
@@ -18,7 +18,7 @@ import { Legend } from './timeline.tsx';
 const POLICY = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
 
 export function renderDrillHtml(report: DrillReport): string {
-  const shown = printable(report);
+  const shown = escapeControlCharacters(report);
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -80,7 +80,7 @@ function Page({ report }: { readonly report: DrillReport }) {
 }
 
 function sumWords({ scenarios }: DrillReport): string {
-  const { pass, fail, unknown } = tally({ scenarios });
+  const { pass, fail, unknown } = countOutcomes({ scenarios });
   return `${count(pass, 'scenario')} passed, ${fail} failed, ${unknown} could not be judged.`;
 }
 
@@ -88,7 +88,7 @@ function sumWords({ scenarios }: DrillReport): string {
 const idOf = (index: number) => `scenario-${index + 1}`;
 
 function Figures({ report }: { readonly report: DrillReport }) {
-  const { pass, fail, unknown, skipped } = tally(report);
+  const { pass, fail, unknown, skipped } = countOutcomes(report);
   const runs = report.scenarios.flatMap((scenario) => scenario.runs);
   const worst = worstOutage(runs);
   const { lost, acknowledged, startedAt, durationMs, environment, seed, repeat } = report;
@@ -98,15 +98,16 @@ function Figures({ report }: { readonly report: DrillReport }) {
         <Figure name="Scenarios passed" value={`${pass} of ${pass + fail + unknown}`}>
           {skipped} skipped; counted once per profile
         </Figure>
-        <Figure name="Acknowledged writes lost" value={thousands(lost)} isBad={lost > 0}>
-          of {thousands(acknowledged)}, in {count(runs.length, 'repetition')}
+        <Figure name="Acknowledged writes lost" value={formatCount(lost)} isBad={lost > 0}>
+          of {formatCount(acknowledged)}, in {count(runs.length, 'repetition')}
         </Figure>
-        <Figure name="Worst outage" value={worst === undefined ? '-' : amount(worst.lengthMs, 'ms')}>
+        <Figure name="Worst outage" value={worst === undefined ? '-' : formatAmount(worst.lengthMs, 'ms')}>
           {worst &&
             `${worst.series} in ${worst.run.scenario}, ${worst.run.profile}, repetition ${worst.run.repetition}`}
         </Figure>
         <Figure name="Duration" value={formatDuration(durationMs)}>
-          Started <time dateTime={startedAt}>{moment(startedAt)}</time>, {count(repeat, 'repetition')} each, seed {seed}
+          Started <time dateTime={startedAt}>{formatTimestamp(startedAt)}</time>, {count(repeat, 'repetition')} each,
+          seed {seed}
         </Figure>
       </dl>
       <p class="note">
@@ -166,7 +167,11 @@ function Results({ groups }: { readonly groups: ReturnType<typeof groupScenarios
       >
         {groups.flatMap((group, index) =>
           group.reports.map((report) => (
-            <tr key={`${group.name} ${report.profile}`} data-outcome={report.verdict} data-words={wordsOf(group)}>
+            <tr
+              key={`${group.name} ${report.profile}`}
+              data-outcome={report.verdict}
+              data-words={searchableText(group)}
+            >
               <td>
                 <Outcome outcome={report.verdict} />
               </td>
@@ -174,9 +179,9 @@ function Results({ groups }: { readonly groups: ReturnType<typeof groupScenarios
                 <a href={`#${idOf(index)}`}>{group.title}</a> <code>{group.name}</code>
               </th>
               <td>{report.profile}</td>
-              <Num>{report.runs.length}</Num>
-              <Num>{amount(worstOutage(report.runs)?.lengthMs ?? 0, 'ms')}</Num>
-              <td>{shortfalls(report).join('; ')}</td>
+              <NumberCell>{report.runs.length}</NumberCell>
+              <NumberCell>{formatAmount(worstOutage(report.runs)?.lengthMs ?? 0, 'ms')}</NumberCell>
+              <td>{failureReasons(report).join('; ')}</td>
             </tr>
           )),
         )}

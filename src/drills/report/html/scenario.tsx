@@ -1,21 +1,28 @@
 // One scenario: what was expected and measured, its worst repetition as a timeline, and all numbers.
 import type { ComponentChildren } from 'preact';
 import { count } from '../../../core/terminal/format.ts';
-import { figureOf } from '../../judging/expectations.ts';
-import type { CheckResult, DrillRunReport, ScenarioReport, Spread } from '../../judging/report-model.ts';
+import { measuredValue } from '../../judging/expectations.ts';
+import type { CheckResult, Distribution, DrillRunReport, ScenarioReport } from '../../judging/report-model.ts';
 import { FAMILIES } from '../../scenarios/families.ts';
-import { amount, limits, maybeAmount, thousands } from '../numbers.ts';
-import { busyHost, type Ending, resultOf, type ScenarioGroup, worstOutage, worstRun } from '../summary.ts';
+import { formatAmount, formatCount, formatLimits, formatOptionalAmount } from '../numbers.ts';
+import {
+  busyHostWarning,
+  resultOf,
+  type ScenarioGroup,
+  type ScenarioOutcome,
+  worstOutage,
+  worstRun,
+} from '../summary.ts';
 import { Timeline } from './timeline.tsx';
 
 /** Most records shown for an anomaly. */
 const EXCERPT_LINES = 60;
 
-export function Outcome({ outcome }: { readonly outcome: Ending }) {
+export function Outcome({ outcome }: { readonly outcome: ScenarioOutcome }) {
   return <span class={`outcome ${outcome}`}>{outcome}</span>;
 }
 
-export function Num({ children }: { readonly children: ComponentChildren }) {
+export function NumberCell({ children }: { readonly children: ComponentChildren }) {
   return <td class="num">{children}</td>;
 }
 
@@ -48,12 +55,13 @@ export function Table({ title, columns, children }: TableProps) {
 }
 
 /** The text that the page's filter searches. */
-export const wordsOf = ({ name, title, family }: ScenarioGroup) => `${name} ${title} ${FAMILIES[family]}`.toLowerCase();
+export const searchableText = ({ name, title, family }: ScenarioGroup) =>
+  `${name} ${title} ${FAMILIES[family]}`.toLowerCase();
 
 export function Scenario({ group, id }: { readonly group: ScenarioGroup; readonly id: string }) {
   const { description = '', proves = [] } = group.reports[0] ?? {};
   return (
-    <section id={id} data-outcome={group.outcome} data-words={wordsOf(group)}>
+    <section id={id} data-outcome={group.outcome} data-words={searchableText(group)}>
       <h2>
         {group.title} <code>{group.name}</code>
       </h2>
@@ -72,8 +80,8 @@ function OnProfile({ report }: { readonly report: ScenarioReport }) {
   const outage = worstOutage(runs);
   const facts = [
     verdict === 'skipped' ? skipped : count(runs.length, 'repetition'),
-    outage && `worst outage ${amount(outage.lengthMs, 'ms')} (${outage.series})`,
-    busyHost(runs),
+    outage && `worst outage ${formatAmount(outage.lengthMs, 'ms')} (${outage.series})`,
+    busyHostWarning(runs),
   ];
   return (
     <>
@@ -107,15 +115,15 @@ function OnProfile({ report }: { readonly report: ScenarioReport }) {
   );
 }
 
-function Expected({ spread, runs }: { readonly spread: Spread; readonly runs: readonly DrillRunReport[] }) {
+function Expected({ spread, runs }: { readonly spread: Distribution; readonly runs: readonly DrillRunReport[] }) {
   const { expectation, unit, p50, p95, max, n, missing, verdict } = spread;
   return (
     <tr>
       <th scope="row">{expectation.title}</th>
-      <Num>{limits(spread)}</Num>
-      <Num>{maybeAmount(p50, unit)}</Num>
-      <Num>{maybeAmount(p95, unit)}</Num>
-      <Num>{maybeAmount(max, unit)}</Num>
+      <NumberCell>{formatLimits(spread)}</NumberCell>
+      <NumberCell>{formatOptionalAmount(p50, unit)}</NumberCell>
+      <NumberCell>{formatOptionalAmount(p95, unit)}</NumberCell>
+      <NumberCell>{formatOptionalAmount(max, unit)}</NumberCell>
       <td>
         <Dots spread={spread} runs={runs} />
         {missing > 0 && (
@@ -136,12 +144,13 @@ const WIDTH = 140;
 const ROWS = [11, 6, 16, 8.5, 13.5];
 
 /** All repetitions as dots on a line; values beyond the limit are shaded. */
-function Dots({ spread, runs }: { readonly spread: Spread; readonly runs: readonly DrillRunReport[] }) {
+function Dots({ spread, runs }: { readonly spread: Distribution; readonly runs: readonly DrillRunReport[] }) {
   const { atMost, atLeast, unit } = spread;
   const values = runs.flatMap((run) => resultOf(run, spread)?.measurement.value ?? []);
   const end = Math.max(...values, atMost ?? 0, atLeast ?? 0, Number.MIN_VALUE) * 1.12;
   const x = (value: number) => Math.round((4 + (value / end) * (WIDTH - 8)) * 10) / 10;
-  const range = values.length > 0 ? `${amount(Math.min(...values), unit)} to ${amount(Math.max(...values), unit)}` : '';
+  const range =
+    values.length > 0 ? `${formatAmount(Math.min(...values), unit)} to ${formatAmount(Math.max(...values), unit)}` : '';
   return (
     <svg class="dots" viewBox={`0 0 ${WIDTH} 22`} role="img" aria-label={`${values.length} values, ${range}`}>
       <path class="line" d={`M4 11H${WIDTH - 4}`} />
@@ -155,7 +164,7 @@ function Dots({ spread, runs }: { readonly spread: Spread; readonly runs: readon
 
 function Check({ check, runs }: { readonly check: CheckResult; readonly runs: readonly DrillRunReport[] }) {
   const { verdict, detail, counts } = check;
-  const numbers = Object.entries(counts).map(([name, value]) => `${name} ${thousands(value)}`);
+  const numbers = Object.entries(counts).map(([name, value]) => `${name} ${formatCount(value)}`);
   return (
     <li>
       <Outcome outcome={verdict} /> <b>{check.check}</b> {detail} <span class="note">{numbers.join(', ')}</span>
@@ -175,7 +184,7 @@ function Anomaly({ check, runs }: { readonly check: CheckResult; readonly runs: 
   return (
     <>
       <p>
-        First anomaly{where && `, repetition ${where.repetition}`}, {amount(anomaly.t, 'ms')} into the history:{' '}
+        First anomaly{where && `, repetition ${where.repetition}`}, {formatAmount(anomaly.t, 'ms')} into the history:{' '}
         {anomaly.text}
       </p>
       <pre>
@@ -196,16 +205,16 @@ function Repetitions({ report: { spreads, runs, profile } }: { readonly report: 
       <Table title={`Repetitions, ${profile}`} columns={columns}>
         {runs.map((run) => (
           <tr key={`${run.run} ${run.repetition}`}>
-            <Num>{run.repetition}</Num>
+            <NumberCell>{run.repetition}</NumberCell>
             <td>
               <Outcome outcome={run.verdict} />
             </td>
-            <Num>{maybeAmount(worstOutage([run])?.lengthMs, 'ms')}</Num>
+            <NumberCell>{formatOptionalAmount(worstOutage([run])?.lengthMs, 'ms')}</NumberCell>
             {spreads.map((spread) => {
               const result = resultOf(run, spread);
               return (
                 <td key={spread.expectation.title} class={result?.verdict === 'fail' ? 'num bad' : 'num'}>
-                  {maybeAmount(result && figureOf(result), spread.unit)}
+                  {formatOptionalAmount(result && measuredValue(result), spread.unit)}
                 </td>
               );
             })}
@@ -214,9 +223,9 @@ function Repetitions({ report: { spreads, runs, profile } }: { readonly report: 
                 .filter(Boolean)
                 .join('; ')}
             </td>
-            <Num>{run.seed}</Num>
-            <Num>{amount(run.durationMs, 'ms')}</Num>
-            <Num>{`${Math.round(run.cost.cpu * 100)} %, ${amount(run.cost.lagMs, 'ms')}`}</Num>
+            <NumberCell>{run.seed}</NumberCell>
+            <NumberCell>{formatAmount(run.durationMs, 'ms')}</NumberCell>
+            <NumberCell>{`${Math.round(run.cost.cpu * 100)} %, ${formatAmount(run.cost.lagMs, 'ms')}`}</NumberCell>
             <td>
               <code>{run.run}</code>
             </td>
@@ -240,12 +249,12 @@ function SeriesTable({ run: { series, repetition } }: { readonly run: DrillRunRe
               <th scope="row">
                 {title} <code>{name}</code>
               </th>
-              <Num>{thousands(operations)}</Num>
-              <Num>{thousands(failed)}</Num>
-              <Num>{amount(p50Ms, 'ms')}</Num>
-              <Num>{amount(p99Ms, 'ms')}</Num>
-              <Num>{outages.length}</Num>
-              <Num>{outageMs === 0 ? '-' : amount(outageMs, 'ms')}</Num>
+              <NumberCell>{formatCount(operations)}</NumberCell>
+              <NumberCell>{formatCount(failed)}</NumberCell>
+              <NumberCell>{formatAmount(p50Ms, 'ms')}</NumberCell>
+              <NumberCell>{formatAmount(p99Ms, 'ms')}</NumberCell>
+              <NumberCell>{outages.length}</NumberCell>
+              <NumberCell>{outageMs === 0 ? '-' : formatAmount(outageMs, 'ms')}</NumberCell>
               <td>{worst?.errors.slice(0, 3).join(', ')}</td>
             </tr>
           );

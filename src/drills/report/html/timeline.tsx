@@ -2,8 +2,18 @@
 import type { ComponentChildren } from 'preact';
 import { count } from '../../../core/terminal/format.ts';
 import type { DrillRunReport, FaultSpan, SeriesTimeline } from '../../judging/report-model.ts';
-import { amount, moment, thousands } from '../numbers.ts';
-import { AND, type Axis, axisOf, NOBODY, shareOf, slotPath, type Track, ticks, tracksOf } from './tracks.ts';
+import { formatAmount, formatCount, formatTimestamp } from '../numbers.ts';
+import {
+  type Axis,
+  axisOf,
+  axisPercent,
+  HOLDER_SEPARATOR,
+  NO_HOLDER,
+  slotPath,
+  type Track,
+  ticks,
+  tracksOf,
+} from './tracks.ts';
 
 /** How many of the longest outages in a series get a duration label. */
 const MOST_LABELS = 3;
@@ -22,7 +32,8 @@ export function Timeline({ run, title }: { readonly run: DrillRunReport; readonl
   return (
     <figure>
       <figcaption>
-        {title}: <span class="note">{`repetition ${repetition}, ${verdict}, seed ${seed}, ${moment(startedAt)}`}</span>
+        {title}:{' '}
+        <span class="note">{`repetition ${repetition}, ${verdict}, seed ${seed}, ${formatTimestamp(startedAt)}`}</span>
       </figcaption>
       {error !== undefined && <p class="bad">{error}</p>}
       <div class="timeline" data-zero={axis.zeroMs} data-end={axis.endMs}>
@@ -79,8 +90,8 @@ interface PieceProps {
 
 /** Part of a row, placed by its time. */
 function Piece({ kind, axis, fromMs, toMs = fromMs, title, label }: PieceProps) {
-  const left = shareOf(fromMs, axis);
-  const width = Math.round((shareOf(toMs, axis) - left) * 100) / 100;
+  const left = axisPercent(fromMs, axis);
+  const width = Math.round((axisPercent(toMs, axis) - left) * 100) / 100;
   return (
     <i class={kind} style={`left:${left}%${width > 0 ? `;width:${width}%` : ''}`} {...(title && { title })}>
       {label && <span>{label}</span>}
@@ -106,7 +117,7 @@ function Backdrop({ faults, axis }: { readonly faults: readonly FaultSpan[]; rea
 function FaultRow({ fault, axis }: { readonly fault: FaultSpan; readonly axis: Axis }) {
   const { title, injectingMs, injectedMs, healingMs, healedMs } = fault;
   const endMs = healedMs ?? healingMs;
-  const lasted = endMs === undefined ? 'heals itself' : amount(endMs - injectingMs, 'ms');
+  const lasted = endMs === undefined ? 'heals itself' : formatAmount(endMs - injectingMs, 'ms');
   return (
     <Row label={<b>{title}</b>} sum={injectedMs === undefined ? 'had no effect' : lasted}>
       <Piece kind="fault pale" axis={axis} fromMs={injectingMs} toMs={healedMs ?? injectedMs ?? axis.endMs} />
@@ -124,7 +135,7 @@ function SeriesRow({ series, axis }: { readonly series: SeriesTimeline; readonly
   const howOften =
     connection === 'stream'
       ? count(outages.length, 'interruption')
-      : `${thousands(failed)} of ${thousands(operations)} failed`;
+      : `${formatCount(failed)} of ${formatCount(operations)} failed`;
   const label = (
     <>
       {title} <code>{name}</code>
@@ -133,12 +144,12 @@ function SeriesRow({ series, axis }: { readonly series: SeriesTimeline; readonly
   const sum =
     outages.length > 0 ? (
       <>
-        <b>{amount(outageMs, 'ms')}</b> {howOften}
+        <b>{formatAmount(outageMs, 'ms')}</b> {howOften}
       </>
     ) : failed > 0 ? (
       howOften
     ) : (
-      `no failure${outageMs === 0 ? '' : `, ${amount(outageMs, 'ms')} at most`}`
+      `no failure${outageMs === 0 ? '' : `, ${formatAmount(outageMs, 'ms')} at most`}`
     );
   return (
     <Row label={label} sum={sum}>
@@ -150,12 +161,12 @@ function SeriesRow({ series, axis }: { readonly series: SeriesTimeline; readonly
       {outages.map((outage) => (
         <Piece
           key={outage.fromMs}
-          kind={shareOf(outage.toMs, axis) > LEFT_FROM ? 'out left' : 'out'}
+          kind={axisPercent(outage.toMs, axis) > LEFT_FROM ? 'out left' : 'out'}
           axis={axis}
           fromMs={outage.fromMs}
           toMs={outage.toMs}
-          title={`${amount(lengthOf(outage), 'ms')}, ${thousands(outage.failed)} failed. ${outage.errors.slice(0, 3).join(', ')}`}
-          label={labelled.includes(outage) ? amount(lengthOf(outage), 'ms') : ''}
+          title={`${formatAmount(lengthOf(outage), 'ms')}, ${formatCount(outage.failed)} failed. ${outage.errors.slice(0, 3).join(', ')}`}
+          label={labelled.includes(outage) ? formatAmount(lengthOf(outage), 'ms') : ''}
         />
       ))}
     </Row>
@@ -170,8 +181,8 @@ interface TrackProps {
 
 function TrackRow({ track: { title, segments }, axis, machines }: TrackProps) {
   const kindOf = (value: string): string => {
-    if (value.includes(AND) || ['down', 'NotReady', 'Unknown'].includes(value)) return 'held wrong';
-    if (value === NOBODY || value === '') return 'held none';
+    if (value.includes(HOLDER_SEPARATOR) || ['down', 'NotReady', 'Unknown'].includes(value)) return 'held wrong';
+    if (value === NO_HOLDER || value === '') return 'held none';
     return machines.includes(value) ? `held m${machines.indexOf(value) % COLOURS}` : 'held';
   };
   return (
@@ -183,7 +194,7 @@ function TrackRow({ track: { title, segments }, axis, machines }: TrackProps) {
           axis={axis}
           fromMs={fromMs}
           toMs={toMs}
-          title={`${value}, ${amount(toMs - fromMs, 'ms')}`}
+          title={`${value}, ${formatAmount(toMs - fromMs, 'ms')}`}
           label={value}
         />
       ))}
@@ -194,8 +205,8 @@ function TrackRow({ track: { title, segments }, axis, machines }: TrackProps) {
 /** A machine has the same colour in all tracks. */
 function machinesIn(tracks: readonly Track[]): readonly string[] {
   const roles = tracks.filter(({ what }) => what === 'etcd-leader' || what === 'vip' || what === 'lease');
-  const names = roles.flatMap(({ segments }) => segments.flatMap(({ value }) => value.split(AND)));
-  return [...new Set(names)].filter((name) => name !== NOBODY).sort();
+  const names = roles.flatMap(({ segments }) => segments.flatMap(({ value }) => value.split(HOLDER_SEPARATOR)));
+  return [...new Set(names)].filter((name) => name !== NO_HOLDER).sort();
 }
 
 /** The legend of the timelines. */

@@ -16,7 +16,7 @@ export function axisOf({ faults, durationMs }: Pick<DrillRunReport, 'faults' | '
 }
 
 /** Percent of the width. */
-export function shareOf(ms: number, { endMs }: Axis): number {
+export function axisPercent(ms: number, { endMs }: Axis): number {
   return Math.round((Math.min(Math.max(ms, 0), endMs) / endMs) * 10_000) / 100;
 }
 
@@ -68,9 +68,9 @@ export interface Track {
   readonly segments: readonly Segment[];
 }
 
-export const NOBODY = 'nobody';
+export const NO_HOLDER = 'nobody';
 /** Separates several holders of a role that should have only one. */
-export const AND = ' + ';
+export const HOLDER_SEPARATOR = ' + ';
 
 const TITLES: readonly (readonly [what: ChangeMark['what'], title: (subject: string) => string])[] = [
   ['etcd-leader', () => 'etcd leader'],
@@ -104,14 +104,14 @@ function holders(marks: readonly ChangeMark[]): ValueAt[] {
   return marks.map(({ t, what, subject, value }) => {
     said.set(subject, what === 'etcd-leader' ? value : value === 'yes' ? subject : '');
     const names = [...new Set(said.values())].filter((name) => name !== '').sort();
-    return { t, value: names.length === 0 ? NOBODY : names.join(AND) };
+    return { t, value: names.length === 0 ? NO_HOLDER : names.join(HOLDER_SEPARATOR) };
   });
 }
 
 /** Older histories have the whole lease as JSON. */
 function machineOf(value: string): string {
   const found = /^\{.*"holder":"([^"]*)"/.exec(value);
-  return machineOfHolder(found?.[1] ?? value) || NOBODY;
+  return machineOfHolder(found?.[1] ?? value) || NO_HOLDER;
 }
 
 /** The last value at a given time wins; equal neighbours merge into one segment. */

@@ -3,7 +3,7 @@ import type { ClusterSpec } from '../../../spec/types.ts';
 import { parseVersion } from '../../../spec/versions.ts';
 import type { KubeObject } from '../../object.ts';
 import { clusterRole, clusterRoleBinding, roleBinding, type Subject, serviceAccount } from '../rbac.ts';
-import { LOCKED_DOWN, NAMESPACE, ON_CONTROL_PLANES, workload } from './placement.ts';
+import { CONTROL_PLANE_PLACEMENT, NAMESPACE, RESTRICTED_SECURITY_CONTEXT, workload } from './placement.ts';
 
 const NAME = 'aws-cloud-controller-manager';
 const SUBJECT: Subject = { kind: 'ServiceAccount', name: NAME, namespace: NAMESPACE };
@@ -23,7 +23,12 @@ export function controllerManagerObjects(spec: ClusterSpec): readonly KubeObject
     ]),
     clusterRoleBinding(`system:${NAME}`, `system:${NAME}`, SUBJECT),
     roleBinding(NAMESPACE, `${NAME}-authentication-reader`, 'extension-apiserver-authentication-reader', [SUBJECT]),
-    workload('DaemonSet', NAME, {}, { ...ON_CONTROL_PLANES, serviceAccountName: NAME, containers: [container(spec)] }),
+    workload(
+      'DaemonSet',
+      NAME,
+      {},
+      { ...CONTROL_PLANE_PLACEMENT, serviceAccountName: NAME, containers: [container(spec)] },
+    ),
   ];
 }
 
@@ -45,7 +50,7 @@ function container({ name, kubernetesVersion }: ClusterSpec): object {
     ],
     livenessProbe: { ...probe, initialDelaySeconds: 20, periodSeconds: 10, failureThreshold: 8 },
     resources: { requests: { cpu: '20m', memory: '60Mi' } },
-    securityContext: LOCKED_DOWN,
+    securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: 'FallbackToLogsOnError',
   };
 }

@@ -10,8 +10,8 @@ import {
   type Subject,
   serviceAccount,
 } from '../rbac.ts';
-import { ONE_AT_A_TIME, spread } from '../replicated.ts';
-import { LOCKED_DOWN, NAMESPACE, ON_CONTROL_PLANES, workload } from './placement.ts';
+import { NO_SURGE_STRATEGY, spreadReplicas } from '../replicated.ts';
+import { CONTROL_PLANE_PLACEMENT, NAMESPACE, RESTRICTED_SECURITY_CONTEXT, workload } from './placement.ts';
 
 const DRIVER = 'ebs.csi.aws.com';
 const CONTROLLER = 'ebs-csi-controller';
@@ -33,7 +33,7 @@ const IMAGES = {
 
 export function volumeObjects(spec: ClusterSpec): readonly KubeObject[] {
   return [
-    ...rights(),
+    ...rbacObjects(),
     {
       apiVersion: 'storage.k8s.io/v1',
       kind: 'CSIDriver',
@@ -68,7 +68,7 @@ const storage = (resources: readonly string[], verbs: readonly string[]): RbacRu
   verbs,
 });
 
-function rights(): readonly KubeObject[] {
+function rbacObjects(): readonly KubeObject[] {
   const subject = (name: string): Subject => ({ kind: 'ServiceAccount', name, namespace: NAMESPACE });
   const lease: RbacRule = {
     apiGroups: ['coordination.k8s.io'],
@@ -101,8 +101,8 @@ function controller(spec: ClusterSpec): KubeObject {
   const sidecar = (name: 'provisioner' | 'attacher' | 'resizer', ...args: readonly string[]) =>
     container(`csi-${name}`, name, [`--csi-address=${socket}`, '--leader-election=true', ...args]);
   const pod = {
-    ...spread({ 'k8s-app': CONTROLLER }),
-    ...ON_CONTROL_PLANES,
+    ...spreadReplicas({ 'k8s-app': CONTROLLER }),
+    ...CONTROL_PLANE_PLACEMENT,
     serviceAccountName: CONTROLLER,
     securityContext: { fsGroup: 1000, runAsGroup: 1000, runAsNonRoot: true, runAsUser: 1000 },
     containers: [
@@ -119,7 +119,7 @@ function controller(spec: ClusterSpec): KubeObject {
     volumes: [{ name: 'socket', emptyDir: {} }],
   };
   const replicas = Math.min(2, controlPlanes(spec).length);
-  return workload('Deployment', CONTROLLER, { replicas, strategy: ONE_AT_A_TIME }, pod);
+  return workload('Deployment', CONTROLLER, { replicas, strategy: NO_SURGE_STRATEGY }, pod);
 }
 
 /** Mounts volumes on every node, so it tolerates every taint. */
@@ -179,7 +179,7 @@ function container(name: string, image: keyof typeof IMAGES, args: readonly stri
     imagePullPolicy: 'IfNotPresent',
     args,
     resources: { requests: { cpu: '10m', memory: '40Mi' }, limits: { memory: '256Mi' } },
-    securityContext: LOCKED_DOWN as object,
+    securityContext: RESTRICTED_SECURITY_CONTEXT as object,
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [{ name: 'socket', mountPath: '/csi' } as object],
   };

@@ -2,8 +2,8 @@
 import { imageReference } from '../../../artifacts/catalog.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
-import { placeBesideFlannel } from './beside-flannel.ts';
-import { BPF_ROOT, CGROUP_ROOT, CONFIG_DIR, CONFIG_NAME, configMark, environment } from './config.ts';
+import { migrationPlacement } from './beside-flannel.ts';
+import { BPF_ROOT, CGROUP_ROOT, CONFIG_DIR, CONFIG_NAME, configChecksumAnnotation, environment } from './config.ts';
 
 const NAME = 'cilium';
 const LABELS = { 'k8s-app': 'cilium' };
@@ -25,7 +25,7 @@ export function agentDaemonSet(spec: ClusterSpec, namespace: string): KubeObject
     spec: {
       selector: { matchLabels: LABELS },
       updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 1 } },
-      template: { metadata: { labels: LABELS, ...configMark(spec) }, spec: podSpec(spec) },
+      template: { metadata: { labels: LABELS, ...configChecksumAnnotation(spec) }, spec: podSpec(spec) },
     },
   };
 }
@@ -37,7 +37,7 @@ function podSpec(spec: ClusterSpec): object {
     containers: [agentContainer(spec, image)],
     hostNetwork: true,
     nodeSelector: { 'kubernetes.io/os': 'linux' },
-    ...placeBesideFlannel(spec),
+    ...migrationPlacement(spec),
     priorityClassName: 'system-node-critical',
     serviceAccountName: NAME,
     // The agent's BPF programs keep working after it exits.

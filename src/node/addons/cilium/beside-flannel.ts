@@ -14,7 +14,7 @@ export function tunnelSettings({ tunnelPort }: CiliumSettings): Record<string, s
 }
 
 /** Temporary settings, until the last node has migrated. */
-export function settingsBesideFlannel({ networking }: ClusterSpec): Record<string, string> {
+export function migrationSettings({ networking }: ClusterSpec): Record<string, string> {
   if (networking.former === undefined) return {};
   return {
     // Agents cannot identify pods on flannel nodes, so policies would block their traffic.
@@ -28,6 +28,6 @@ export function settingsBesideFlannel({ networking }: ClusterSpec): Record<strin
 }
 
 /** Part of the agents' pod specification. */
-export function placeBesideFlannel({ networking }: ClusterSpec): { readonly nodeSelector?: object } {
+export function migrationPlacement({ networking }: ClusterSpec): { readonly nodeSelector?: object } {
   return networking.former === undefined ? {} : { nodeSelector: { 'kubernetes.io/os': 'linux', ...CILIUM_NODE_LABEL } };
 }

@@ -12,7 +12,7 @@ import { http2KeepaliveEnv } from '../../failover.ts';
 import { sha256 } from '../../monitoring/alertmanager.ts';
 import { toYaml } from '../../object.ts';
 import { CILIUM_CONFLIST_PATH } from '../../paths.ts';
-import { settingsBesideFlannel, tunnelSettings } from './beside-flannel.ts';
+import { migrationSettings, tunnelSettings } from './beside-flannel.ts';
 
 export const CONFIG_NAME = 'cilium-config';
 /** Where agent and operator mount the ConfigMap. */
@@ -66,12 +66,12 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     'set-cilium-is-up-condition': 'false',
     ...hubble(cilium),
     ...metrics(spec, cilium),
-    ...settingsBesideFlannel(spec),
+    ...migrationSettings(spec),
   };
 }
 
 /** The pods read their settings only when they start, so a change has to roll the pods. */
-export function configMark(spec: ClusterSpec): { readonly annotations: Record<string, string> } {
+export function configChecksumAnnotation(spec: ClusterSpec): { readonly annotations: Record<string, string> } {
   return { annotations: { 'quorate/config': sha256(toYaml(ciliumConfig(spec))) } };
 }
 

@@ -12,7 +12,7 @@ export function deniesByDefault({ security }: ClusterSpec): boolean {
   return security?.networkPolicy?.default === 'deny';
 }
 
-export function openNamespaces({ security }: ClusterSpec): readonly string[] {
+export function exemptNamespaces({ security }: ClusterSpec): readonly string[] {
   const exempt = security?.networkPolicy?.exemptNamespaces ?? [];
   return [...new Set(['kube-system', MONITORING_NAMESPACE, DRILL_NAMESPACE, ...exempt])];
 }
@@ -27,7 +27,7 @@ export function defaultDenyPolicy(spec: ClusterSpec): KubeObject {
         matchExpressions: [
           // Cilium's health checks have endpoints without a namespace.
           { key: NAMESPACE_LABEL, operator: 'Exists' },
-          { key: NAMESPACE_LABEL, operator: 'NotIn', values: openNamespaces(spec) },
+          { key: NAMESPACE_LABEL, operator: 'NotIn', values: exemptNamespaces(spec) },
         ],
       },
       // Unlike in a NetworkPolicy, an empty rule allows nothing.

@@ -2,8 +2,14 @@
 import { imageReference } from '../../../artifacts/catalog.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
-import { copies, disruptionBudget, LEAVES_LOST_NODE, ONE_AT_A_TIME, spread } from '../replicated.ts';
-import { CONFIG_DIR, CONFIG_NAME, configMark, environment } from './config.ts';
+import {
+  disruptionBudget,
+  NO_SURGE_STRATEGY,
+  NODE_FAILURE_TOLERATIONS,
+  replicaCount,
+  spreadReplicas,
+} from '../replicated.ts';
+import { CONFIG_DIR, CONFIG_NAME, configChecksumAnnotation, environment } from './config.ts';
 
 const NAME = 'cilium-operator';
 const LABELS = { 'io.cilium/app': 'operator', name: NAME };
@@ -16,10 +22,10 @@ export function operatorObjects(spec: ClusterSpec, namespace: string): readonly 
       kind: 'Deployment',
       metadata: { name: NAME, namespace, labels: LABELS },
       spec: {
-        replicas: copies(spec),
+        replicas: replicaCount(spec),
         selector: { matchLabels: LABELS },
-        strategy: ONE_AT_A_TIME,
-        template: { metadata: { labels: LABELS, ...configMark(spec) }, spec: podSpec(spec) },
+        strategy: NO_SURGE_STRATEGY,
+        template: { metadata: { labels: LABELS, ...configChecksumAnnotation(spec) }, spec: podSpec(spec) },
       },
     },
     ...disruptionBudget(spec, NAME, LABELS, namespace),
@@ -29,7 +35,7 @@ export function operatorObjects(spec: ClusterSpec, namespace: string): readonly 
 function podSpec(spec: ClusterSpec): object {
   const probe = { httpGet: { host: '127.0.0.1', path: '/healthz', port: HEALTH_PORT }, timeoutSeconds: 3 };
   return {
-    ...spread(LABELS),
+    ...spreadReplicas(LABELS),
     containers: [
       {
         name: NAME,
@@ -56,7 +62,7 @@ function podSpec(spec: ClusterSpec): object {
       { key: 'CriticalAddonsOnly', operator: 'Exists' },
       // Nodes become Ready only after the operator has created the agents' CRDs.
       { key: 'node.kubernetes.io/not-ready', operator: 'Exists' },
-      { key: 'node.kubernetes.io/unreachable', ...LEAVES_LOST_NODE },
+      { key: 'node.kubernetes.io/unreachable', ...NODE_FAILURE_TOLERATIONS },
     ],
     volumes: [{ name: 'config', configMap: { name: CONFIG_NAME } }],
   };

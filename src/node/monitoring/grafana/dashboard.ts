@@ -3,9 +3,18 @@
 import { type ClusterSpec, controlPlanes, etcdMachines, loadBalancers } from '../../../spec/types.ts';
 import { quorum } from '../../../spec/voters.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
-import { countOf } from '../rules/alert.ts';
+import { countOrZero } from '../rules/alert.ts';
 import { MACHINE_UP } from '../rules/machines.ts';
-import { atLeast, below, curves, layOut, type Panel, type PanelQuery, type PanelSection, stat } from './panel.ts';
+import {
+  layOut,
+  type Panel,
+  type PanelQuery,
+  type PanelSection,
+  statPanel,
+  thresholdsHigherIsBetter,
+  thresholdsLowerIsBetter,
+  timeSeriesPanel,
+} from './panel.ts';
 
 const ETCD = `{job="${JOBS.etcd}"}`;
 const API = `job="${JOBS.apiServer}"`;
@@ -50,25 +59,25 @@ function controlPlaneSections(spec: ClusterSpec): readonly PanelSection[] {
 function answer(spec: ClusterSpec): readonly Panel[] {
   const voters = etcdMachines(spec).length;
   const apis = controlPlanes(spec).length;
-  const taking = countOf(`etcd_server_has_leader${ETCD} == 1`);
+  const taking = countOrZero(`etcd_server_has_leader${ETCD} == 1`);
   return [
-    stat(
+    statPanel(
       'Failures tolerated',
       `How many more etcd members can fail. Below 0 the quorum is lost: no writes. ${quorum(voters)} of ${voters} members are needed.`,
       { expr: `${taking} - ${quorum(voters)}`, legend: '' },
-      { steps: atLeast(1, 0) },
+      { steps: thresholdsHigherIsBetter(1, 0) },
     ),
-    stat(
+    statPanel(
       'etcd members with a leader',
       `Of ${voters}. A member that is cut off from its peers does not count.`,
       { expr: taking, legend: '' },
-      { steps: atLeast(voters, quorum(voters)) },
+      { steps: thresholdsHigherIsBetter(voters, quorum(voters)) },
     ),
-    stat(
+    statPanel(
       'API servers up',
       `Of ${apis}.`,
-      { expr: countOf(`up{${API}} == 1`), legend: '' },
-      { steps: atLeast(apis, 1) },
+      { expr: countOrZero(`up{${API}} == 1`), legend: '' },
+      { steps: thresholdsHigherIsBetter(apis, 1) },
     ),
   ];
 }
@@ -76,35 +85,35 @@ function answer(spec: ClusterSpec): readonly Panel[] {
 function holders(spec: ClusterSpec): readonly Panel[] {
   const leads = (job: string) => byMachine(`leader_election_master_status{job="${job}",name="${job}"} == 1`);
   return [
-    stat('etcd leader', 'Every write goes through it.', byMachine(`etcd_server_is_leader${ETCD} == 1`), named),
-    stat('Leading scheduler', 'The others stand by.', leads(JOBS.scheduler), named),
-    stat('Leading controller-manager', 'The others stand by.', leads(JOBS.controllerManager), named),
+    statPanel('etcd leader', 'Every write goes through it.', byMachine(`etcd_server_is_leader${ETCD} == 1`), named),
+    statPanel('Leading scheduler', 'The others stand by.', leads(JOBS.scheduler), named),
+    statPanel('Leading controller-manager', 'The others stand by.', leads(JOBS.controllerManager), named),
     ...(spec.endpoint.vip === undefined || loadBalancers(spec).length === 0
       ? []
-      : [stat('Virtual IP holder', spec.endpoint.vip, byMachine(`${MACHINE_METRICS.virtualIpHeld} == 1`), named)]),
+      : [statPanel('Virtual IP holder', spec.endpoint.vip, byMachine(`${MACHINE_METRICS.virtualIpHeld} == 1`), named)]),
   ];
 }
 
 function care(): readonly Panel[] {
   const seconds = { unit: 's' } as const;
   return [
-    stat(
+    statPanel(
       'Next certificate expiry',
       'Machines renew certificates 30 days before expiry.',
       { expr: `min(${MACHINE_METRICS.certificateNotAfter}) - time()`, legend: '' },
-      { ...seconds, steps: atLeast(28 * DAY, 7 * DAY) },
+      { ...seconds, steps: thresholdsHigherIsBetter(28 * DAY, 7 * DAY) },
     ),
-    stat(
+    statPanel(
       'Newest backup',
       'A restore would lose all later changes.',
       { expr: `time() - max(${MACHINE_METRICS.backupLastSuccess})`, legend: '' },
       seconds,
     ),
-    stat(
+    statPanel(
       'Last restore rehearsal',
       'Time since the last successful rehearsal.',
       { expr: `time() - max(${MACHINE_METRICS.rehearsalLastSuccess})`, legend: '' },
-      { ...seconds, steps: below(60 * DAY, 90 * DAY) },
+      { ...seconds, steps: thresholdsLowerIsBetter(60 * DAY, 90 * DAY) },
     ),
   ];
 }
@@ -116,27 +125,30 @@ function etcd(): readonly Panel[] {
   const p99 = (metric: string) => byMachine(quantile(0.99, `${metric}_bucket${ETCD}`));
   const size = (metric: string, legend: string) => ({ expr: `${metric}${ETCD}`, legend });
   return [
-    curves('WAL fsync, p99', 'Every write waits for it. Below 10 ms is good; above 100 ms an alert fires.', 's', [
-      p99('etcd_disk_wal_fsync_duration_seconds'),
-    ]),
-    curves('Backend commit, p99', 'Above 250 ms an alert fires.', 's', [
+    timeSeriesPanel(
+      'WAL fsync, p99',
+      'Every write waits for it. Below 10 ms is good; above 100 ms an alert fires.',
+      's',
+      [p99('etcd_disk_wal_fsync_duration_seconds')],
+    ),
+    timeSeriesPanel('Backend commit, p99', 'Above 250 ms an alert fires.', 's', [
       p99('etcd_disk_backend_commit_duration_seconds'),
     ]),
-    curves('Round trip between members, p99', 'From a machine to each of its peers.', 's', [
+    timeSeriesPanel('Round trip between members, p99', 'From a machine to each of its peers.', 's', [
       {
         expr: quantile(0.99, `etcd_network_peer_round_trip_time_seconds_bucket${ETCD}`, 'instance, To'),
         legend: '{{instance}} to {{To}}',
       },
     ]),
-    curves('Leader changes per hour', 'More than three fire an alert.', 'short', [
+    timeSeriesPanel('Leader changes per hour', 'More than three fire an alert.', 'short', [
       byMachine(`increase(etcd_server_leader_changes_seen_total${ETCD}[1h])`),
     ]),
-    curves('Database', 'File size, bytes in use, and the quota at which etcd rejects writes.', 'bytes', [
+    timeSeriesPanel('Database', 'File size, bytes in use, and the quota at which etcd rejects writes.', 'bytes', [
       size('etcd_mvcc_db_total_size_in_bytes', '{{instance}}'),
       size('etcd_mvcc_db_total_size_in_use_in_bytes', '{{instance}}, in use'),
       { expr: `min(etcd_server_quota_backend_bytes${ETCD})`, legend: 'quota' },
     ]),
-    curves('Failed proposals', 'Writes that etcd abandoned.', 'short', [
+    timeSeriesPanel('Failed proposals', 'Writes that etcd abandoned.', 'short', [
       byMachine(`increase(etcd_server_proposals_failed_total${ETCD}${RANGE})`),
     ]),
   ];
@@ -146,26 +158,28 @@ function apiServers(): readonly Panel[] {
   const rate = (selector: string) => `sum by (instance) (rate(apiserver_request_total{${API}${selector}}${RANGE}))`;
   const short = 'verb!~"WATCH|CONNECT",subresource!~"log|exec|attach|portforward|proxy"';
   return [
-    curves('Request latency, p95', 'Without watches, logs and exec. Above a second an alert fires.', 's', [
+    timeSeriesPanel('Request latency, p95', 'Without watches, logs and exec. Above a second an alert fires.', 's', [
       byMachine(quantile(0.95, `apiserver_request_duration_seconds_bucket{${API},${short}}`)),
     ]),
-    curves('Server errors', 'Codes 500 to 599. Above 5 % an alert fires.', 'percentunit', [
+    timeSeriesPanel('Server errors', 'Codes 500 to 599. Above 5 % an alert fires.', 'percentunit', [
       byMachine(`${rate(',code=~"5.."')} / ${rate('')}`),
     ]),
-    curves('Requests', 'Load balancers are not using a server that has no requests.', 'reqps', [byMachine(rate(''))]),
+    timeSeriesPanel('Requests', 'Load balancers are not using a server that has no requests.', 'reqps', [
+      byMachine(rate('')),
+    ]),
   ];
 }
 
 function balancers(): readonly Panel[] {
   const backend = `job="${JOBS.haproxy}",proxy="kube-apiserver"`;
   return [
-    curves('Ready API servers per load balancer', 'Only these servers get new connections.', 'short', [
+    timeSeriesPanel('Ready API servers per load balancer', 'Only these servers get new connections.', 'short', [
       byMachine(`sum by (instance) (haproxy_server_status{${backend},state="UP"})`),
     ]),
-    curves('Connections to each API server', 'Through the endpoint, all load balancers together.', 'short', [
+    timeSeriesPanel('Connections to each API server', 'Through the endpoint, all load balancers together.', 'short', [
       { expr: `sum by (server) (haproxy_server_current_sessions{${backend}})`, legend: '{{server}}' },
     ]),
-    curves('Virtual IP moves per hour', 'Each move breaks all connections through the virtual IP.', 'short', [
+    timeSeriesPanel('Virtual IP moves per hour', 'Each move breaks all connections through the virtual IP.', 'short', [
       byMachine(`increase(${MACHINE_METRICS.virtualIpTaken}[1h])`),
     ]),
   ];
@@ -173,7 +187,7 @@ function balancers(): readonly Panel[] {
 
 function cilium(): readonly Panel[] {
   return [
-    curves(
+    timeSeriesPanel(
       'Connections that policies block',
       'Packets per second. `quorate hubble observe` shows which ones.',
       'short',
@@ -184,12 +198,15 @@ function cilium(): readonly Panel[] {
         },
       ],
     ),
-    curves('Dropped packets by reason', 'Per second, across all nodes.', 'short', [
+    timeSeriesPanel('Dropped packets by reason', 'Per second, across all nodes.', 'short', [
       { expr: `sum by (reason) (rate(cilium_drop_count_total${RANGE}))`, legend: '{{reason}}' },
     ]),
-    curves('Unreachable nodes', 'As seen by the Cilium agent of each node. Above 0 an alert may fire.', 'short', [
-      byMachine('max by (instance) (cilium_node_health_connectivity_status{status="unreachable"})'),
-    ]),
+    timeSeriesPanel(
+      'Unreachable nodes',
+      'As seen by the Cilium agent of each node. Above 0 an alert may fire.',
+      'short',
+      [byMachine('max by (instance) (cilium_node_health_connectivity_status{status="unreachable"})')],
+    ),
   ];
 }
 
@@ -209,7 +226,7 @@ function machines(): readonly Panel[] {
         { color: 'green', value: 1 },
       ],
     },
-    curves('Free disk', 'The fuller of / and /var/lib/etcd. Below 10 % an alert fires.', 'percentunit', [
+    timeSeriesPanel('Free disk', 'The fuller of / and /var/lib/etcd. Below 10 % an alert fires.', 'percentunit', [
       byMachine(`min by (instance) (${disk('avail')} / ${disk('size')})`),
     ]),
   ];

@@ -37,7 +37,7 @@ const COLUMNS = 24;
 const SOURCE = { type: 'prometheus', uid: '$datasource' };
 
 /** More is worse. */
-export function below(poor: number, bad: number): readonly ThresholdStep[] {
+export function thresholdsLowerIsBetter(poor: number, bad: number): readonly ThresholdStep[] {
   return [
     { color: 'green', value: null },
     { color: 'orange', value: poor },
@@ -46,20 +46,20 @@ export function below(poor: number, bad: number): readonly ThresholdStep[] {
 }
 
 /** Less is worse. */
-export function atLeast(good: number, poor: number): readonly ThresholdStep[] {
+export function thresholdsHigherIsBetter(healthy: number, poor: number): readonly ThresholdStep[] {
   return [
     { color: 'red', value: null },
     { color: 'orange', value: poor },
-    { color: 'green', value: good },
+    { color: 'green', value: healthy },
   ];
 }
 
 /** One number, or a name. */
-export function stat(title: string, description: string, query: PanelQuery, rest: Partial<Panel> = {}): Panel {
+export function statPanel(title: string, description: string, query: PanelQuery, rest: Partial<Panel> = {}): Panel {
   return { type: 'stat', title, description, unit: 'none', width: 4, height: 4, queries: [query], ...rest };
 }
 
-export function curves(
+export function timeSeriesPanel(
   title: string,
   description: string,
   unit: Unit,

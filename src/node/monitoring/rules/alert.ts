@@ -42,12 +42,12 @@ function oneLine(expr: string): string {
 }
 
 /** Counts series. `count` alone returns nothing instead of 0. */
-export function countOf(expr: string): string {
+export function countOrZero(expr: string): string {
   return `(count(${expr}) or vector(0))`;
 }
 
 /** Targets that are down, or were for most of the last minute: one answer in a crash loop must not reset `for`. */
-export function downOf(selector: string): string {
+export function downTargets(selector: string): string {
   return `(up${selector} == 0 or avg_over_time(up${selector}[1m]) < 0.5)`;
 }
 
@@ -57,6 +57,6 @@ export function quantileByMachine(quantile: number, selector: string): string {
 }
 
 /** A template that prints the machines of a query: `cp1 cp2 `. */
-export function machinesOf(query: string): string {
+export function machineListTemplate(query: string): string {
   return `{{ range query ${JSON.stringify(query)} }}{{ .Labels.instance }} {{ end }}`;
 }

@@ -1,5 +1,5 @@
 // Alerts about certificates, backups and rehearsals.
-import { AUTHORITY_TTL_MS } from '../../../pki/certificate.ts';
+import { CA_TTL_MS } from '../../../pki/certificate.ts';
 import { RENEW_BELOW_DAYS } from '../../../pki/problems.ts';
 import { cronPeriodMs } from '../../../spec/cron.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -15,7 +15,7 @@ const VERY_SOON_DAYS = 7;
 const REHEARSAL_DAYS = 90;
 
 /** A schedule such as 29 February has no period, and no alert for a missing backup. */
-export function careRules(spec: ClusterSpec): readonly AlertRule[] {
+export function maintenanceRules(spec: ClusterSpec): readonly AlertRule[] {
   const periodMs = cronPeriodMs(spec.etcd.snapshots.schedule);
   return [
     ...certificateRules(),
@@ -66,7 +66,7 @@ function longerAgo(metric: string, beginning: string, seconds: number): string {
 const ETCD_STARTED = `min(process_start_time_seconds{job="${JOBS.etcd}"}) and on () count(${MACHINE_METRICS.certificateNotAfter}) > 0`;
 
 /** When the cluster was created. etcd's start time would not do: every upgrade resets it. */
-const AUTHORITY_MADE = `min(${MACHINE_METRICS.certificateNotAfter}{name="ca"}) - ${AUTHORITY_TTL_MS / 1000}`;
+const CA_CREATED = `min(${MACHINE_METRICS.certificateNotAfter}{name="ca"}) - ${CA_TTL_MS / 1000}`;
 
 function backupMissing(seconds: number): AlertRule {
   return alert('BackupMissing', {
@@ -103,7 +103,7 @@ function rehearsalRules(): readonly AlertRule[] {
     }),
     alert('RehearsalOverdue', {
       severity: 'warning',
-      expr: longerAgo(MACHINE_METRICS.rehearsalLastSuccess, AUTHORITY_MADE, REHEARSAL_DAYS * DAY_SECONDS),
+      expr: longerAgo(MACHINE_METRICS.rehearsalLastSuccess, CA_CREATED, REHEARSAL_DAYS * DAY_SECONDS),
       summary: 'No backup has been test-restored for {{ $value | humanizeDuration }}',
       description:
         'Test that a backup restores. This takes about a minute and does not touch the cluster: quorate etcd snapshot rehearse latest.',

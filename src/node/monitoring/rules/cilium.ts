@@ -2,7 +2,7 @@
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, countOf, downOf, machinesOf } from './alert.ts';
+import { alert, countOrZero, downTargets, machineListTemplate } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const RUNBOOK = 'cilium-trouble';
@@ -17,7 +17,7 @@ function agentDown(): AlertRule {
   return alert('CiliumAgentDown', {
     severity: 'warning',
     for: '5m',
-    expr: `${downOf(AGENT)} ${UNLESS_MACHINE_DOWN}`,
+    expr: `${downTargets(AGENT)} ${UNLESS_MACHINE_DOWN}`,
     summary: "Cilium's agent on {{ $labels.instance }} is down, but its machine is up",
     description:
       'Pods there keep their connections, but new pods do not start, and policy and Service changes do not apply. Start with: quorate kubectl -- -n kube-system get pods -l k8s-app=cilium -o wide.',
@@ -31,9 +31,9 @@ function nodesUnreachable(): AlertRule {
   return alert('CiliumNodesUnreachable', {
     severity: 'warning',
     for: '5m',
-    expr: `max(${unreachable}) > ${countOf(`up${AGENT} == 0`)}`,
+    expr: `max(${unreachable}) > ${countOrZero(`up${AGENT} == 0`)}`,
     summary: 'Some nodes are unreachable over the pod network, although their Cilium agents are up',
-    description: `Reported by: ${machinesOf(`${unreachable} > 0`)}. A firewall may block the pod network. Start with: quorate health, which names the nodes.`,
+    description: `Reported by: ${machineListTemplate(`${unreachable} > 0`)}. A firewall may block the pod network. Start with: quorate health, which names the nodes.`,
     runbook: 'node-cut-off',
   });
 }
@@ -64,7 +64,7 @@ function operatorDown(): AlertRule {
   return alert('CiliumOperatorDown', {
     severity: 'warning',
     for: '10m',
-    expr: `${countOf(`up${OPERATOR} unless ${downOf(OPERATOR)}`)} == 0 and on () max(up${AGENT}) == 1`,
+    expr: `${countOrZero(`up${OPERATOR} unless ${downTargets(OPERATOR)}`)} == 0 and on () max(up${AGENT}) == 1`,
     summary: 'No Cilium operator is running',
     description:
       'Pods keep working. Unused identities and endpoints are not removed, and after days new pods may get no identity. Start with: quorate kubectl -- -n kube-system describe deployment cilium-operator.',

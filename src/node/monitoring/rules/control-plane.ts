@@ -2,7 +2,7 @@
 import { type ClusterSpec, controlPlanes } from '../../../spec/types.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, countOf, downOf, machinesOf } from './alert.ts';
+import { alert, countOrZero, downTargets, machineListTemplate } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const API = `job="${JOBS.apiServer}"`;
@@ -22,14 +22,14 @@ export function controlPlaneRules(spec: ClusterSpec): readonly AlertRule[] {
 }
 
 function apiDown(count: number): readonly AlertRule[] {
-  const down = machinesOf(`up{${API}} == 0`);
+  const down = machineListTemplate(`up{${API}} == 0`);
   return [
     alert('ApiServersDown', {
       severity: 'critical',
       for: '1m',
       // Fires when two API servers are down, or the only one is. Counts servers that are up, so missing targets are
       // down.
-      expr: `${countOf(`up{${API}} == 1`)} < ${Math.max(1, count - 1)}`,
+      expr: `${countOrZero(`up{${API}} == 1`)} < ${Math.max(1, count - 1)}`,
       summary: `Only {{ $value }} of ${count} API servers are up`,
       description: `Down: ${down}. Without an API server, kubectl fails and nothing in the cluster can change. Start with: quorate status.`,
       runbook: 'api-server-trouble',
@@ -37,7 +37,7 @@ function apiDown(count: number): readonly AlertRule[] {
     alert('ApiServerDown', {
       severity: 'warning',
       for: '5m',
-      expr: `${downOf(`{${API}}`)} ${UNLESS_MACHINE_DOWN}`,
+      expr: `${downTargets(`{${API}}`)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'The API server on {{ $labels.instance }} is down, but its machine is up',
       description:
         'Load balancers use the other API servers. Start with: quorate machine logs {{ $labels.instance }} --component kube-apiserver. Also check the etcd member on this machine.',

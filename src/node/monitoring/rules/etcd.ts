@@ -1,10 +1,10 @@
 // Alerts about etcd's quorum, leader, members and space. Most thresholds are those of etcd's own mixin (contrib/mixin).
 
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
-import { quorum, tolerance } from '../../../spec/voters.ts';
+import { failureTolerance, quorum } from '../../../spec/voters.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, countOf, downOf, machinesOf } from './alert.ts';
+import { alert, countOrZero, downTargets, machineListTemplate } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const ETCD = `{job="${JOBS.etcd}"}`;
@@ -21,12 +21,12 @@ export function etcdRules(spec: ClusterSpec): readonly AlertRule[] {
 
 function quorumRules(voters: number): readonly AlertRule[] {
   const needed = quorum(voters);
-  const missing = machinesOf(`${downOf(ETCD)} or ${HAS_LEADER} == 0`);
+  const missing = machineListTemplate(`${downTargets(ETCD)} or ${HAS_LEADER} == 0`);
   return [
     alert('EtcdQuorumLost', {
       severity: 'critical',
       for: '1m',
-      expr: `${countOf(`up${ETCD} == 1`)} < ${needed}`,
+      expr: `${countOrZero(`up${ETCD} == 1`)} < ${needed}`,
       summary: `etcd has lost its quorum: {{ $value }} of ${voters} members are up, ${needed} are needed`,
       description: `The cluster accepts no changes. Running pods continue. Down: ${missing}. Start with: quorate recover, which shows how to fix it.`,
       runbook: 'quorum-lost-machines-down',
@@ -40,14 +40,14 @@ function quorumRules(voters: number): readonly AlertRule[] {
         'The cluster accepts no changes. If enough members are up, they cannot reach each other or are too slow to elect a leader. Start with: quorate etcd status.',
       runbook: 'etcd-no-leader',
     }),
-    ...(tolerance(voters) === 0
+    ...(failureTolerance(voters) === 0
       ? []
       : [
           alert('EtcdSurvivesNoFailure', {
             severity: 'critical',
             for: '2m',
             // A member that is cut off from its peers runs, but does not vote.
-            expr: `${countOf(`${HAS_LEADER} == 1 unless on (instance) ${downOf(ETCD)}`)} == ${needed}`,
+            expr: `${countOrZero(`${HAS_LEADER} == 1 unless on (instance) ${downTargets(ETCD)}`)} == ${needed}`,
             summary: `The next failure stops writes: only {{ $value }} of ${voters} etcd members are up, and ${needed} are needed`,
             description: `Missing: ${missing}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate recover.`,
             runbook: 'control-plane-lost',
@@ -61,7 +61,7 @@ function memberRules(voters: number): readonly AlertRule[] {
     alert('EtcdMemberDown', {
       severity: 'warning',
       for: '3m',
-      expr: `${downOf(ETCD)} ${UNLESS_MACHINE_DOWN}`,
+      expr: `${downTargets(ETCD)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'The etcd member on {{ $labels.instance }} is down, but its machine is up',
       description:
         'The member does not start, or keeps crashing. Start with: quorate machine logs {{ $labels.instance }} --component etcd.',

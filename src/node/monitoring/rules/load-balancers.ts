@@ -2,7 +2,7 @@
 import { type ClusterSpec, loadBalancers } from '../../../spec/types.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, downOf, machinesOf } from './alert.ts';
+import { alert, downTargets, machineListTemplate } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const RUNBOOK = 'load-balancer-trouble';
@@ -21,7 +21,7 @@ function haproxyRules(): readonly AlertRule[] {
     alert('LoadBalancerDown', {
       severity: 'warning',
       for: '2m',
-      expr: `${downOf(`{job="${JOBS.haproxy}"}`)} ${UNLESS_MACHINE_DOWN}`,
+      expr: `${downTargets(`{job="${JOBS.haproxy}"}`)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'HAProxy on {{ $labels.instance }} is down, but its machine is up',
       description:
         'The virtual IP moves to another machine if there is one. Start with: systemctl status haproxy on this machine.',
@@ -58,7 +58,7 @@ function virtualIpRules(vip: string): readonly AlertRule[] {
       for: '1m',
       expr: `sum(${held}) > 1`,
       summary: `{{ $value }} machines hold the virtual IP ${vip}`,
-      description: `Holders: ${machinesOf(`${held} == 1`)}. They do not receive each other's VRRP packets. Check that IP protocol 112 is allowed between them.`,
+      description: `Holders: ${machineListTemplate(`${held} == 1`)}. They do not receive each other's VRRP packets. Check that IP protocol 112 is allowed between them.`,
       runbook: RUNBOOK,
     }),
     alert('VirtualIpFlaps', {

@@ -1,19 +1,19 @@
 // Alerts about monitoring itself.
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
-import { alert, downOf } from './alert.ts';
+import { alert, downTargets } from './alert.ts';
 import { UNLESS_MACHINE_DOWN } from './machines.ts';
 
 const RUNBOOK = 'monitoring-trouble';
 
-export function selfRules(): readonly AlertRule[] {
+export function selfMonitoringRules(): readonly AlertRule[] {
   // These have their own alerts.
   const others = [JOBS.etcd, JOBS.apiServer, JOBS.haproxy].join('|');
   return [
     alert('TargetDown', {
       severity: 'warning',
       for: '10m',
-      expr: `${downOf(`{job!~"${others}"}`)} ${UNLESS_MACHINE_DOWN}`,
+      expr: `${downTargets(`{job!~"${others}"}`)} ${UNLESS_MACHINE_DOWN}`,
       summary: 'Prometheus cannot read metrics from {{ $labels.job }} on {{ $labels.instance }}',
       description:
         'The component is not running, or Prometheus cannot reach it. Alerts that need its metrics cannot fire. The first command of the runbook shows the reason.',

@@ -3,7 +3,7 @@ import { assignment } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath, warning } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { PLUGIN_CONFIGURATIONS } from '../../upstream/admission.ts';
-import { find, namesIn, UPSTREAM } from '../../upstream/table.ts';
+import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
 import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
 import { checkValue } from './fields.ts';
@@ -38,7 +38,7 @@ export function* checkAdmission({ spec }: SpecView, minor: number): Iterable<Fin
 }
 
 function* checkPlugin(name: string, path: SpecPath, minor: number): Iterable<Finding> {
-  const { kind, absence } = find(UPSTREAM.admissionPlugins, name, minor);
+  const { kind, absence } = findEntry(UPSTREAM.admissionPlugins, name, minor);
   if (kind !== undefined) return;
   const removal = path.at(-1) === 'name' ? 'remove this plugin' : `remove ${name} from the list`;
   const meant = didYouMean(name, namesIn(UPSTREAM.admissionPlugins, minor));

@@ -1,6 +1,6 @@
 // Rules of the API server's configuration that its types do not express (k8s.io/apiserver, pkg/apis/*/validation).
 import { DEFAULTS } from '../../defaults.ts';
-import { assignment, withLosses } from '../../fixes.ts';
+import { assignment, withDroppedFields } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
 import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
@@ -35,7 +35,11 @@ function* checkIssuer(issuer: unknown, path: SpecPath): Iterable<Finding> {
     const parts = /^(?:https?:\/\/)?([^?#]*@)?([^?#]*)(.*)$/s.exec(typeof url === 'string' ? url : '');
     const [, user, rest, query] = parts ?? [];
     const lost = [...(user ? ['the user'] : []), ...(query ? [query] : [])];
-    yield invalid([...path, 'url'], message, withLosses(`write: url: https://${rest || 'login.example.com'}`, lost));
+    yield invalid(
+      [...path, 'url'],
+      message,
+      withDroppedFields(`write: url: https://${rest || 'login.example.com'}`, lost),
+    );
   }
   if (!Array.isArray(audiences) || audiences.length === 0) {
     const message = `${formatPath(path)} has no audiences: tokens for other applications would be accepted`;

@@ -13,7 +13,7 @@ import {
 } from '../../ports.ts';
 import { type Finding, type SpecPath, warning } from '../../problem.ts';
 import { durationMs } from '../../upstream/kinds.ts';
-import { isScalar, valueIn } from '../../values.ts';
+import { isScalar, ownValue } from '../../values.ts';
 import { listNames, type SpecView } from '../view.ts';
 import type { NodeSettings } from './node-settings.ts';
 
@@ -80,7 +80,7 @@ function* checkKubeletAccess(view: SpecView, { machine, config, placeOf }: NodeS
 /** A kubelet renews its lease after a quarter of its duration. */
 function* checkHeartbeat({ spec }: SpecView, { config, placeOf }: NodeSettings): Iterable<Finding> {
   const flag = flagPath('controllerManager', 'node-monitor-grace-period');
-  const written = { grace: durationMs(valueIn({ spec }, flag)), lease: config.nodeLeaseDurationSeconds };
+  const written = { grace: durationMs(ownValue({ spec }, flag)), lease: config.nodeLeaseDurationSeconds };
   const own = NODE_HEARTBEATS[spec.failover ?? 'default'];
   const renewal = (typeof written.lease === 'number' ? written.lease : own.leaseSeconds) / 4;
   const grace = written.grace === undefined ? own.graceSeconds : written.grace / 1000;
@@ -92,7 +92,7 @@ function* checkHeartbeat({ spec }: SpecView, { config, placeOf }: NodeSettings):
 /** `30000-32767`, `30000+2767` or one port. */
 function* checkNodePorts(view: SpecView): Iterable<Finding> {
   const path = flagPath('apiServer', 'service-node-port-range');
-  const [, from, sign, more] = /^(\d+)(?:([-+])(\d+))?$/.exec(wordsOf(valueIn(view, path)).at(-1) ?? '') ?? [];
+  const [, from, sign, more] = /^(\d+)(?:([-+])(\d+))?$/.exec(wordsOf(ownValue(view, path)).at(-1) ?? '') ?? [];
   if (from === undefined) return;
   const last = sign === '+' ? Number(from) + Number(more) : Number(more ?? from);
   const taken = portsInUse(view).filter((port) => port >= Number(from) && port <= last);
@@ -133,7 +133,7 @@ const FLAG_RULES: readonly FlagRule[] = [
 
 function* checkFlags(view: SpecView): Iterable<Finding> {
   for (const { path, isFine, message } of FLAG_RULES) {
-    const words = wordsOf(valueIn(view, path));
+    const words = wordsOf(ownValue(view, path));
     if (words.length === 0 || isFine(words)) continue;
     const isList = path.at(-1) === 'controllers';
     yield warning(path, message, isList ? `write: ${assignment(path, ['*', ...words].join(','))}` : 'remove it');
@@ -144,12 +144,12 @@ function* checkFlags(view: SpecView): Iterable<Finding> {
 function* checkPodSecurity(view: SpecView): Iterable<Finding> {
   const { security, apiServer } = view.spec;
   const tokens = flagPath('apiServer', 'service-account-extend-token-expiration');
-  if (security?.longLivedTokens === false && String(valueIn(view, tokens)) === 'true') {
+  if (security?.longLivedTokens === false && String(ownValue(view, tokens)) === 'true') {
     yield warning(tokens, 'security.longLivedTokens has no effect with this flag', 'remove it');
   }
   if (!security?.podSecurity) return;
   const disabled = flagPath('apiServer', 'disable-admission-plugins');
-  if (wordsOf(valueIn(view, disabled)).includes('PodSecurity')) {
+  if (wordsOf(ownValue(view, disabled)).includes('PodSecurity')) {
     yield warning(
       disabled,
       'security.podSecurity has no effect without the plugin',
@@ -157,7 +157,7 @@ function* checkPodSecurity(view: SpecView): Iterable<Finding> {
     );
   }
   const plugins = apiServer?.admission?.plugins;
-  const index = Array.isArray(plugins) ? plugins.findIndex((one) => valueIn(one, ['name']) === 'PodSecurity') : -1;
+  const index = Array.isArray(plugins) ? plugins.findIndex((one) => ownValue(one, ['name']) === 'PodSecurity') : -1;
   if (index < 0) return;
   const message = 'security.podSecurity has no effect: this configuration of the plugin replaces it';
   yield warning(['spec', 'apiServer', 'admission', 'plugins', index], message, 'keep only one of the two');

@@ -1,14 +1,14 @@
 // Checks fields of Kubernetes' configuration types: unknown fields, fields that quorate sets, and wrong types.
 import { isDeepStrictEqual } from 'node:util';
-import { assignment, pairsOf, removal, valuesByName, withLosses } from '../../fixes.ts';
+import { assignment, parseKeyValuePairs, removalFix, valuesByName, withDroppedFields } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
-import { describe } from '../../shape.ts';
+import { describeValue } from '../../shape.ts';
 import { didYouMean } from '../../suggest.ts';
-import { kindCalled } from '../../upstream/kinds.ts';
+import { kindNamed } from '../../upstream/kinds.ts';
 import { fieldOfFlag, flagAsField, readFlagValue } from '../../upstream/kubelet-flags.ts';
-import { find, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import { type Fields, isMap, isScalar, merged, nested } from '../../values.ts';
-import type { Owned, OwnedNames } from './owned.ts';
+import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
+import { deepMerge, type Fields, isMap, isScalar, nestAtPath } from '../../values.ts';
+import type { OwnedNames, OwnedSetting } from './owned.ts';
 
 interface Place {
   readonly path: SpecPath;
@@ -42,7 +42,7 @@ export function* checkValue(value: unknown, kind: string, place: Place): Iterabl
     // Go reads an empty text as the default.
     if (value === '' || known.includes(String(value))) return;
     const meant = didYouMean(String(value), known);
-    const message = `${formatPath(path)} must be one of ${known.join(', ')}, not ${describe(value)}`;
+    const message = `${formatPath(path)} must be one of ${known.join(', ')}, not ${describeValue(value)}`;
     yield invalid(
       path,
       message,
@@ -59,7 +59,7 @@ function listAsMap(value: unknown, kind: string): unknown {
 }
 
 function* checkScalar(value: unknown, name: string, path: SpecPath): Iterable<Finding> {
-  const kind = kindCalled(name);
+  const kind = kindNamed(name);
   if (kind === undefined || kind.accepts(value)) return;
   const meant = isScalar(value) ? kind.repair?.(String(value)) : undefined;
   yield wrongType(value, kind.what, path, meant, kind.example);
@@ -67,7 +67,7 @@ function* checkScalar(value: unknown, name: string, path: SpecPath): Iterable<Fi
 
 export function wrongType(value: unknown, what: string, path: SpecPath, meant?: unknown, example?: unknown): Finding {
   const found =
-    typeof value === 'number' || typeof value === 'boolean' ? `the ${typeof value} ${value}` : describe(value);
+    typeof value === 'number' || typeof value === 'boolean' ? `the ${typeof value} ${value}` : describeValue(value);
   const instead =
     example === undefined ? 'see the Kubernetes reference' : `write, for example: ${assignment(path, example)}`;
   return invalid(
@@ -82,13 +82,13 @@ function* checkFields(value: Readonly<Record<string, unknown>>, type: string, pl
   for (const [name, field] of Object.entries(value)) {
     const at = { ...below(place, name), inner: inner === '' ? name : `${inner}.${name}` };
     const own = Object.hasOwn(owned, at.inner) ? owned[at.inner] : undefined;
-    const { kind, absence } = find(UPSTREAM.types[type], name, minor);
+    const { kind, absence } = findEntry(UPSTREAM.types[type], name, minor);
     if (own !== undefined) {
       const message = `quorate sets ${formatPath(at.path)} itself: ${own.why}`;
-      yield invalid(at.path, message, insteadOf(own, field), { at: 'key' });
+      yield invalid(at.path, message, ownedSettingFix(own, field), { at: 'key' });
     } else if (kind !== undefined) yield* checkValue(field, kind, at);
     else if (absence !== undefined) {
-      yield invalid(at.path, `${name} of ${type} ${absence}, and the cluster has v1.${minor}`, removal(field), {
+      yield invalid(at.path, `${name} of ${type} ${absence}, and the cluster has v1.${minor}`, removalFix(field), {
         at: 'key',
       });
     } else {
@@ -99,7 +99,7 @@ function* checkFields(value: Readonly<Record<string, unknown>>, type: string, pl
 }
 
 /** The fix for a flag or field that quorate sets itself. */
-export function insteadOf({ instead = 'remove it' }: Owned, value: unknown): string {
+export function ownedSettingFix({ instead = 'remove it' }: OwnedSetting, value: unknown): string {
   // kubeadm writes fields that are not set as empty.
   if (value === '' || value === null) return 'remove it';
   if (instead.includes('VALUE')) return instead.replace('VALUE', () => assignment([], value));
@@ -118,7 +118,7 @@ function fixOf(fields: Fields, name: string, type: string, minor: number): strin
     const [top = '', ...inner] = flag.path;
     if (!free.includes(top)) return `it is ${flag.path.join('.')}: merge it into ${top}, which is already set`;
     if (inner.length === 0 && flag.value === value) return `did you mean ${top}?`;
-    return `write instead: ${assignment([top], inner.length === 0 ? flag.value : nested(inner, flag.value))}`;
+    return `write instead: ${assignment([top], inner.length === 0 ? flag.value : nestAtPath(inner, flag.value))}`;
   }
   if (flag.isElsewhere) return `move it: ${flag.reason}`;
   const meant = fieldOfFlag(name, type, minor)?.path.join('.') ?? didYouMean(name, free);
@@ -127,13 +127,13 @@ function fixOf(fields: Fields, name: string, type: string, minor: number): strin
   if (isMap(value) && Object.keys(value).some((key) => known.includes(key))) {
     return `move its fields (${Object.keys(value).join(', ')}) up by one level`;
   }
-  return `${removal(value)}; ${type} accepts: ${free.slice(0, SHOWN).join(', ')}${free.length > SHOWN ? ' …' : ''}`;
+  return `${removalFix(value)}; ${type} accepts: ${free.slice(0, SHOWN).join(', ')}${free.length > SHOWN ? ' …' : ''}`;
 }
 
 /** Other tools take flags of the kubelet and kube-proxy: extraArgs, kubeletExtraArgs, extra_args, kubelet-arg. */
 function asFields(fields: Fields, name: string, type: string, { path, minor, inner }: Place): string | undefined {
   const { [name]: written, ...others } = fields;
-  const pairs = inner === undefined && /(?:args?|flags)$/i.test(name) ? pairsOf(written) : undefined;
+  const pairs = inner === undefined && /(?:args?|flags)$/i.test(name) ? parseKeyValuePairs(written) : undefined;
   if (pairs === undefined) return undefined;
   const lost: string[] = [];
   let result: Fields = others;
@@ -143,7 +143,7 @@ function asFields(fields: Fields, name: string, type: string, { path, minor, inn
       lost.push(`${assignment([flag], values.length === 1 ? values[0] : values)} (${field.reason})`);
       continue;
     }
-    const next = merged(result, nested(field.path, field.value));
+    const next = deepMerge(result, nestAtPath(field.path, field.value));
     lost.push(...replacedIn(result, next).map((former) => `${former} (${flag} replaces it)`));
     if (!isMap(field.value) && !Array.isArray(field.value)) {
       lost.push(
@@ -155,7 +155,7 @@ function asFields(fields: Fields, name: string, type: string, { path, minor, inn
     }
     result = next;
   }
-  return withLosses(`write its fields here: ${assignment(path, result)}`, lost);
+  return withDroppedFields(`write its fields here: ${assignment(path, result)}`, lost);
 }
 
 function replacedIn(before: Fields, after: Fields): readonly string[] {

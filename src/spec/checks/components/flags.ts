@@ -1,15 +1,15 @@
 // Checks extraArgs: unknown flags, flags that quorate sets, and values that the component would reject.
-import { assignment, withLosses } from '../../fixes.ts';
+import { assignment, withDroppedFields } from '../../fixes.ts';
 import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
-import { describe } from '../../shape.ts';
+import { describeValue } from '../../shape.ts';
 import { didYouMean } from '../../suggest.ts';
-import { kindCalled } from '../../upstream/kinds.ts';
+import { kindNamed } from '../../upstream/kinds.ts';
 import { flagAsField } from '../../upstream/kubelet-flags.ts';
-import { find, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import { isMap, isScalar, nested } from '../../values.ts';
-import { insteadOf } from './fields.ts';
+import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
+import { isMap, isScalar, nestAtPath } from '../../values.ts';
+import { ownedSettingFix } from './fields.ts';
 import { isOidcFlag, oidcFinding } from './oidc.ts';
-import { insteadOfFormer, OWNED_FLAGS } from './owned.ts';
+import { OWNED_FLAGS, removedFlagFix } from './owned.ts';
 
 export type ComponentName = 'kube-apiserver' | 'kube-controller-manager' | 'kube-scheduler' | 'etcd';
 
@@ -43,33 +43,35 @@ function* checkFlag(flags: FlagSet, name: string, value: unknown): Iterable<Find
   const { component, minor } = flags;
   const path = [...flags.path, name];
   const owned = OWNED_FLAGS[component] ?? {};
-  const { kind, absence } = find(UPSTREAM.flags[component], name, minor);
+  const { kind, absence } = findEntry(UPSTREAM.flags[component], name, minor);
   const own = Object.hasOwn(owned, name) ? owned[name] : undefined;
   if (own !== undefined) {
     const message = `quorate sets --${name} of ${component} itself: ${own.why}`;
-    yield invalid(path, message, insteadOf(own, value), { at: 'key' });
+    yield invalid(path, message, ownedSettingFix(own, value), { at: 'key' });
   } else if (kind !== undefined) yield* checkArgument(component, value, kind, path);
   else if (absence !== undefined) {
     const message = `--${name} of ${component} ${absence}, and the cluster has v1.${minor}`;
-    yield invalid(path, message, insteadOfFormer(name, value) ?? 'remove it', { at: 'key' });
+    yield invalid(path, message, removedFlagFix(name, value) ?? 'remove it', { at: 'key' });
   } else {
     yield invalid(path, `${component} v1.${minor} has no flag --${name}`, fixOf(flags, name, value), { at: 'key' });
   }
 }
 
 function fixOf({ component, minor, args }: FlagSet, name: string, value: unknown): string {
-  const former = insteadOfFormer(name, value);
+  const former = removedFlagFix(name, value);
   if (former !== undefined) return former;
   const known = namesIn(UPSTREAM.flags[component], minor);
   const plain = name.replace(/^-+/, '');
   if (known.includes(plain) && Object.hasOwn(args, plain)) return `merge it into ${plain}, which is already set`;
   if (known.includes(plain)) return `write it without dashes: ${assignment([plain], value)}`;
-  const home = Object.keys(EXTRA_ARGS).find((other) => find(UPSTREAM.flags[other], plain, minor).kind !== undefined);
+  const home = Object.keys(EXTRA_ARGS).find(
+    (other) => findEntry(UPSTREAM.flags[other], plain, minor).kind !== undefined,
+  );
   if (home !== undefined) {
     return `it is a flag of ${home}: move it to ${formatPath(EXTRA_ARGS[home as ComponentName])}`;
   }
   const field = flagAsField(plain, value, 'KubeletConfiguration', minor);
-  if ('path' in field) return `write ${assignment(['kubelet'], nested(field.path, field.value))}`;
+  if ('path' in field) return `write ${assignment(['kubelet'], nestAtPath(field.path, field.value))}`;
   const meant = didYouMean(
     name,
     known.filter((candidate) => !Object.hasOwn(args, candidate)),
@@ -89,14 +91,14 @@ function* checkArgument(component: string, value: unknown, name: string, path: S
   if (Array.isArray(value) && !isList) {
     const message = `--${path.at(-1)} of ${component} takes one value, not a list`;
     const lost = value.slice(0, -1).map((one) => assignment([], one));
-    yield invalid(path, message, withLosses(`write: ${assignment(path, value.at(-1) ?? '')}`, lost));
+    yield invalid(path, message, withDroppedFields(`write: ${assignment(path, value.at(-1) ?? '')}`, lost));
     return;
   }
-  const kind = kindCalled(name);
+  const kind = kindNamed(name);
   for (const item of Array.isArray(value) ? value : [value]) {
     if (isScalar(item) && (kind === undefined || kind.pattern.test(String(item)))) continue;
     const meant = isScalar(item) ? kind?.repair?.(String(item)) : undefined;
     const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? kind?.example ?? 'value')}`;
-    yield invalid(path, `${formatPath(path)} must be ${kind?.what ?? 'text'}, not ${describe(item)}`, fix);
+    yield invalid(path, `${formatPath(path)} must be ${kind?.what ?? 'text'}, not ${describeValue(item)}`, fix);
   }
 }

@@ -1,11 +1,11 @@
 // Checks feature gates: unknown gates and locked gates.
 import { type Finding, invalid, type SpecPath } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
-import { type Entries, find, namesIn, UPSTREAM } from '../../upstream/table.ts';
+import { type Entries, findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
 import { isMap, isScalar } from '../../values.ts';
 import type { FlagSet } from './flags.ts';
 
-export function* checkGates(
+export function* checkFeatureGates(
   gates: unknown,
   path: SpecPath,
   minor: number,
@@ -18,7 +18,7 @@ export function* checkGates(
 }
 
 /** `--feature-gates=A=true,B=false` */
-export function* checkGateFlag({ component, args, path, minor }: FlagSet): Iterable<Finding> {
+export function* checkFeatureGatesFlag({ component, args, path, minor }: FlagSet): Iterable<Finding> {
   const value = args['feature-gates'];
   const known = component === 'etcd' ? UPSTREAM.gates.etcd : UPSTREAM.gates.kubernetes;
   const place = [...path, 'feature-gates'];
@@ -46,7 +46,7 @@ function* checkGate(
 ): Iterable<Finding> {
   const place = path.at(-1) === name ? ({ at: 'key' } as const) : {};
   const removal = path.at(-1) === name ? 'remove it' : `remove ${name} from the list`;
-  const { kind, absence } = find(known, name, minor);
+  const { kind, absence } = findEntry(known, name, minor);
   if (absence !== undefined) {
     yield invalid(path, `feature gate ${name} ${absence}, and the cluster has v1.${minor}`, removal, place);
   } else if (kind === undefined) {

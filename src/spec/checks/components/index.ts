@@ -10,7 +10,7 @@ import { checkAuditRules, checkAuthentication, checkAuthorization, checkTokenIss
 import { checkAgainstCluster } from './cluster.ts';
 import { checkValue } from './fields.ts';
 import { type ComponentName, checkFlags, EXTRA_ARGS, type FlagSet } from './flags.ts';
-import { checkGateFlag, checkGates } from './gates.ts';
+import { checkFeatureGates, checkFeatureGatesFlag } from './gates.ts';
 import { checkKubelet } from './kubelet.ts';
 import { nodeSettings } from './node-settings.ts';
 import { OWNED_FIELDS } from './owned.ts';
@@ -34,7 +34,7 @@ export function* checkComponents(view: SpecView): Iterable<Finding> {
   if (flagSets.length + configurations.length > 0) yield* checkKnownVersion(view);
   for (const flags of flagSets) {
     yield* checkFlags(flags, spec.apiServer?.authentication?.jwt !== undefined);
-    yield* checkGateFlag(flags);
+    yield* checkFeatureGatesFlag(flags);
     yield* checkTimings(flags);
   }
   for (const configuration of configurations) yield* checkConfiguration(configuration, minor);
@@ -42,7 +42,7 @@ export function* checkComponents(view: SpecView): Iterable<Finding> {
   for (const node of nodes) yield* checkKubelet(node);
   yield* checkAgainstCluster(view, nodes);
   yield* checkVolumes(view, minor);
-  yield* checkGates(spec.featureGates, ['spec', 'featureGates'], minor);
+  yield* checkFeatureGates(spec.featureGates, ['spec', 'featureGates'], minor);
   yield* checkAdmission(view, minor);
   yield* checkAuthentication(view);
   yield* checkAuthorization(view);
@@ -117,7 +117,7 @@ function* checkConfiguration({ path, type, apiVersion, value }: Configuration, m
     const message = `${formatPath([...path, key])} must be ${expected}`;
     yield invalid([...path, key], message, `write: ${assignment([key], expected)}, or leave it out`);
   }
-  if (isMap(value.featureGates)) yield* checkGates(value.featureGates, [...path, 'featureGates'], minor);
+  if (isMap(value.featureGates)) yield* checkFeatureGates(value.featureGates, [...path, 'featureGates'], minor);
   if (type === 'KubeSchedulerConfiguration') yield* checkPluginArguments(value, path, minor);
   if (type === 'KubeletConfiguration') yield* checkMaxPods(value.maxPods, [...path, 'maxPods']);
   if (type === 'KubeProxyConfiguration') yield* checkMode(value.mode, [...path, 'mode']);

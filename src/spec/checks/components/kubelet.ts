@@ -3,8 +3,8 @@
 import { assignment } from '../../fixes.ts';
 import { type Finding, formatPath, invalid } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
-import { amountOf, durationMs, kindCalled } from '../../upstream/kinds.ts';
-import { type Fields, isMap, isScalar, valueIn } from '../../values.ts';
+import { durationMs, kindNamed, parseQuantity } from '../../upstream/kinds.ts';
+import { type Fields, isMap, isScalar, ownValue } from '../../values.ts';
 import type { NodeSettings } from './node-settings.ts';
 
 export function* checkKubelet(node: NodeSettings): Iterable<Finding> {
@@ -35,7 +35,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
 function* checkChoices({ config, placeOf }: NodeSettings): Iterable<Finding> {
   for (const [name, known] of Object.entries(CHOICES)) {
     const [field = '', ...inner] = name.split('.');
-    const value = valueIn(config, [field, ...inner]);
+    const value = ownValue(config, [field, ...inner]);
     if (typeof value !== 'string' || value === '' || known.includes(value)) continue;
     const path = [...placeOf(field), ...inner];
     const meant = didYouMean(value, known);
@@ -57,9 +57,9 @@ function* checkAmounts({ config, placeOf }: NodeSettings): Iterable<Finding> {
     ),
   ];
   for (const { path, value, isThreshold } of amounts) {
-    if (typeof value !== 'string' || amountOf(value) !== undefined || (isThreshold && /^[\d.]+%$/.test(value)))
+    if (typeof value !== 'string' || parseQuantity(value) !== undefined || (isThreshold && /^[\d.]+%$/.test(value)))
       continue;
-    const meant = kindCalled('quantity')?.repair?.(value);
+    const meant = kindNamed('quantity')?.repair?.(value);
     const example = path.at(-1) === 'cpu' ? '500m' : '512Mi';
     const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? example)}`;
     yield invalid(path, `${formatPath(path)} must be an amount such as ${example}, not "${value}"`, fix);
@@ -90,15 +90,16 @@ function* checkMemoryManager({ config, placeOf }: NodeSettings): Iterable<Findin
   if (config.memoryManagerPolicy !== 'Static') return;
   const hasDefault = config.evictionHard === undefined || config.mergeDefaultEvictionSettings !== false;
   const parts = [
-    valueIn(config, ['kubeReserved', 'memory']) ?? 0,
-    valueIn(config, ['systemReserved', 'memory']) ?? 0,
-    valueIn(config, ['evictionHard', 'memory.available']) ?? (hasDefault ? DEFAULT_MEMORY_THRESHOLD : 0),
+    ownValue(config, ['kubeReserved', 'memory']) ?? 0,
+    ownValue(config, ['systemReserved', 'memory']) ?? 0,
+    ownValue(config, ['evictionHard', 'memory.available']) ?? (hasDefault ? DEFAULT_MEMORY_THRESHOLD : 0),
   ];
   // NaN for a percentage, which depends on the machine.
-  const sumOf = (values: readonly unknown[]) => values.reduce<number>((sum, one) => sum + (amountOf(one) ?? NaN), 0);
+  const sumOf = (values: readonly unknown[]) =>
+    values.reduce<number>((sum, one) => sum + (parseQuantity(one) ?? NaN), 0);
   const needed = sumOf(parts);
   const nodes = listOf(config.reservedMemory);
-  const reserved = sumOf(nodes.map((node) => valueIn(node, ['limits', 'memory']) ?? 0));
+  const reserved = sumOf(nodes.map((node) => ownValue(node, ['limits', 'memory']) ?? 0));
   if (isScalar(config.reservedMemory) || (reserved !== 0 && !(Math.abs(needed - reserved) >= 1))) return;
   const memory = needed % MIB === 0 ? `${needed / MIB}Mi` : String(Math.ceil(needed));
   const sum = "the sum of the memory in kubeReserved, systemReserved and evictionHard's memory.available";
@@ -128,9 +129,9 @@ const hasShutdown = (config: Fields): boolean => Object.keys(NO_SHUTDOWN).some((
 const NO_SHUTDOWN = { shutdownGracePeriod: '0s', shutdownGracePeriodCriticalPods: '0s' };
 
 function reservesCpu(config: Fields): boolean {
-  const amounts = ['kubeReserved', 'systemReserved'].map((field) => valueIn(config, [field, 'cpu']) ?? 0);
+  const amounts = ['kubeReserved', 'systemReserved'].map((field) => ownValue(config, [field, 'cpu']) ?? 0);
   const isUnread = isScalar(config.kubeReserved) || isScalar(config.systemReserved);
-  return isUnread || isSet(config.reservedSystemCPUs) || amounts.some((amount) => amountOf(amount) !== 0);
+  return isUnread || isSet(config.reservedSystemCPUs) || amounts.some((amount) => parseQuantity(amount) !== 0);
 }
 
 const needsCgroup =
@@ -168,7 +169,7 @@ const RULES: readonly Rule[] = [
   ({ evictionSoft, evictionSoftGracePeriod: periods }) => {
     const lacking = entriesOf(evictionSoft).filter(
       ([signal, limit]) =>
-        SIGNALS.includes(signal) && !/^(?:0|100)%$/.test(String(limit)) && valueIn(periods, [signal]) === undefined,
+        SIGNALS.includes(signal) && !/^(?:0|100)%$/.test(String(limit)) && ownValue(periods, [signal]) === undefined,
     );
     const fix = add({ evictionSoftGracePeriod: Object.fromEntries(lacking.map(([signal]) => [signal, '1m30s'])) });
     const message = 'each signal of evictionSoft needs a grace period';

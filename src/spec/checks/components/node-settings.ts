@@ -1,8 +1,8 @@
 // The configuration that each kubelet ends up with: upstream's defaults, quorate's, spec.kubelet, and the machine's.
-import { KUBELET_SHUTDOWN, SHARED_DISK } from '../../kubelet-values.ts';
+import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../kubelet-values.ts';
 import { differsIn } from '../../local-differences.ts';
 import type { SpecPath } from '../../problem.ts';
-import { type Fields, isMap, merged, valueIn } from '../../values.ts';
+import { deepMerge, type Fields, isMap, ownValue } from '../../values.ts';
 import type { CheckedMachine, SpecView } from '../view.ts';
 
 export interface NodeSettings {
@@ -23,7 +23,7 @@ const UPSTREAM_DEFAULTS: Fields = {
 const mapOf = (value: unknown): Fields => (isMap(value) ? value : {});
 
 export function nodeSettings({ spec, machines }: SpecView): readonly NodeSettings[] {
-  const shared = merged({ featureGates: mapOf(spec.featureGates) }, mapOf(spec.kubelet));
+  const shared = deepMerge({ featureGates: mapOf(spec.featureGates) }, mapOf(spec.kubelet));
   return machines
     .filter(({ role }) => role === 'control-plane' || role === 'worker')
     .map((machine) => {
@@ -36,11 +36,11 @@ export function nodeSettings({ spec, machines }: SpecView): readonly NodeSetting
       ];
       const placeOf = (...fields: readonly string[]): SpecPath => {
         const places = fields.flatMap((field) =>
-          sources.flatMap(({ path, value }) => (valueIn(value, [field]) === undefined ? [] : [[...path, field]])),
+          sources.flatMap(({ path, value }) => (ownValue(value, [field]) === undefined ? [] : [[...path, field]])),
         );
         return places[0] ?? ['spec', 'kubelet'];
       };
-      const config = merged(UPSTREAM_DEFAULTS, KUBELET_SHUTDOWN, isSharing ? SHARED_DISK : {}, shared, own);
+      const config = deepMerge(UPSTREAM_DEFAULTS, KUBELET_SHUTDOWN, isSharing ? SHARED_DISK_SETTINGS : {}, shared, own);
       return { machine, config, placeOf };
     });
 }

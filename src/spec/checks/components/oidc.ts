@@ -1,6 +1,6 @@
 // The API server refuses --oidc-* beside its AuthenticationConfiguration, so the fix is their translation. It follows
 // k8s.io/kubernetes, pkg/kubeapiserver/options/authentication.go.
-import { assignment, withLosses } from '../../fixes.ts';
+import { assignment, withDroppedFields } from '../../fixes.ts';
 import { type Finding, invalid } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { type Fields, isMap, isScalar } from '../../values.ts';
@@ -37,7 +37,7 @@ export function oidcFinding({ args, path }: FlagSet, names: readonly string[], h
   return invalid(
     [...path, names[0] ?? ''],
     `kube-apiserver reads OIDC providers from its AuthenticationConfiguration, not from ${written}`,
-    withLosses(fix + missing, lossesOf(flags)),
+    withDroppedFields(fix + missing, lossesOf(flags)),
     { at: 'key' },
   );
 }

@@ -1,14 +1,14 @@
 // Flags and fields that quorate sets itself, each with the reason. Everything else may be changed in cluster.yaml.
 import { durationMs } from '../../upstream/kinds.ts';
 
-export interface Owned {
+export interface OwnedSetting {
   /** The reason, printed after `quorate sets it: `. */
   readonly why: string;
   /** The suggested fix; default: `remove it`. VALUE is replaced with the user's value. */
   readonly instead?: string;
 }
 
-export type OwnedNames = Readonly<Record<string, Owned>>;
+export type OwnedNames = Readonly<Record<string, OwnedSetting>>;
 
 function own(names: string, why: string, instead?: string): OwnedNames {
   const owned = instead === undefined ? { why } : { why, instead };
@@ -200,7 +200,7 @@ const FORMER_FLAGS: Readonly<Record<string, string>> = {
 };
 
 /** Undefined for a flag that never existed. */
-export function insteadOfFormer(name: string, value: unknown): string | undefined {
+export function removedFlagFix(name: string, value: unknown): string | undefined {
   if (name !== 'pod-eviction-timeout') return Object.hasOwn(FORMER_FLAGS, name) ? FORMER_FLAGS[name] : undefined;
   const seconds = Math.ceil((durationMs(value) ?? 300_000) / 1000);
   const flags = ['unreachable', 'not-ready'].map((state) => `default-${state}-toleration-seconds: ${seconds}`);

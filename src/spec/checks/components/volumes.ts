@@ -2,7 +2,7 @@
 import { basename, dirname } from 'node:path/posix';
 import { assignment } from '../../fixes.ts';
 import { type Finding, invalid, type SpecPath, warning } from '../../problem.ts';
-import { find, UPSTREAM } from '../../upstream/table.ts';
+import { findEntry, UPSTREAM } from '../../upstream/table.ts';
 import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
 import { OWNED_FLAGS } from './owned.ts';
@@ -125,7 +125,7 @@ function filesOfFlags(args: Readonly<Record<string, unknown>>, section: Section,
   return Object.entries(args).flatMap(([name, value]): NamedFile[] => {
     const isFile = typeof value === 'string' && value.startsWith('/') && /(?:file|path|kubeconfig)$/.test(name);
     const isOwned = Object.hasOwn(OWNED_FLAGS[component] ?? {}, name);
-    const isKnown = find(UPSTREAM.flags[component], name, minor).kind === 'text';
+    const isKnown = findEntry(UPSTREAM.flags[component], name, minor).kind === 'text';
     const at = ['extraArgs', name];
     if (isOwned) return [];
     if (isFile && isKnown) return [{ at, file: value }];

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { binaryKey, makeStaging, store } from '../../../../src/artifacts/cache.ts';
+import { binaryKey, makeStagingDir, storeInCache } from '../../../../src/artifacts/cache.ts';
 import type { BinarySource } from '../../../../src/artifacts/source.ts';
 
 /** A source that has the named binaries (content: `<source> <name>`) and remembers what it was asked for. */
@@ -22,9 +22,9 @@ export function fakeSource(
           failures.set(recipe, options.reason ?? 'not there');
           continue;
         }
-        const path = join(await makeStaging(`${name}-${recipe.name}`), recipe.name);
+        const path = join(await makeStagingDir(`${name}-${recipe.name}`), recipe.name);
         await writeFile(path, `${name} ${recipe.name}\n`);
-        await store(binaryKey(recipe), path, { source: name, tookMs: 5 });
+        await storeInCache(binaryKey(recipe), path, { source: name, tookMs: 5 });
       }
       return failures;
     },

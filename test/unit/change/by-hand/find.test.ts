@@ -1,8 +1,8 @@
 // What was changed by hand is found on machines, with what quorate had written there.
 import { createHash } from 'node:crypto';
 import { beforeAll, expect, it } from 'vitest';
-import { findHandChanges } from '../../../../src/change/by-hand/find.ts';
-import { copyPath } from '../../../../src/change/files/written.ts';
+import { findManualChanges } from '../../../../src/change/by-hand/find.ts';
+import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import type { OpenCluster } from '../../../../src/change/open-cluster.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { type HealthyFleet, healthyFleet } from '../../../helpers/observed.ts';
@@ -25,7 +25,7 @@ function edited(hasCopies: boolean, defaults = 'KUBELET_EXTRA_ARGS=\n'): OpenClu
   const sha256 = createHash('sha256')
     .update(files.get(KUBELET) ?? '')
     .digest('hex');
-  const seen = Object.entries(facts.files).filter(([path]) => hasCopies || !path.startsWith(copyPath('')));
+  const seen = Object.entries(facts.files).filter(([path]) => hasCopies || !path.startsWith(writtenCopyPath('')));
   const changed = { ...Object.fromEntries(seen), [KUBELET]: { sha256, mode: 0o600, mtimeMs: 0 } };
   const w1 = { ...machine, facts: { ...facts, files: changed } };
   const readFile = async (_ctx: unknown, path: string) =>
@@ -42,13 +42,13 @@ it.each([
 ])('a changed file on a machine %s', async (_how, hasCopies) => {
   const written = String(healthy.files.w1?.find(({ path }) => path === KUBELET)?.content);
   const names = spec.machines.map(({ name }) => name);
-  expect(await findHandChanges(silentContext(), edited(hasCopies), names)).toEqual([
+  expect(await findManualChanges(silentContext(), edited(hasCopies), names)).toEqual([
     { machine: 'w1', path: KUBELET, written, current: `${written}maxPods: 200\n` },
   ]);
 });
 
 it('flags in /etc/default/kubelet', async () => {
   const current = 'KUBELET_EXTRA_ARGS=--max-pods=9\n';
-  const changes = await findHandChanges(silentContext(), edited(true, current), ['w1']);
+  const changes = await findManualChanges(silentContext(), edited(true, current), ['w1']);
   expect(changes).toContainEqual({ machine: 'w1', path: '/etc/default/kubelet', written: '', current });
 });

@@ -1,8 +1,8 @@
 // Changes by hand become fields of cluster.yaml, or are listed.
 import { describe, expect, it } from 'vitest';
-import type { HandChange } from '../../../../src/change/by-hand/find.ts';
+import type { ManualChange } from '../../../../src/change/by-hand/find.ts';
 import { mergeChanges } from '../../../../src/change/by-hand/merge.ts';
-import { translate } from '../../../../src/change/by-hand/translate.ts';
+import { translateToSettings } from '../../../../src/change/by-hand/translate.ts';
 import { filesOf } from '../../../../src/node/component.ts';
 import { etcdService } from '../../../../src/node/components/etcd-service.ts';
 import { kubelet } from '../../../../src/node/components/kubelet.ts';
@@ -32,7 +32,7 @@ const { spec } = parseSpec(TEXT);
 const names = spec.machines.map(({ name }) => name);
 
 /** A file of a machine, after sed-like changes. */
-function edited(name: string, path: string, ...changes: readonly (readonly [RegExp, string])[]): HandChange {
+function edited(name: string, path: string, ...changes: readonly (readonly [RegExp, string])[]): ManualChange {
   const machine = spec.machines.find((candidate) => candidate.name === name) ?? expect.fail(name);
   const input = nodeInput(spec, machine, makeFacts());
   const files = [staticPods, kubelet, etcdService].flatMap((component) => filesOf(component, input));
@@ -46,7 +46,7 @@ const API_SERVER = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 const KUBELET = '/var/lib/kubelet/config.yaml';
 const addFlag = (flag: string) => [/^( +- )kube-apiserver$/m, `$1kube-apiserver\n$1--${flag}`] as const;
 const setTtl = (value: string) => [/--event-ttl=1h/, `--event-ttl=${value}`] as const;
-const merge = (...changes: readonly HandChange[]) => mergeChanges(spec, names, changes, TEXT);
+const merge = (...changes: readonly ManualChange[]) => mergeChanges(spec, names, changes, TEXT);
 
 describe('changes by hand', () => {
   it('turn flags into extraArgs, and keep comments', () => {
@@ -145,7 +145,7 @@ describe('changes by hand', () => {
 
 describe('flags of services', () => {
   const change = (path: string, written: string, current: string) =>
-    translate({ machine: 'm', path, written, current });
+    translateToSettings({ machine: 'm', path, written, current });
 
   it('become extraArgs for etcd on dedicated machines', () => {
     const unit = (...flags: readonly string[]) =>

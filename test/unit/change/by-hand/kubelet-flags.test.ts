@@ -1,9 +1,9 @@
 // Flags that people give kubelets become fields, or are listed.
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import type { HandChange } from '../../../../src/change/by-hand/find.ts';
+import type { ManualChange } from '../../../../src/change/by-hand/find.ts';
 import { mergeChanges } from '../../../../src/change/by-hand/merge.ts';
-import { translate } from '../../../../src/change/by-hand/translate.ts';
+import { translateToSettings } from '../../../../src/change/by-hand/translate.ts';
 import { writeYaml } from '../../../../src/core/yaml.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import type { Fields } from '../../../../src/spec/values.ts';
@@ -11,14 +11,14 @@ import { clusterWith } from '../../../helpers/follow-fix.ts';
 
 const NAMES = ['cp1', 'cp2', 'cp3', 'w1'];
 const env = (flags: string) => `KUBELET_KUBEADM_ARGS="--node-ip=10.88.0.21 --node-labels=a=b${flags}"\n`;
-const flags = (text: string, machine = 'w1'): HandChange => {
+const flags = (text: string, machine = 'w1'): ManualChange => {
   return { machine, path: '/var/lib/kubelet/kubeadm-flags.env', written: env(''), current: env(` ${text}`) };
 };
-const config = (lines: string): HandChange => {
+const config = (lines: string): ManualChange => {
   return { machine: 'w1', path: '/var/lib/kubelet/config.yaml', written: 'a: 1\n', current: `a: 1\n${lines}\n` };
 };
 
-function imported(changes: readonly HandChange[], own: Fields = {}) {
+function imported(changes: readonly ManualChange[], own: Fields = {}) {
   const text = writeYaml(clusterWith({}, own));
   const result = mergeChanges(parseSpec(text).spec, NAMES, changes, text);
   const left = result.left.map(({ lines, reason }) => `${lines.join(' ')}: ${reason}`);
@@ -117,7 +117,7 @@ it('a mount with fields that extraVolumes lacks is listed, not changed into anot
     writeYaml({ spec: { containers: [{ command: ['kube-scheduler'], volumeMounts }], volumes } });
   const current = pod([{ name: 'a', mountPath: '/a', subPath: 'b' }], [{ name: 'a', hostPath: { path: '/a' } }]);
   const path = '/etc/kubernetes/manifests/kube-scheduler.yaml';
-  expect(translate({ machine: 'cp1', path, written: pod([], []), current })).toMatchObject({
+  expect(translateToSettings({ machine: 'cp1', path, written: pod([], []), current })).toMatchObject({
     settings: [],
     rest: [{ lines: expect.arrayContaining(['+ subPath: b']) }],
   });

@@ -113,22 +113,22 @@ describe('applying phases', () => {
 
   it('looks again when a phase plans from what the last look left out', async () => {
     // The initial observation knows etcd; a look at the machines alone, after the first phase, does not.
-    const living: Observed = { ...observed, etcd: { members: [], alarms: [] } };
-    const looks: boolean[] = [];
-    const look = (id: string, needs: NonNullable<Phase['needs']>): Phase => ({
+    const running: Observed = { ...observed, etcd: { members: [], alarms: [] } };
+    const observations: boolean[] = [];
+    const observingPhase = (id: string, needs: NonNullable<Phase['needs']>): Phase => ({
       ...phase(id, (_spec, seen) => {
-        looks.push(seen === living);
+        observations.push(seen === running);
         return [];
       }),
       needs,
     });
     const first = phase('first', () => [step('a', 'x', () => {})]);
-    await applyPhases(silentContext(), tools, living, [
-      look('before', ['etcd']),
+    await applyPhases(silentContext(), tools, running, [
+      observingPhase('before', ['etcd']),
       first,
-      look('after', ['etcd', 'kube']),
+      observingPhase('after', ['etcd', 'kube']),
     ]);
-    expect(looks).toEqual([true, false]);
+    expect(observations).toEqual([true, false]);
   });
 
   it('tells every step and phase as events', async () => {

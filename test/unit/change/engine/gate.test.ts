@@ -6,7 +6,7 @@ import type { Step } from '../../../../src/change/step.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { clusterView } from '../../../../src/cluster/view.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { withLeaving } from '../../../../src/machines/fleet.ts';
+import { withLeavingMachines } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
@@ -22,7 +22,7 @@ beforeAll(async () => {
 });
 
 /** The cluster with the etcd members of these machines silent. */
-function silent(...names: string[]): Observed {
+function unreachable(...names: string[]): Observed {
   const members = (healthy.etcd?.members ?? []).map((member) => {
     const { status, ...rest } = member;
     return names.includes(member.name) || !status ? rest : member;
@@ -48,7 +48,7 @@ const apply = (steps: readonly Step[], seen: () => Observed) =>
 
 describe('the quorum gate', () => {
   it('counts a member that does not answer as down', () => {
-    expect(clusterView(spec, silent('cp2')).votes.voters).toEqual([
+    expect(clusterView(spec, unreachable('cp2')).votes.voters).toEqual([
       { name: 'cp1', up: true },
       { name: 'cp2', up: false },
       { name: 'cp3', up: true },
@@ -67,7 +67,7 @@ describe('the quorum gate', () => {
   });
 
   it('refuses to restart a second member while one is down', async () => {
-    const run = apply([restart('cp1', () => expect.fail('must not run'))], () => silent('cp2'));
+    const run = apply([restart('cp1', () => expect.fail('must not run'))], () => unreachable('cp2'));
     await expect(run).rejects.toMatchObject({ code: 'ETCD_QUORUM_AT_RISK' });
   });
 
@@ -98,7 +98,7 @@ describe('the quorum gate', () => {
           isUp = true;
         }),
       ],
-      () => (isUp ? healthy : silent('cp2')),
+      () => (isUp ? healthy : unreachable('cp2')),
     );
     expect(isUp).toBe(true);
   });
@@ -116,7 +116,7 @@ describe('the quorum gate', () => {
         down = undefined;
       }),
     );
-    await apply(steps, () => (down === undefined ? healthy : silent(down)));
+    await apply(steps, () => (down === undefined ? healthy : unreachable(down)));
     expect(order).toEqual(['cp1', 'cp2', 'cp3']);
   });
 
@@ -143,7 +143,10 @@ describe('the quorum gate', () => {
     const smaller = makeSpec({ controlPlanes: 1, workers: 0 });
     const leaving = spec.machines.filter(({ name }) => name !== 'cp1');
     const members = (healthy.etcd?.members ?? []).map((member) => ({ ...member, name: '' }));
-    const view = clusterView(withLeaving(smaller, leaving), { ...healthy, etcd: { alarms: [], members } }).votes;
+    const view = clusterView(withLeavingMachines(smaller, leaving), {
+      ...healthy,
+      etcd: { alarms: [], members },
+    }).votes;
     expect(view.voters.map(({ name }) => name)).toEqual(['cp1', 'cp2', 'cp3']);
   });
 

@@ -1,4 +1,4 @@
-// What a file may ask of a living cluster, and what it is told where it may not.
+// What a file may ask of a running cluster, and what it is told where it may not.
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseImpossibleChanges } from '../../../../src/change/engine/guard.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
@@ -29,7 +29,7 @@ function refusal(change: Partial<ClusterSpec>, observed = healthy): { code?: str
   }
 }
 
-describe('what a living cluster cannot change', () => {
+describe('what a running cluster cannot change', () => {
   it.each<[what: string, change: Partial<ClusterSpec>, line: string]>([
     [
       'its name',
@@ -108,7 +108,7 @@ describe('what a living cluster cannot change', () => {
   });
 });
 
-describe('what a living cluster can change', () => {
+describe('what a running cluster can change', () => {
   it('the address of a node that has left it, but not of one that is still a member of etcd', () => {
     const moved = onlyOf('cp2', { address: '10.88.0.99' });
     const { kube, etcd } = healthy;

@@ -63,7 +63,7 @@ describe('the quorum budget of a plan', () => {
 });
 
 describe('the plan of a cluster that is not there yet', () => {
-  it('leaves out what only changes living clusters', () => {
+  it('leaves out what only changes running clusters', () => {
     const { etcd: _etcd, kube: _kube, ...rest } = healthy;
     const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'absent' as const }]));
     const ids = makePlan(spec, { ...rest, machines, apiServers: [] }).map(({ phase }) => phase.id);

@@ -1,8 +1,8 @@
 // Which versions a cluster may go to, forward and back.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { previousOf, reachedVersion, versionChange } from '../../../../src/change/engine/version-change.ts';
+import { reachedVersion, rollbackVersion, versionChange } from '../../../../src/change/engine/version-change.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
-import { announcedRecord, finishedRecord } from '../../../../src/node/cluster-record.ts';
+import { recordAfterChange, recordBeforeChange } from '../../../../src/node/cluster-record.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -87,34 +87,34 @@ describe('a change of version', () => {
 
 describe('the way back', () => {
   const at = (kubernetesVersion: string) => ({ ...base, kubernetesVersion });
-  const upgraded = finishedRecord(at('v1.36.3'), finishedRecord(at('v1.36.1'), undefined));
+  const upgraded = recordAfterChange(at('v1.36.3'), recordAfterChange(at('v1.36.1'), undefined));
 
   it('leads nowhere without a record, and from a cluster that was never upgraded', () => {
-    expect(previousOf(undefined)).toBeUndefined();
-    expect(previousOf(finishedRecord(base, undefined))).toBeUndefined();
+    expect(rollbackVersion(undefined)).toBeUndefined();
+    expect(rollbackVersion(recordAfterChange(base, undefined))).toBeUndefined();
   });
 
   it('leads to the previous version after a finished upgrade, however often it is interrupted', () => {
-    expect(previousOf(upgraded)).toBe('v1.36.1');
-    const killed = announcedRecord(at('v1.36.1'), upgraded, [], 0);
-    expect(previousOf(killed)).toBe('v1.36.1');
-    expect(previousOf(announcedRecord(at('v1.36.1'), killed, [], 0))).toBe('v1.36.1');
-    expect(previousOf(finishedRecord(at('v1.36.1'), killed))).toBeUndefined();
+    expect(rollbackVersion(upgraded)).toBe('v1.36.1');
+    const killed = recordBeforeChange(at('v1.36.1'), upgraded, [], 0);
+    expect(rollbackVersion(killed)).toBe('v1.36.1');
+    expect(rollbackVersion(recordBeforeChange(at('v1.36.1'), killed, [], 0))).toBe('v1.36.1');
+    expect(rollbackVersion(recordAfterChange(at('v1.36.1'), killed))).toBeUndefined();
   });
 
   it('leads to the starting version of an unfinished upgrade, and no further', () => {
-    const halfWay = announcedRecord(at('v1.37.0'), upgraded, [], 0);
-    expect(previousOf(halfWay)).toBe('v1.36.3');
-    const killed = announcedRecord(at('v1.36.3'), halfWay, [], 0);
-    expect(previousOf(killed)).toBe('v1.36.3');
-    expect(previousOf(finishedRecord(at('v1.36.3'), killed))).toBe('v1.36.1');
+    const halfWay = recordBeforeChange(at('v1.37.0'), upgraded, [], 0);
+    expect(rollbackVersion(halfWay)).toBe('v1.36.3');
+    const killed = recordBeforeChange(at('v1.36.3'), halfWay, [], 0);
+    expect(rollbackVersion(killed)).toBe('v1.36.3');
+    expect(rollbackVersion(recordAfterChange(at('v1.36.3'), killed))).toBe('v1.36.1');
   });
 
   it('is finished by a plain up with the file at that version, which may go there', () => {
-    const killed = announcedRecord(at('v1.36.1'), upgraded, [], 0);
+    const killed = recordBeforeChange(at('v1.36.1'), upgraded, [], 0);
     const seen = running('v1.36.3', ['v1.36.1', 'v1.36.3', 'v1.36.3']);
     const observed = { ...seen, kube: { ...(seen.kube ?? expect.fail('answers')), record: killed } };
     expect(versionChange(at('v1.36.1'), observed).ok).toBe(true);
-    expect(finishedRecord(at('v1.36.1'), killed).kubernetesVersion).toBe('v1.36.1');
+    expect(recordAfterChange(at('v1.36.1'), killed).kubernetesVersion).toBe('v1.36.1');
   });
 });

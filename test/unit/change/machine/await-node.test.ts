@@ -24,10 +24,10 @@ const NODE = {
 };
 
 /** Waits for w1, whose systemd answers `units` one after the other and whose lease was renewed at these seconds. */
-async function wait(units: readonly string[], renewals: readonly number[]): Promise<{ looks: number }> {
+async function wait(units: readonly string[], renewals: readonly number[]): Promise<{ polls: number }> {
   const ctx = recordingContext();
   const next = <T>(list: readonly T[], index: number) => list[Math.min(index, list.length - 1)] as T;
-  let looks = 0;
+  let polls = 0;
   let reads = 0;
   api = await startApi(ctx, ({ path }) => {
     if (path === '/version') return { body: { gitVersion: 'v1.36.3' } };
@@ -41,15 +41,15 @@ async function wait(units: readonly string[], renewals: readonly number[]): Prom
   const host = {
     name: 'w1',
     exec: async () => {
-      looks += 1;
-      return { stdout: next(units, looks - 1) };
+      polls += 1;
+      return { stdout: next(units, polls - 1) };
     },
   } as unknown as Machine;
   const tools = makeToolbox(makeSpec(), () => expect.fail('nothing is observed'));
   const fleet = { ...tools.fleet, machine: () => host };
   const toolbox: Toolbox = { ...tools, fleet, kube: async () => api.kube };
   await waitUntilHealthy(ctx, toolbox, { machine: 'w1', kubelet: 'v1.36.3' });
-  return { looks };
+  return { polls };
 }
 
 const unit = (state: string, restarts: number) =>
@@ -57,13 +57,13 @@ const unit = (state: string, restarts: number) =>
 
 describe('a worker whose kubelet was restarted', () => {
   it('is good once its kubelet has been heard of since then, three looks in a row', async () => {
-    const { looks } = await wait([unit('active', 0)], [STARTED_S - 5, STARTED_S - 5, STARTED_S + 1]);
-    expect(looks).toBe(5);
+    const { polls } = await wait([unit('active', 0)], [STARTED_S - 5, STARTED_S - 5, STARTED_S + 1]);
+    expect(polls).toBe(5);
   });
 
   it('is not good while its kubelet does not stay up, though its node is Ready', async () => {
-    const { looks } = await wait([unit('activating', 1), unit('activating', 2), unit('active', 2)], [STARTED_S + 1]);
-    expect(looks).toBe(5);
+    const { polls } = await wait([unit('activating', 1), unit('activating', 2), unit('active', 2)], [STARTED_S + 1]);
+    expect(polls).toBe(5);
   });
 
   it('is given up when its kubelet crashes again and again', async () => {

@@ -2,16 +2,16 @@
 // as it was, and a reset leaves nothing.
 import fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { carryOutWork } from '../../../../src/change/files/managed-files.ts';
-import { groupInput } from '../../../../src/change/files/node-groups.ts';
-import { copyPath } from '../../../../src/change/files/written.ts';
+import { applyFileGroupDiff } from '../../../../src/change/files/managed-files.ts';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
+import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import { machineChange } from '../../../../src/change/machine/machine-change.ts';
 import { restoreRollbackState, saveRollbackState } from '../../../../src/change/machine/rollback-state.ts';
 import { wipeMachine } from '../../../../src/change/machine/wipe-machine.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
-import { allUnitsOf, CATALOGUE, pathsOf, ROLLED } from '../../../../src/node/catalogue.ts';
+import { allUnitsOf, CATALOGUE, pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../../../src/node/catalogue.ts';
 import { BINARIES_STAMP } from '../../../../src/node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
 import { filesFrom } from '../../../helpers/files.ts';
@@ -59,16 +59,16 @@ describe('a change that is rolled back', () => {
   /** A machine as a version of quorate left it that lacked some files and had others in another form. */
   function before(of: ClusterSpec, machine: MachineSpec, fates: readonly string[]): RootedMachine {
     const host = newMachine();
-    const input = groupInput(of, observations.get(of) ?? expect.fail(), machine) ?? expect.fail();
-    const files = filesFrom(ROLLED, input);
+    const input = fileGroupInput(of, observations.get(of) ?? expect.fail(), machine) ?? expect.fail();
+    const files = filesFrom(ROLLING_UPDATE_COMPONENTS, input);
     files.forEach(({ path, content, mode }, index) => {
       const fate = path.endsWith('/containerd.service') ? 'same' : fates[index % fates.length];
       if (fate === 'absent') return;
-      for (const place of [path, copyPath(path)])
+      for (const place of [path, writtenCopyPath(path)])
         host.put(place, fate === 'other' ? `older ${content}` : content, mode);
     });
     host.put(BINARIES_STAMP, '{}', 0o644);
-    for (const { units = [] } of ROLLED)
+    for (const { units = [] } of ROLLING_UPDATE_COMPONENTS)
       for (const unit of units) if (host.get(`/etc/systemd/system/${unit}`) !== undefined) host.start(unit);
     return host;
   }
@@ -91,11 +91,11 @@ describe('a change that is rolled back', () => {
         const observed = observations.get(of) ?? expect.fail();
         const facts = { ...observed.machines[machine.name]?.facts, files: host.files(), units: host.units() };
         const machines = { ...observed.machines, [machine.name]: { name: machine.name, state: 'running', facts } };
-        const input = groupInput(of, { ...observed, machines } as Observed, machine) ?? expect.fail();
+        const input = fileGroupInput(of, { ...observed, machines } as Observed, machine) ?? expect.fail();
         const change = machineChange(input);
         fc.pre(change !== undefined);
         await saveRollbackState(ctx, host.machine, { machine: machine.name }, []);
-        for (const { work } of change.parts) await carryOutWork(ctx, host.machine, work);
+        for (const { work } of change.parts) await applyFileGroupDiff(ctx, host.machine, work);
         expect(withoutTimes(host)).not.toEqual(files);
         await restoreRollbackState(ctx, host.machine);
         expect(withoutTimes(host)).toEqual(files);

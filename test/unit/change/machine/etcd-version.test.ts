@@ -1,7 +1,7 @@
 // Members of etcd 3.6 and 3.7 in one cluster, with a model of what etcd does: it goes to a new minor version once all
 // members have it, refuses older members from then on, and goes back when it is told to.
 import { describe, expect, it } from 'vitest';
-import { admitEtcdVersion } from '../../../../src/change/machine/etcd-version.ts';
+import { prepareEtcdVersion } from '../../../../src/change/machine/etcd-version.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
@@ -54,7 +54,7 @@ function machineOf(cluster: Cluster, commands: string[]): Machine {
 
 async function admit(cluster: Cluster, version: string): Promise<readonly string[]> {
   const commands: string[] = [];
-  await admitEtcdVersion(silentContext(), [machineOf(cluster, commands)], version);
+  await prepareEtcdVersion(silentContext(), [machineOf(cluster, commands)], version);
   return commands;
 }
 

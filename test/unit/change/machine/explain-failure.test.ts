@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { explainFailure } from '../../../../src/change/machine/explain-failure.ts';
 import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
-import { reasonIn } from '../../../../src/change/machine/try-api-server.ts';
+import { parseFailureReason } from '../../../../src/change/machine/try-api-server.ts';
 import { staticPods } from '../../../../src/node/components/static-pods.ts';
 import { rootFile } from '../../../../src/node/file.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
@@ -11,12 +11,14 @@ import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 it('takes the reason out of one quoted line, or several', () => {
-  expect(reasonIn('E1220 run.go:72] "command failed" err="--event-ttl \\"x\\" is wrong"\n')).toBe(
+  expect(parseFailureReason('E1220 run.go:72] "command failed" err="--event-ttl \\"x\\" is wrong"\n')).toBe(
     '--event-ttl "x" is wrong',
   );
-  expect(reasonIn('E1220 kubelet.go:1850] "Failed to start ContainerManager" err="no cgroup"\n')).toBe('no cgroup');
+  expect(parseFailureReason('E1220 kubelet.go:1850] "Failed to start ContainerManager" err="no cgroup"\n')).toBe(
+    'no cgroup',
+  );
   const long = 'E1220 run.go:72] "command failed" err=<\n\tinvalid expression:\n\t | claims.x +\n\t | .........^\n >\n';
-  expect(reasonIn(long)).toBe('invalid expression:\n | claims.x +\n | .........^');
+  expect(parseFailureReason(long)).toBe('invalid expression:\n | claims.x +\n | .........^');
 });
 
 it('names the program, its words and the changed line, without secrets', async () => {

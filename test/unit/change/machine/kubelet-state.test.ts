@@ -1,6 +1,6 @@
 // Settings of the kubelet that need a drain, or the removal of its state files.
 import { describe, expect, it } from 'vitest';
-import { groupInput } from '../../../../src/change/files/node-groups.ts';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { kubeletReset } from '../../../../src/change/machine/kubelet-state.ts';
 import { machineChange } from '../../../../src/change/machine/machine-change.ts';
 import { rollStep } from '../../../../src/change/machine/roll-machine.ts';
@@ -66,7 +66,7 @@ describe('cpuManagerPolicy: static for a running node', () => {
     });
     const readFile = async (_ctx: unknown, path: string) => (path === CPU ? Buffer.from(NONE[CPU]) : undefined);
     const fleet = { ...tools.fleet, machine: (name: string) => ({ ...tools.fleet.machine(name), readFile }) };
-    const input = groupInput(spec, await healthyCluster(before), machine) ?? expect.fail('answers');
+    const input = fileGroupInput(spec, await healthyCluster(before), machine) ?? expect.fail('answers');
     const step = rollStep(input, machineChange(input) ?? expect.fail('differs'), 'lane');
     return { ctx, api, log, step, tools: { ...tools, fleet, kube: async () => api.kube } };
   }

@@ -1,6 +1,6 @@
 // Whether pods leave a machine that changes. On the only node they stay: nothing else could take them.
 import { expect, it } from 'vitest';
-import { groupInput } from '../../../../src/change/files/node-groups.ts';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
 import { rollStep } from '../../../../src/change/machine/roll-machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
@@ -24,7 +24,8 @@ it.each([
   const ctx = recordingContext();
   const api = await startApi(ctx, () => ({ body: { kind: 'PodList', items: [POD] } }));
   const [machine] = spec.machines;
-  const input = groupInput(spec, await healthyCluster(spec), machine ?? expect.fail('cp1')) ?? expect.fail('answers');
+  const input =
+    fileGroupInput(spec, await healthyCluster(spec), machine ?? expect.fail('cp1')) ?? expect.fail('answers');
   const tools = { ...recordingTools(spec, () => '').tools, kube: async () => api.kube };
   expect(await rollStep(input, CHANGE, 'lane').explain?.(ctx, tools)).toEqual(lines);
   await api.close();

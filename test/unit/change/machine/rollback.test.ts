@@ -1,6 +1,6 @@
 // A change that does not work out: the machine is put back, and the error begins with what was wrong.
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { groupInput } from '../../../../src/change/files/node-groups.ts';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
 import { rollStep } from '../../../../src/change/machine/roll-machine.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
@@ -43,7 +43,7 @@ async function roll(isHelped: boolean): Promise<QuorateError> {
   });
   const tools = { ...recorded.tools, kube: async () => api.kube };
   const machine = spec.machines.find(({ name }) => name === 'w1') ?? expect.fail('is there');
-  const input = groupInput(spec, healthy, machine) ?? expect.fail('answers');
+  const input = fileGroupInput(spec, healthy, machine) ?? expect.fail('answers');
   const step = rollStep(input, CHANGE, 'lane');
   return step.run(ctx, tools).then(
     () => expect.fail('it crashes'),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { OPERATORS_OWN } from '../../../../src/change/machine/wipe-machine.ts';
+import { OPERATOR_STATE_ENTRIES } from '../../../../src/change/machine/wipe-machine.ts';
 import { sourcesBelow } from '../../repo/sources.ts';
 
 describe('a wipe of the host that quorate runs on', () => {
@@ -8,7 +8,7 @@ describe('a wipe of the host that quorate runs on', () => {
       [...text.matchAll(/join\(stateDir\(\), '([^']+)'/g)].map(([, name]) => name),
     );
     // On machines this holds faults; the script tells the two apart.
-    const kept = [...OPERATORS_OWN, 'drills'];
+    const kept = [...OPERATOR_STATE_ENTRIES, 'drills'];
     expect(stored.length).toBeGreaterThan(5);
     expect(stored.filter((name = '') => !kept.includes(name))).toEqual([]);
   });

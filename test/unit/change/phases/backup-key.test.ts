@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { groupInput } from '../../../../src/change/files/node-groups.ts';
-import { changesNode, machineChange, stopsControlPlane } from '../../../../src/change/machine/machine-change.ts';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
+import { machineChange, requiresDrain, stopsControlPlane } from '../../../../src/change/machine/machine-change.ts';
 import { backupKeySteps } from '../../../../src/change/steps/backup-key.ts';
 import { credentialSteps } from '../../../../src/change/steps/bucket-credentials.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
-import { LOCKED_IDENTITY_PATH, RECIPIENTS_PATH, S3_CREDENTIALS_PATH } from '../../../../src/node/paths.ts';
+import { ENCRYPTED_IDENTITY_PATH, RECIPIENTS_PATH, S3_CREDENTIALS_PATH } from '../../../../src/node/paths.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -60,7 +60,7 @@ describe('recipients', () => {
     ]);
     const newer = withFiles({ cp3: put(RECIPIENTS_PATH, 'ab', healthy.takenAtMs + 1) });
     expect(titles(newer)).toEqual(['write the backup encryption recipients to cp1, cp2']);
-    expect(titles(withFiles({ cp1: put(LOCKED_IDENTITY_PATH, 'cd') }))).toEqual([
+    expect(titles(withFiles({ cp1: put(ENCRYPTED_IDENTITY_PATH, 'cd') }))).toEqual([
       'write the backup encryption recipients to cp2, cp3',
     ]);
   });
@@ -69,10 +69,10 @@ describe('recipients', () => {
     const snapshots = { ...spec.etcd.snapshots, recipients: [`age1${'q'.repeat(58)}`] };
     const listed = { ...spec, etcd: { ...spec.etcd, snapshots } };
     expect(titles(healthy, listed)).toEqual([]);
-    const input = groupInput(listed, healthy, listed.machines[0] as never);
+    const input = fileGroupInput(listed, healthy, listed.machines[0] as never);
     const change = input && machineChange(input);
     expect(change?.onlyPart).toBe('write backup configuration (2 files)');
-    expect(change && [stopsControlPlane(change), changesNode(change)]).toEqual([false, false]);
+    expect(change && [stopsControlPlane(change), requiresDrain(change)]).toEqual([false, false]);
   });
 });
 
@@ -99,7 +99,7 @@ describe("the bucket's credentials", () => {
 
   it('go with the certificate of a private authority', () => {
     const all = Object.fromEntries(['cp1', 'cp2', 'cp3'].map((name) => [name, put(S3_CREDENTIALS_PATH, 'aa')]));
-    const observed = { ...withFiles(all), backupCredentials: { sha256: 'aa' }, backupAuthority: { sha256: 'cc' } };
+    const observed = { ...withFiles(all), backupCredentials: { sha256: 'aa' }, backupCa: { sha256: 'cc' } };
     const steps = credentialSteps(bucket('c', 'ca.crt'), observed);
     expect(steps.map(({ id }) => id)).toEqual(['cp1', 'cp2', 'cp3'].map((name) => `${name}/bucket-authority`));
   });

@@ -3,12 +3,12 @@ import { createHash } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseCordoned } from '../../../../src/change/engine/gate.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
-import { groupInput } from '../../../../src/change/files/node-groups.ts';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { prepareMachines } from '../../../../src/change/phases/prepare-machines.ts';
 import { rollWorkers } from '../../../../src/change/phases/roll-workers.ts';
 import { CORDON_MARK } from '../../../../src/cluster/kube/cordon.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
-import { announcedRecord, finishedRecord } from '../../../../src/node/cluster-record.ts';
+import { recordAfterChange, recordBeforeChange } from '../../../../src/node/cluster-record.ts';
 import { backup } from '../../../../src/node/components/backup.ts';
 import { staticPods } from '../../../../src/node/components/static-pods.ts';
 import { LAST_GOOD_MARK } from '../../../../src/node/paths.ts';
@@ -35,7 +35,7 @@ const changing = (name: string, fields: Partial<MachineSpec>): ClusterSpec => ({
 });
 const withRecord = (observed: Observed, of: ClusterSpec): Observed => ({
   ...observed,
-  kube: { ...(observed.kube ?? expect.fail('answers')), record: finishedRecord(of, undefined) },
+  kube: { ...(observed.kube ?? expect.fail('answers')), record: recordAfterChange(of, undefined) },
 });
 
 describe('a change while a control plane is cordoned', () => {
@@ -99,11 +99,11 @@ describe('an upgrade', () => {
 
   it('resumes with the remaining machines after an interruption, and keeps its record', () => {
     const kube = old.kube ?? expect.fail('answers');
-    const record = announcedRecord(spec, kube.record ?? expect.fail('is there'), [], 0);
+    const record = recordBeforeChange(spec, kube.record ?? expect.fail('is there'), [], 0);
     // cp2 is through: programs, images, static pods and what its backups say are those of the new version.
     const cp2 = spec.machines.find(({ name }) => name === 'cp2') ?? expect.fail('is there');
     const done = withFacts(old, 'cp2', (facts) => {
-      const input = groupInput(spec, old, cp2) ?? expect.fail('answers');
+      const input = fileGroupInput(spec, old, cp2) ?? expect.fail('answers');
       const written = filesFrom([staticPods, backup], input);
       const files = written.map(({ path, content, mode }) => {
         const sha256 = createHash('sha256').update(content).digest('hex');

@@ -1,7 +1,7 @@
 // The lines of a file that a plan shows, and what it hides in them.
 import { describe, expect, it } from 'vitest';
 import { changedLines, explainFiles, hideSecrets } from '../../../../src/change/files/changed-lines.ts';
-import { copyPath } from '../../../../src/change/files/written.ts';
+import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { makeFacts } from '../../node/helpers.ts';
@@ -60,7 +60,7 @@ it('names each file that changes, and says nothing of new ones', async () => {
 
 describe('a file that was changed by hand', () => {
   const written = 'one\ntwo\n';
-  const machine = machineWith({ '/etc/a': 'one\n2\nthree\n', [copyPath('/etc/a')]: written });
+  const machine = machineWith({ '/etc/a': 'one\n2\nthree\n', [writtenCopyPath('/etc/a')]: written });
   const byHand = (...lines: readonly string[]) => [
     { text: ['/etc/a', 'changed by hand, and reverted:', ...lines].join('\n  '), reverts: '/etc/a' },
   ];

@@ -2,14 +2,14 @@
 // runs.
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan, planReport } from '../../../../src/change/engine/plan.ts';
-import { spareDecision } from '../../../../src/change/machine/defrag-member.ts';
+import { quorumWithoutMember } from '../../../../src/change/machine/defrag-member.ts';
 import { requireMember } from '../../../../src/change/open-etcd.ts';
 import { moveLeaderTo } from '../../../../src/change/phases/move-leader.ts';
 import { replaceMember, withoutMember } from '../../../../src/change/phases/replace-member.ts';
 import type { Phase } from '../../../../src/change/step.ts';
 import { clearAlarmsPhase } from '../../../../src/cli/commands/etcd/alarms/clear.ts';
 import { defragPhase } from '../../../../src/cli/commands/etcd/defrag.ts';
-import { refuseInUse, removeMemberPhase } from '../../../../src/cli/commands/etcd/member/remove.ts';
+import { refuseMemberInUse, removeMemberPhase } from '../../../../src/cli/commands/etcd/member/remove.ts';
 import { chooseLeader } from '../../../../src/cli/commands/etcd/move-leader.ts';
 import { compactionTarget } from '../../../../src/cli/operations/etcd-compact.ts';
 import { chooseToDefrag } from '../../../../src/cli/operations/etcd-defrag.ts';
@@ -41,7 +41,7 @@ beforeAll(async () => {
 });
 
 const ids = (phase: Phase, observed: Observed, of = spec) => phase.plan(of, observed).map(({ id }) => id);
-const silent = (name: string, observed: Observed) =>
+const unreachable = (name: string, observed: Observed) =>
   withMembers(observed, ({ status, ...member }) =>
     member.name === name || status === undefined ? member : { ...member, status },
   );
@@ -66,7 +66,7 @@ describe('defrag', () => {
 
   it('leaves alone what is small, down, a learner or a stranger, and says why', () => {
     const mixed = withMembers(
-      sized(silent('cp3', healthy), (name) => ({ size: name === 'cp2' ? GIB : GIB / 100, used: GIB / 100 })),
+      sized(unreachable('cp3', healthy), (name) => ({ size: name === 'cp2' ? GIB : GIB / 100, used: GIB / 100 })),
       (member) => member,
       [LEARNER],
     );
@@ -102,17 +102,17 @@ describe('defrag', () => {
 });
 
 describe('sparing a member for a moment', () => {
-  const decide = (observed: Observed) => spareDecision(spec, observed.etcd ?? expect.fail('answers'), 'cp2');
+  const decide = (observed: Observed) => quorumWithoutMember(spec, observed.etcd ?? expect.fail('answers'), 'cp2');
 
   it('takes two others that take part', () => {
     expect(decide(healthy)).toMatchObject({ allowed: true });
-    expect(decide(silent('cp3', healthy))).toMatchObject({ allowed: false });
+    expect(decide(unreachable('cp3', healthy))).toMatchObject({ allowed: false });
     expect(decide(alarmed(healthy, { memberId: 'a2', alarm: 'CORRUPT' }))).toMatchObject({ allowed: false });
     expect(decide(alarmed(healthy, { memberId: 'a2', alarm: 'NOSPACE' }))).toMatchObject({ allowed: true });
   });
 
   it('never counts silence as being down already', () => {
-    expect(decide(silent('cp2', healthy))).toEqual({ allowed: false, reason: 'the member does not answer' });
+    expect(decide(unreachable('cp2', healthy))).toEqual({ allowed: false, reason: 'the member does not answer' });
     const mute = withMembers(healthy, ({ status: _status, ...member }) => member);
     expect(decide(mute)).toMatchObject({ allowed: false });
   });
@@ -153,7 +153,7 @@ describe('alarms clear', () => {
     ]);
   });
 
-  it('never takes CORRUPT of a living member back, whatever else is raised', () => {
+  it('never takes CORRUPT of a running member back, whatever else is raised', () => {
     const both = alarmed(grown(), { memberId: 'a0', alarm: 'NOSPACE' }, { memberId: 'a2', alarm: 'CORRUPT' });
     expect(() => phase.plan(spec, both)).toThrowError(
       expect.objectContaining({
@@ -195,7 +195,7 @@ describe('move-leader', () => {
   });
 
   it('refuses who cannot lead', () => {
-    const learning = withMembers(silent('cp2', healthy), (member) => member, [LEARNER]);
+    const learning = withMembers(unreachable('cp2', healthy), (member) => member, [LEARNER]);
     for (const word of ['cp2', 'fe'])
       expect(() => chooseLeader(spec, learning, word)).toThrowError(
         expect.objectContaining({ code: 'ETCD_UNAVAILABLE' }),
@@ -214,7 +214,7 @@ describe('member remove', () => {
   const memberOf = (observed: Observed, word: string) => requireMember(spec, clusterView(spec, observed).members, word);
 
   it('refuses a voter that cluster.yaml names, with the ways out', () => {
-    expect(() => refuseInUse(spec, memberOf(healthy, 'cp2'))).toThrowError(
+    expect(() => refuseMemberInUse(spec, memberOf(healthy, 'cp2'))).toThrowError(
       expect.objectContaining({
         code: 'ETCD_MEMBER_IN_USE',
         hint: expect.stringContaining('quorate etcd member replace cp2'),
@@ -239,7 +239,7 @@ describe('member remove', () => {
 
   it('takes a learner of a machine that cluster.yaml names, too', () => {
     const learner = withMembers(healthy, (member) => (member.name === 'cp3' ? { ...member, isLearner: true } : member));
-    expect(() => refuseInUse(spec, memberOf(learner, 'cp3'))).not.toThrow();
+    expect(() => refuseMemberInUse(spec, memberOf(learner, 'cp3'))).not.toThrow();
   });
 });
 
@@ -286,7 +286,7 @@ describe('member replace', () => {
   });
 
   it('is what is proposed where data is lost, and a new machine where that is gone too', () => {
-    const lost = withFacts(silent('cp2', healthy), 'cp2', () => ({ hasEtcdData: false }));
+    const lost = withFacts(unreachable('cp2', healthy), 'cp2', () => ({ hasEtcdData: false }));
     expect(() => outline(spec, lost)).toThrowError(
       expect.objectContaining({ hint: expect.stringContaining('quorate etcd member replace cp2') }),
     );
@@ -300,7 +300,7 @@ describe('member replace', () => {
 
 describe('the report', () => {
   it('tells holes, quota, lag, and what does not answer', () => {
-    const { members = [] } = sized(silent('cp3', healthy), () => ({ size: 4 * GIB, used: GIB })).etcd ?? {};
+    const { members = [] } = sized(unreachable('cp3', healthy), () => ({ size: 4 * GIB, used: GIB })).etcd ?? {};
     const report = etcdReport(spec, { members: [...members, LEARNER], alarms: [{ memberId: 'ff', alarm: 'CORRUPT' }] });
     expect(report.members.map(({ name, role }) => `${name} ${role}`)).toEqual([
       '(never started, 10.88.0.99) down',

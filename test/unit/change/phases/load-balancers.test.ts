@@ -89,11 +89,11 @@ describe('running them', () => {
   function start(rules: readonly FakeRule[] = []) {
     const driver = createFakeDriver({ power: 'running', rules });
     const fleet = createFleet(spec, () => driver);
-    const authorities = { ca: { certificate: 'the authority' } };
+    const cas = { ca: { certificate: 'the authority' } };
     const tools = {
       ...makeToolbox(spec, () => healthy),
       fleet,
-      shared: async () => ({ authorities }) as SharedMaterial,
+      shared: async () => ({ cas }) as SharedMaterial,
     };
     return { tools, inside: driver.inside(spec, 'lb1') };
   }

@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { explainPlan, makePlan, planReport, skippedMachines } from '../../../../src/change/engine/plan.ts';
-import { copyPath } from '../../../../src/change/files/written.ts';
+import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import { renderPlan } from '../../../../src/cli/screens/plan-screen.ts';
 import type { Observed, ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
-import { FORMED_PATH, PREPARE_ETCD_PATH } from '../../../../src/node/paths.ts';
+import { BOOTSTRAPPED_MARKER_PATH, PREPARE_ETCD_PATH } from '../../../../src/node/paths.ts';
 import { SHARED_PATHS } from '../../../../src/pki/names.ts';
 import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -70,7 +70,7 @@ describe('the plan', () => {
     const path = '/etc/kubernetes/manifests/kube-apiserver.yaml';
     const edited = { sha256: 'edited', mode: 0o600, mtimeMs: 0 };
     const observed = withFacts('cp2', ({ files }) => ({ files: { ...files, [path]: edited } }));
-    const text: Readonly<Record<string, string>> = { [path]: '--v=4\n', [copyPath(path)]: '--v=2\n' };
+    const text: Readonly<Record<string, string>> = { [path]: '--v=4\n', [writtenCopyPath(path)]: '--v=2\n' };
     const machine = () => ({ readFile: async (_ctx: Context, file: string) => Buffer.from(text[file] ?? '') });
     const fleet = { spec, machine } as unknown as Fleet;
     const planned = await explainPlan(silentContext(), fleet, makePlan(spec, observed));
@@ -83,7 +83,7 @@ describe('the plan', () => {
 
   it('makes the copies that earlier versions did not keep, and restarts nothing', () => {
     const observed = withFacts('w1', ({ files }) => ({
-      files: Object.fromEntries(Object.entries(files).filter(([path]) => !path.startsWith(copyPath('')))),
+      files: Object.fromEntries(Object.entries(files).filter(([path]) => !path.startsWith(writtenCopyPath('')))),
     }));
     expect(steps(observed).map(({ id }) => id)).toEqual(['w1/copies']);
   });
@@ -152,14 +152,16 @@ describe('the plan', () => {
 
   it('refuses to start a member anew that has lost its data, and starts one that never ran', () => {
     const emptied = withFacts('cp2', () => ({ hasEtcdData: false }));
-    const silent = withoutStatus('cp2');
-    expect(() => steps({ ...emptied, etcd: silent })).toThrowError(
+    const unreachable = withoutStatus('cp2');
+    expect(() => steps({ ...emptied, etcd: unreachable })).toThrowError(
       expect.objectContaining({
         code: 'ETCD_MEMBER_LOST',
         hint: expect.stringContaining('quorate etcd member replace cp2'),
       }),
     );
-    const members = silent.members.map((member) => (member.name === 'cp2' ? { ...member, clientURLs: [] } : member));
+    const members = unreachable.members.map((member) =>
+      member.name === 'cp2' ? { ...member, clientURLs: [] } : member,
+    );
     expect(() => steps({ ...emptied, etcd: { alarms: [], members } })).not.toThrow();
   });
 
@@ -172,7 +174,7 @@ describe('the plan', () => {
       const machine = healthy.machines[name] ?? expect.fail('is there');
       const files = Object.fromEntries(
         Object.entries(machine.facts?.files ?? {}).filter(
-          ([path]) => path !== FORMED_PATH && (!SHARED_PATHS.includes(path) || keep.includes(path)),
+          ([path]) => path !== BOOTSTRAPPED_MARKER_PATH && (!SHARED_PATHS.includes(path) || keep.includes(path)),
         ),
       );
       return [

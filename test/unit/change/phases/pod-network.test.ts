@@ -2,13 +2,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseImpossibleChanges } from '../../../../src/change/engine/guard.ts';
 import { addonDigest, addonKey } from '../../../../src/cluster/kube/addons.ts';
-import { withFormerNetwork } from '../../../../src/cluster/observe/former-network.ts';
+import { withPreviousNetwork } from '../../../../src/cluster/observe/former-network.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { CILIUM_NODE_LABEL } from '../../../../src/node/addons/cilium/beside-flannel.ts';
 import { ciliumConfig } from '../../../../src/node/addons/cilium/config.ts';
 import { addonObjects } from '../../../../src/node/addons/index.ts';
 import { firewallRules } from '../../../../src/node/components/network.ts';
-import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH } from '../../../../src/node/paths.ts';
+import { CILIUM_CONFLIST_PATH, PLACEHOLDER_CONFLIST_PATH } from '../../../../src/node/paths.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../../src/spec/types.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
@@ -29,7 +29,7 @@ beforeAll(async () => {
 
 /** The cluster after these nodes have got Cilium. */
 function halfway(...names: readonly string[]): Observed {
-  const changing = withFormerNetwork(cilium, healthy);
+  const changing = withPreviousNetwork(cilium, healthy);
   const objects = addonObjects(changing, { caCertificate: '' });
   const kube = healthy.kube ?? expect.fail('answers');
   const addons = { ...kube.addons, ...Object.fromEntries(objects.map((one) => [addonKey(one), addonDigest(one)])) };
@@ -62,7 +62,7 @@ describe('from flannel to Cilium', () => {
       'former-objects',
     ]);
     const held = withFacts(halfway('w1', 'w2'), 'w1', ({ files }) => ({
-      files: { ...files, [HOLD_CONFLIST_PATH]: FILE },
+      files: { ...files, [PLACEHOLDER_CONFLIST_PATH]: FILE },
     }));
     expect(changes(cilium, held)[0]).toBe('w1/pod-network');
   });
@@ -74,7 +74,7 @@ describe('from flannel to Cilium', () => {
   });
 
   it('keeps both networks open and policies off until the last node has changed', () => {
-    const changing = withFormerNetwork(cilium, healthy);
+    const changing = withPreviousNetwork(cilium, healthy);
     expect(ciliumConfig(changing)).toMatchObject({ 'enable-policy': 'never', 'tunnel-port': '8473' });
     for (const port of [8472, 8473])
       expect(firewallRules(changing)).toContain(`ip saddr != @machines udp dport ${port}`);
@@ -82,14 +82,14 @@ describe('from flannel to Cilium', () => {
       Object.entries(halfway().kube?.addons ?? {}).filter(([key]) => !key.includes('flannel')),
     );
     const kube = { ...(healthy.kube ?? expect.fail('answers')), addons };
-    const settled = withFormerNetwork(cilium, { kube });
+    const settled = withPreviousNetwork(cilium, { kube });
     expect(ciliumConfig(settled)).toMatchObject({ 'enable-policy': 'default', 'tunnel-port': '8473' });
     expect(firewallRules(settled)).not.toContain('8472');
   });
 
   it("keeps flannel's device from the agents, which would compile all programs again when it goes", () => {
     const settings = { devices: '!flannel.1 !veth+', 'force-device-detection': 'true' };
-    expect(ciliumConfig(withFormerNetwork(cilium, healthy))).toMatchObject(settings);
+    expect(ciliumConfig(withPreviousNetwork(cilium, healthy))).toMatchObject(settings);
     for (const name of Object.keys(settings)) expect(ciliumConfig(cilium)).not.toHaveProperty([name]);
   });
 

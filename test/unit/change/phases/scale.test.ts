@@ -1,9 +1,9 @@
 // Machines that come and go: what is planned, in which order, and what the gate will say to it.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { refuseLastCopy } from '../../../../src/change/machine/retire-steps.ts';
+import { refuseLosingLastCaCopy } from '../../../../src/change/machine/retire-steps.ts';
 import type { ObservedMember } from '../../../../src/cluster/etcd/types.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
-import { finishedRecord } from '../../../../src/node/cluster-record.ts';
+import { recordAfterChange } from '../../../../src/node/cluster-record.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { facing, ledBy, outline, planned, screen, withDead, withFacts, withMembers, withNode } from './scenario.ts';
@@ -155,12 +155,12 @@ describe('five control planes become three', () => {
   });
 
   it('stay recorded until they have been taken out', () => {
-    const record = finishedRecord(five, undefined);
-    expect(finishedRecord(three, record).machines.map(({ name }) => name)).toEqual(
+    const record = recordAfterChange(five, undefined);
+    expect(recordAfterChange(three, record).machines.map(({ name }) => name)).toEqual(
       expect.arrayContaining(['cp4', 'cp5']),
     );
     const retired = five.machines.filter(({ name }) => ['cp4', 'cp5'].includes(name));
-    expect(finishedRecord(three, record, retired).machines).toEqual(three.machines);
+    expect(recordAfterChange(three, record, retired).machines).toEqual(three.machines);
   });
 
   it('lets them in until they are gone, and closes firewall and load balancers behind them', () => {
@@ -233,7 +233,7 @@ describe('the keys of the cluster', () => {
 
   it('do not go with the last machine that holds them', async () => {
     const observed = await healthyCluster(external);
-    expect(() => refuseLastCopy(external, observed, plane)).toThrowError(
+    expect(() => refuseLosingLastCaCopy(external, observed, plane)).toThrowError(
       expect.objectContaining({
         code: 'PKI_LAST_COPY',
         message: expect.stringContaining('/etc/kubernetes/pki/ca.key'),
@@ -242,6 +242,7 @@ describe('the keys of the cluster', () => {
   });
 
   it('may go with one of several', () => {
-    for (const machine of three.machines) expect(() => refuseLastCopy(three, healthyThree, machine)).not.toThrow();
+    for (const machine of three.machines)
+      expect(() => refuseLosingLastCaCopy(three, healthyThree, machine)).not.toThrow();
   });
 });

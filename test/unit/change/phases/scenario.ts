@@ -59,10 +59,10 @@ export function withNode(observed: Observed, name: string, change: Partial<Obser
  */
 export function withDead(observed: Observed, name: string): Observed {
   const error = { code: 'MACHINE_UNREACHABLE' as const, message: 'no route', hint: '', family: 'connect' as const };
-  const silent = withMembers(observed, ({ status, ...member }) =>
+  const unreachable = withMembers(observed, ({ status, ...member }) =>
     member.name === name || status === undefined ? member : { ...member, status },
   );
-  const dead = withNode(silent, name, { ready: false });
+  const dead = withNode(unreachable, name, { ready: false });
   return { ...dead, machines: { ...dead.machines, [name]: { name, state: 'unreachable', error } } };
 }
 

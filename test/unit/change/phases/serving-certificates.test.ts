@@ -1,6 +1,6 @@
 // The operator approves what the control planes' script accepts, whatever address the API answers at.
 import { afterEach, expect, it } from 'vitest';
-import { servingSteps } from '../../../../src/change/steps/serving-certificates.ts';
+import { servingCertificateSteps } from '../../../../src/change/steps/serving-certificates.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
@@ -33,7 +33,7 @@ it('approves the requests that the script names, and no others', async () => {
   ];
   const driver = createFakeDriver({ power: 'running', rules });
   const tools = { ...makeToolbox(spec, () => absentCluster(spec)), fleet: createFleet(spec, () => driver) };
-  const [step] = servingSteps(spec, absentCluster(spec));
+  const [step] = servingCertificateSteps(spec, absentCluster(spec));
   await step?.run(ctx, { ...tools, startingKube: async () => kube });
   expect(approved.sort()).toEqual(['csr-cp1', 'csr-w1']);
 });

@@ -2,7 +2,7 @@
 // budget.
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Step } from '../../../../src/change/step.ts';
-import { settleSteps } from '../../../../src/change/steps/settle-node.ts';
+import { labelAndTaintSteps } from '../../../../src/change/steps/settle-node.ts';
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordingContext } from '../../../helpers/context.ts';
@@ -66,7 +66,7 @@ async function tools(ctx = recordingContext()) {
 }
 
 describe('a control plane whose taints were removed', () => {
-  const steps = () => settleSteps(withNode(healthy, 'cp2', { taints: [] }), machineOf('cp2'));
+  const steps = () => labelAndTaintSteps(withNode(healthy, 'cp2', { taints: [] }), machineOf('cp2'));
 
   it('says which pods have to go', async () => {
     const { ctx, box } = await tools();
@@ -93,14 +93,14 @@ describe('a node without the ID of its machine in the cloud', () => {
   it('gets it once', async () => {
     const { ctx, box } = await tools();
     const machine = { ...machineOf('cp2'), providerID: 'aws:///a/i-1' };
-    const [step] = settleSteps(healthy, machine);
+    const [step] = labelAndTaintSteps(healthy, machine);
     expect(step?.why).toBe('missing: providerID');
     await step?.run(ctx, box);
     const given = (api?.requests ?? []).map(
       ({ body }) => (body as { spec?: { providerID?: string } } | undefined)?.spec?.providerID,
     );
     expect(given.filter((id) => id !== undefined)).toEqual(['aws:///a/i-1']);
-    expect(settleSteps(withNode(healthy, 'cp2', { providerID: 'aws:///b/i-2' }), machine)).toEqual([]);
+    expect(labelAndTaintSteps(withNode(healthy, 'cp2', { providerID: 'aws:///b/i-2' }), machine)).toEqual([]);
   });
 });
 
@@ -120,7 +120,7 @@ describe('a control plane that may run workloads', () => {
     expect(labelled(steps)).toEqual(['cp1/labels', 'cp2/labels', 'cp3/labels']);
     expect(steps.filter(({ disruptive }) => disruptive)).toEqual([]);
     const [machine] = open.machines;
-    const [step] = settleSteps(healthy, machine ?? expect.fail('cp1'));
+    const [step] = labelAndTaintSteps(healthy, machine ?? expect.fail('cp1'));
     expect(step?.why).toBe(`unwanted: ${marks.join(', ')}, node-role.kubernetes.io/control-plane:NoSchedule`);
   });
 
@@ -154,7 +154,7 @@ describe('a node that was deleted', () => {
     const commands: string[] = [];
     const machine = { exec: async (_ctx: unknown, argv: readonly string[]) => void commands.push(argv.join(' ')) };
     const fleet = { ...box.fleet, machine: () => machine } as unknown as Toolbox['fleet'];
-    const step = stepOf(settleSteps(without('cp2'), machineOf('cp2')), 'cp2/register');
+    const step = stepOf(labelAndTaintSteps(without('cp2'), machineOf('cp2')), 'cp2/register');
     const pods = 'default/web-1, default/dns-1, default/agent-1';
     expect(await step.explain?.(ctx, box)).toEqual([`replaces pods that lost their addresses with the node: ${pods}`]);
     await step.run(ctx, { ...box, fleet });

@@ -7,7 +7,7 @@ import { imageArchive, storeArchive, textEntry } from '../../../../src/artifacts
 import type { CachedArtifact } from '../../../../src/artifacts/types.ts';
 import { softwareSteps } from '../../../../src/change/steps/software.ts';
 import { type ExecOptions, runCommand } from '../../../../src/core/command.ts';
-import { machineOver } from '../../../../src/machines/remote-files.ts';
+import { machineFromExec } from '../../../../src/machines/remote-files.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
@@ -52,7 +52,7 @@ it.each([
   };
   const fleet = {
     ...tools.fleet,
-    machine: () => machineOver(exec, { name: 'w1', address: machine.address, isDistant }),
+    machine: () => machineFromExec(exec, { name: 'w1', address: machine.address, isDistant }),
   };
   await step.run(ctx, { ...tools, fleet });
 

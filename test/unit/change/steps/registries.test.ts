@@ -1,19 +1,19 @@
 // What a change of spec.registries does on machines, some of whose files their owner has written.
 import { beforeAll, expect, it } from 'vitest';
 import type { RegistryAccess } from '../../../../src/artifacts/download/registry-access.ts';
-import { groupInput } from '../../../../src/change/files/node-groups.ts';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { registrySteps } from '../../../../src/change/steps/registries.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { WRITTEN_DIR } from '../../../../src/node/paths.ts';
+import { WRITTEN_COPIES_DIR } from '../../../../src/node/paths.ts';
 import type { RegistriesSpec } from '../../../../src/spec/types.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const HOSTS = '/etc/containerd/certs.d';
-const LOGINS = '/var/lib/kubelet/config.json';
-const access: RegistryAccess = { logins: new Map([['r.example.com', 'YTpi']]), authorities: new Map() };
+const CREDENTIALS = '/var/lib/kubelet/config.json';
+const access: RegistryAccess = { credentials: new Map([['r.example.com', 'YTpi']]), caBundles: new Map() };
 const mirrors = { 'docker.io': ['https://m.example.com'] };
 let healthy: Observed;
 beforeAll(async () => {
@@ -30,7 +30,7 @@ function stepsFor(
   const facts = { ...(cp1?.facts ?? expect.fail()), files: host.files() };
   const machines = { ...healthy.machines, cp1: { name: 'cp1', state: 'running' as const, facts } };
   const observed = { ...healthy, machines, ...(registries === undefined ? {} : { registryAccess }) };
-  return registrySteps(groupInput(spec, observed, spec.machines[0] ?? expect.fail()) ?? expect.fail());
+  return registrySteps(fileGroupInput(spec, observed, spec.machines[0] ?? expect.fail()) ?? expect.fail());
 }
 
 it('writes what cluster.yaml names, removes it again, and leaves the files of others alone', async () => {
@@ -42,13 +42,13 @@ it('writes what cluster.yaml names, removes it again, and leaves the files of ot
     await step?.run(silentContext(), { fleet: { machine: () => host.machine } } as never);
     return step?.title;
   };
-  const paths = () => Object.keys(host.files()).filter((path) => !path.startsWith(WRITTEN_DIR));
+  const paths = () => Object.keys(host.files()).filter((path) => !path.startsWith(WRITTEN_COPIES_DIR));
   expect(await apply()).toBeUndefined();
   expect(await apply({ mirrors, credentialsFile: 'c' })).toBe('write registry settings (2 files)');
-  expect(paths().sort()).toEqual([...owners, `${HOSTS}/docker.io/hosts.toml`, LOGINS].sort());
+  expect(paths().sort()).toEqual([...owners, `${HOSTS}/docker.io/hosts.toml`, CREDENTIALS].sort());
   expect(await apply({ mirrors, credentialsFile: 'c' })).toBeUndefined();
   expect(await apply({ credentialsFile: 'c' })).toBe(`remove ${HOSTS}/docker.io/hosts.toml`);
-  expect(await apply()).toBe(`remove ${LOGINS}`);
+  expect(await apply()).toBe(`remove ${CREDENTIALS}`);
   expect(paths().sort()).toEqual([...owners].sort());
   expect(Object.keys(host.files())).toHaveLength(owners.length);
   host.remove();
@@ -59,7 +59,7 @@ it('needs the operator’s files only while a machine lacks its own', () => {
   const problem = { problem: 'cannot read c: there is no such file', hint: 'write it' };
   const settings = { credentialsFile: 'c' };
   expect(() => stepsFor(host, settings, problem)).toThrowError(/cannot read c/);
-  host.put(LOGINS, '{}');
+  host.put(CREDENTIALS, '{}');
   expect(stepsFor(host, settings, problem)).toEqual([]);
   host.remove();
 });
@@ -67,17 +67,17 @@ it('needs the operator’s files only while a machine lacks its own', () => {
 it('shows what changes in a plan, and no login', async () => {
   const host = new RootedMachine();
   const settings = { mirrors, credentialsFile: 'c' };
-  const login = (text: string) => Buffer.from(text).toString('base64');
-  const logins = new Map(
-    ['docker.io', 'm.example.com', 'r.example.com'].map((name) => [name, login(`ops:old ${name}`)]),
+  const credential = (text: string) => Buffer.from(text).toString('base64');
+  const credentials = new Map(
+    ['docker.io', 'm.example.com', 'r.example.com'].map((name) => [name, credential(`ops:old ${name}`)]),
   );
   const tools = { fleet: { machine: () => host.machine } } as never;
-  await stepsFor(host, settings, { ...access, logins })[0]?.run(silentContext(), tools);
-  const changed = new Map([...logins].map(([name]) => [name, login(`ops:new ${name}`)]));
-  const [step] = stepsFor(host, settings, { ...access, logins: changed });
+  await stepsFor(host, settings, { ...access, credentials })[0]?.run(silentContext(), tools);
+  const changed = new Map([...credentials].map(([name]) => [name, credential(`ops:new ${name}`)]));
+  const [step] = stepsFor(host, settings, { ...access, credentials: changed });
   const lines = (await step?.explain?.(silentContext(), tools))?.join('\n') ?? '';
   expect(lines).toContain("+ Authorization = 'Basic (hidden)'");
   expect(lines).toContain('+ "auth": "(hidden)"');
-  for (const secret of [...logins.values(), ...changed.values()]) expect(lines).not.toContain(secret.slice(0, 12));
+  for (const secret of [...credentials.values(), ...changed.values()]) expect(lines).not.toContain(secret.slice(0, 12));
   host.remove();
 });

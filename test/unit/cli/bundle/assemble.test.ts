@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { openBundle } from '../../../../src/artifacts/bundle/open.ts';
 import { createSigningKey, readSigningKey } from '../../../../src/artifacts/bundle/signature.ts';
-import { requiredArtifacts, withRehearsal } from '../../../../src/artifacts/catalog.ts';
+import { requiredArtifacts, withRehearsalPrograms } from '../../../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../../../src/artifacts/pull.ts';
 import { makeBundle } from '../../../../src/cli/bundle/assemble.ts';
 import { fakeSource } from '../../artifacts/support/fake-source.ts';
@@ -44,7 +44,7 @@ describe('quorate artifacts bundle', () => {
 
   it('includes the binaries that read backups', () => {
     const artifacts = requiredArtifacts({ kubernetesVersion: VERSION });
-    const added = withRehearsal(artifacts, VERSION).slice(artifacts.length);
+    const added = withRehearsalPrograms(artifacts, VERSION).slice(artifacts.length);
     expect(added).toMatchObject([{ kind: 'binary', name: 'kube-apiserver', version: VERSION }]);
   });
 });

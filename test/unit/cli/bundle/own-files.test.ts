@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { ownFiles } from '../../../../src/cli/bundle/own-files.ts';
+import { cliDistribution } from '../../../../src/cli/bundle/own-files.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-own-'));
@@ -29,7 +29,7 @@ it('quorate is in bundles as npm installs it, with Node.js and the libraries tha
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), content);
   }
-  const own = await ownFiles(silentContext(), { built: join(root, 'build.7'), root });
+  const own = await cliDistribution(silentContext(), { built: join(root, 'build.7'), root });
   expect(own.files.map(({ path }) => path).sort()).toEqual([
     'quorate/LICENSE',
     'quorate/README.md',

@@ -5,8 +5,8 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { renderAccess } from '../../../../src/cli/commands/kubeconfig/list.ts';
 import { kubeconfigFor } from '../../../../src/cli/commands/kubeconfig/print.ts';
-import { renderEnded } from '../../../../src/cli/commands/kubeconfig/revoke.ts';
-import { accessRequest, type PersonFlags } from '../../../../src/cli/kubeconfig/person.ts';
+import { renderRevoked } from '../../../../src/cli/commands/kubeconfig/revoke.ts';
+import { accessRequest, type UserAccessFlags } from '../../../../src/cli/kubeconfig/person.ts';
 import { listAccess, revokeAccess } from '../../../../src/cluster/kube/access.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { createCa, type KeyPair } from '../../../../src/pki/certificate.ts';
@@ -34,9 +34,9 @@ interface SigningRequest extends Stored {
   readonly status?: { readonly certificate?: string; readonly conditions?: readonly object[] };
 }
 
-let authority: KeyPair;
+let ca: KeyPair;
 beforeAll(async () => {
-  authority = await createCa('kubernetes', Date.now());
+  ca = await createCa('kubernetes', Date.now());
 });
 
 /** An API server with role bindings, and a signer like upstream's: it takes a moment, and needs an approval. */
@@ -52,7 +52,7 @@ beforeEach(async () => {
   ctx = recordingContext();
   api = await startApi(ctx, (request) => csrAnswer(request) ?? rbacAnswer(request));
   const cluster = api.kube.config.clusters[0] ?? expect.fail('has a cluster');
-  api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(authority.certificate).toString('base64') }];
+  api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(ca.certificate).toString('base64') }];
 });
 afterEach(() => api.close());
 
@@ -79,13 +79,13 @@ function csrAnswer({ method, path, body }: ApiRequest): ApiAnswer {
 async function sign(name: string, request: SigningRequest): Promise<void> {
   const asked = new Pkcs10CertificateRequest(Buffer.from(request.spec.request, 'base64').toString());
   expect(await asked.verify()).toBe(true);
-  const key = createPrivateKey(authority.privateKey).export({ type: 'pkcs8', format: 'der' });
+  const key = createPrivateKey(ca.privateKey).export({ type: 'pkcs8', format: 'der' });
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
   const ttlMs = request.spec.expirationSeconds * 1000;
   const made = await X509CertificateGenerator.create({
     serialNumber: '01',
     subject: asked.subjectName,
-    issuer: new X509Certificate(authority.certificate).issuer,
+    issuer: new X509Certificate(ca.certificate).issuer,
     publicKey: asked.publicKey,
     signingKey: await webcrypto.subtle.importKey('pkcs8', key, algorithm, false, ['sign']),
     signingAlgorithm: algorithm,
@@ -122,7 +122,7 @@ function rbacAnswer({ method, path, body }: ApiRequest): ApiAnswer {
   return found ? { body: { kind: 'Status', status: 'Success' } } : undefined;
 }
 
-const give = (flags: PersonFlags) =>
+const give = (flags: UserAccessFlags) =>
   kubeconfigFor(ctx, spec, api.kube, accessRequest(flags) ?? expect.fail('is for a person'));
 
 const certificateIn = (kubeconfig: string) => {
@@ -137,7 +137,7 @@ describe('access for a person', () => {
     const info = inspectCertificate(certificateIn(kubeconfig));
     const group = `quorate:access:${access.id}`;
     expect(info).toMatchObject({ commonName: 'alice', organizations: [group] });
-    const { publicKey } = new X509Certificate(authority.certificate);
+    const { publicKey } = new X509Certificate(ca.certificate);
     expect(new X509Certificate(certificateIn(kubeconfig)).verify(publicKey)).toBe(true);
     expect(access.expiresMs).toBe(info.notAfter.getTime());
     // Certificates have whole seconds.
@@ -188,7 +188,7 @@ describe('access for a person', () => {
   });
 
   it('needs a role and namespaces that exist', async () => {
-    const wrong = (flags: PersonFlags) => expect(give({ for: 'alice', ...flags })).rejects;
+    const wrong = (flags: UserAccessFlags) => expect(give({ for: 'alice', ...flags })).rejects;
     await wrong({ role: 'veiw' }).toMatchObject({ code: 'USAGE', hint: 'did you mean view?' });
     await wrong({ namespace: ['shop', 'attic'] }).toMatchObject({ message: 'the cluster has no namespace "attic"' });
     expect([bindings, csrs.size]).toEqual([[], 0]);
@@ -271,7 +271,7 @@ describe('people with access', () => {
     await give({ for: 'alice', group: ['developers'] });
     const report = await revokeAccess(api.kube, ['alice']);
     expect(report.remaining.map(({ binding }) => binding)).toEqual(['by-hand', 'developers']);
-    expect(renderEnded(report, PLAIN_THEME)).toContain('apply until the certificate expires');
+    expect(renderRevoked(report, PLAIN_THEME)).toContain('apply until the certificate expires');
   });
 
   it('cannot lose what they do not have', async () => {
@@ -290,7 +290,7 @@ describe('people with access', () => {
       const cluster = api.kube.config.clusters[0] ?? expect.fail('has a cluster');
       api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(bundle).toString('base64') }];
     };
-    trust(certificate + authority.certificate);
+    trust(certificate + ca.certificate);
     expect((await listAccess(api.kube)).access).toHaveLength(1);
     trust(certificate);
     expect(await listAccess(api.kube)).toEqual({ access: [], standing: [] });

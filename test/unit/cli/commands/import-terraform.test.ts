@@ -85,9 +85,9 @@ const ALL = ['cp1', 'cp2', 'cp3', 'cp4', 'cp5', 'worker1'];
 async function importFrom(source: string, standing?: ExistingMachines, flags: object = {}): Promise<Result> {
   const options = { file, output: 'plain', debug: false, color: false, yes: true } as const;
   const { session, close } = openSession(fakeIo().io, options, false);
-  const look = async () => standing ?? expect.fail('nothing needs a look at the cluster');
+  const inspectMachines = async () => standing ?? expect.fail('nothing needs a look at the cluster');
   try {
-    return await importTerraform(session, { args: [source], options: flags }, look);
+    return await importTerraform(session, { args: [source], options: flags }, inspectMachines);
   } finally {
     await close();
   }
@@ -257,12 +257,12 @@ describe('the machines of a cluster', () => {
   });
 
   it('are unknown while etcd, the API or all machines are unreachable', async () => {
-    const { etcd: _etcd, ...silent } = await healthyCluster(spec);
+    const { etcd: _etcd, ...unreachable } = await healthyCluster(spec);
     const { kube: _kube, ...headless } = await healthyCluster(spec);
     const machines = Object.fromEntries(
       spec.machines.map(({ name }) => [name, { name, state: 'unreachable' as const }]),
     );
-    const codeOf = (observed: typeof silent) => {
+    const codeOf = (observed: typeof unreachable) => {
       try {
         existingMachinesOf(spec, observed);
         return undefined;
@@ -270,7 +270,7 @@ describe('the machines of a cluster', () => {
         return (error as QuorateError).code;
       }
     };
-    expect(codeOf(silent)).toBe('ETCD_UNAVAILABLE');
+    expect(codeOf(unreachable)).toBe('ETCD_UNAVAILABLE');
     expect(codeOf(headless)).toBe('API_UNREACHABLE');
     expect(codeOf({ ...absentCluster(spec), machines })).toBe('MACHINE_UNREACHABLE');
   });

@@ -69,7 +69,7 @@ const tools = (observed = healthy) => ({ spec, fleet, kube: api.kube, observe: a
 const patches = () => api.requests.filter(({ method }) => method === 'PATCH').map(({ path }) => path);
 
 /** The cluster with one unreachable etcd member. */
-function silent(name: string): Observed {
+function unreachable(name: string): Observed {
   const members = (healthy.etcd?.members ?? []).map(({ status, ...member }) =>
     member.name === name || !status ? member : { ...member, status },
   );
@@ -144,7 +144,7 @@ describe('draining', () => {
   it('asks the quorum gate about control planes: one may go, two may not, none while one is down', async () => {
     expect((await drain(['cp1'])).asked[0]?.[1]).toBeUndefined();
     expect((await drain(['cp1', 'cp2'])).asked[0]?.[1]).toContain('below quorum 2');
-    expect((await drain(['cp1'], silent('cp2'))).asked[0]?.[1]).toContain('below quorum 2');
+    expect((await drain(['cp1'], unreachable('cp2'))).asked[0]?.[1]).toContain('below quorum 2');
     const { etcd: _, ...blind } = healthy;
     expect((await drain(['cp1'], blind)).asked[0]?.[1]).toContain('etcd does not answer');
   });

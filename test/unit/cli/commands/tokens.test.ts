@@ -49,8 +49,8 @@ const secret = (data: Record<string, string>): Secret => ({
   data: Object.fromEntries(Object.entries(data).map(([key, value]) => [key, Buffer.from(value).toString('base64')])),
 });
 
-async function withAuthority(): Promise<string> {
-  const { certificate } = (await generateSharedMaterial(silentContext())).authorities.ca;
+async function withCa(): Promise<string> {
+  const { certificate } = (await generateSharedMaterial(silentContext())).cas.ca;
   const cluster = api.kube.config.clusters[0] ?? expect.fail('has a cluster');
   api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(certificate).toString('base64') }];
   return certificate;
@@ -58,7 +58,7 @@ async function withAuthority(): Promise<string> {
 
 describe('bootstrap tokens', () => {
   it('are made as kubeadm makes them, with a join command, and stay out of events', async () => {
-    const certificate = await withAuthority();
+    const certificate = await withCa();
     const made = await newToken(ctx, spec, api.kube, { ttlMs: 3_600_000, description: 'rack 7' });
     expect(made.token).toMatch(/^[a-z0-9]{6}\.[a-z0-9]{16}$/);
     expect(made.joinCommand).toBe(

@@ -155,8 +155,8 @@ describe('the report of versions', () => {
   });
 
   it('shows the date of its release list if upstream is unreachable', async () => {
-    const silent = async () => ({ ...upstream, problem: 'dl.k8s.io cannot be resolved' });
-    const report = await upgradeReport(ctx, spec, { releases: silent, today });
+    const unreachable = async () => ({ ...upstream, problem: 'dl.k8s.io cannot be resolved' });
+    const report = await upgradeReport(ctx, spec, { releases: unreachable, today });
     const screen = renderVersions(report, PLAIN_THEME);
     expect(screen).toContain('dl.k8s.io cannot be resolved');
     expect(screen).toContain('as of 2026-12-20T19:00:00Z');

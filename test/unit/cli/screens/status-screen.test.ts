@@ -64,8 +64,8 @@ describe('the status screen', () => {
     expect(shown).not.toContain('quorum lost');
     expect(shown).toContain('Backups      unknown: no control plane is reachable');
     const [first] = spec.machines.map(({ name }) => name);
-    const silent = { ...machines, [first ?? '']: { name: first ?? '', state: 'unreachable' as const } };
-    expect(screen({ ...rest, machines: silent })).toContain('quorum lost');
+    const unreachable = { ...machines, [first ?? '']: { name: first ?? '', state: 'unreachable' as const } };
+    expect(screen({ ...rest, machines: unreachable })).toContain('quorum lost');
   });
 
   it('shows dedicated load balancers, which have no node', async () => {

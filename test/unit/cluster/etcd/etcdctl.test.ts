@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { parseJson, statusOf, toHex } from '../../../../src/cluster/etcd/etcdctl.ts';
+import { endpointStatusArgv, parseJson, toHex } from '../../../../src/cluster/etcd/etcdctl.ts';
 
 describe('etcdctl output', () => {
   it('keeps 64-bit member ids exact', () => {
@@ -35,7 +35,7 @@ describe('the status of members', () => {
     // Nobody listens on port 1 (tcpmux).
     const gone = 'https://127.0.0.1:1';
     const ask = async (...urls: readonly string[]) => {
-      const [program = '', ...args] = statusOf(urls);
+      const [program = '', ...args] = endpointStatusArgv(urls);
       const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
       return (await promisify(execFile)(program, args, { env })).stdout;
     };

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parseCounts, prefixCommand } from '../../../../src/cluster/etcd/raw-prefixes.ts';
+import { countPrefixesArgv, parseCounts } from '../../../../src/cluster/etcd/raw-prefixes.ts';
 import { type StoredKey, writeEtcdctl } from '../../../helpers/etcdctl.ts';
 
 let directory: string;
@@ -13,7 +13,7 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 function count(keys: readonly StoredKey[], breaksAt?: string) {
-  const [program = '', ...args] = prefixCommand([writeEtcdctl(directory, keys, breaksAt)], '/registry/secrets/');
+  const [program = '', ...args] = countPrefixesArgv([writeEtcdctl(directory, keys, breaksAt)], '/registry/secrets/');
   return parseCounts(execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }));
 }
 

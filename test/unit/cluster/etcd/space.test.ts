@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findMember, memberName } from '../../../../src/cluster/etcd/members.ts';
-import { fragmentation, whyNotDefragment } from '../../../../src/cluster/etcd/space.ts';
+import { defragSkipReason, fragmentation } from '../../../../src/cluster/etcd/space.ts';
 
 const MIB = 1024 ** 2;
 
@@ -10,12 +10,12 @@ describe('defragmenting', () => {
     ['exactly 45 % unused', 200 * MIB, 110 * MIB, /45 % of its database is unused; the threshold/],
     ['a full file', 200 * MIB, 200 * MIB, /0 % of its database is unused/],
   ])('is not worth it for %s', (_what, dbSizeBytes, dbInUseBytes, reason) => {
-    expect(whyNotDefragment({ dbSizeBytes, dbInUseBytes })).toMatch(reason);
+    expect(defragSkipReason({ dbSizeBytes, dbInUseBytes })).toMatch(reason);
   });
 
   it('is worth it for a large file with more holes than that', () => {
-    expect(whyNotDefragment({ dbSizeBytes: 200 * MIB, dbInUseBytes: 109 * MIB })).toBeUndefined();
-    expect(whyNotDefragment({ dbSizeBytes: 100 * MIB, dbInUseBytes: 50 * MIB })).toBeUndefined();
+    expect(defragSkipReason({ dbSizeBytes: 200 * MIB, dbInUseBytes: 109 * MIB })).toBeUndefined();
+    expect(defragSkipReason({ dbSizeBytes: 100 * MIB, dbInUseBytes: 50 * MIB })).toBeUndefined();
   });
 
   it('counts no holes in a file that is not there, or grows while it is looked at', () => {

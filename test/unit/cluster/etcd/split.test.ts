@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { chosenSide } from '../../../../src/change/recovery/recover-split.ts';
-import { splitAmong, splitOf } from '../../../../src/cluster/etcd/split.ts';
-import type { Side } from '../../../../src/cluster/etcd/types.ts';
+import { findSplitSides, splitSides } from '../../../../src/cluster/etcd/split.ts';
+import type { SplitSide } from '../../../../src/cluster/etcd/types.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { controlPlanes } from '../../../../src/spec/types.ts';
@@ -16,11 +16,11 @@ const served = controlPlanes(spec);
 const recorded = served.map(({ address }) => address);
 const ALL = ['cp1', 'cp2', 'cp3'];
 
-const REFOUNDED: Side = { machines: ['cp1'], members: ['cp1'], leaderId: 'a0', revision: 210, recorded: [] };
-const REAL: Side = { machines: ['cp2', 'cp3'], members: ALL, leaderId: 'a1', revision: 9000, recorded };
+const REFOUNDED: SplitSide = { machines: ['cp1'], members: ['cp1'], leaderId: 'a0', revision: 210, recorded: [] };
+const REAL: SplitSide = { machines: ['cp2', 'cp3'], members: ALL, leaderId: 'a1', revision: 9000, recorded };
 
 /** As cp1 tells it. */
-function splitInto(...split: readonly Side[]): Observed {
+function splitInto(...split: readonly SplitSide[]): Observed {
   return { ...healthy, etcd: { members: healthy.etcd?.members.slice(0, 1) ?? [], alarms: [], split } };
 }
 
@@ -28,26 +28,26 @@ const advice = (observed: Observed) => situationsOf(spec, observed).map(({ id, c
 
 describe('etcd counts as split', () => {
   it('if two sides have a leader', () => {
-    expect(splitAmong([REFOUNDED, REAL], served)).toEqual([REFOUNDED, REAL]);
+    expect(findSplitSides([REFOUNDED, REAL], served)).toEqual([REFOUNDED, REAL]);
   });
 
   it('if one member leads alone and has no record of the others, which are down', () => {
     const down = { machines: ['cp2', 'cp3'], members: [] };
     for (const addresses of [[], recorded.slice(0, 1), undefined]) {
       const alone = { ...REFOUNDED, recorded: addresses };
-      expect(splitAmong([alone], served)).toEqual([alone, down]);
+      expect(findSplitSides([alone], served)).toEqual([alone, down]);
     }
   });
 
   it('except when members were removed by hand', () => {
     const removed = { machines: ['cp2', 'cp3'], members: ALL };
-    expect(splitAmong([{ ...REFOUNDED, recorded }, removed], served)).toBeUndefined();
+    expect(findSplitSides([{ ...REFOUNDED, recorded }, removed], served)).toBeUndefined();
   });
 
   it('except when a member is cut off, or has not seen the last change of members', () => {
     const behind = { machines: ['cp1'], members: ['cp1', 'cp2'], recorded };
-    expect(splitAmong([behind, REAL], served)).toBeUndefined();
-    expect(splitAmong([{ ...behind, leaderId: REAL.leaderId }, REAL], served)).toBeUndefined();
+    expect(findSplitSides([behind, REAL], served)).toBeUndefined();
+    expect(findSplitSides([{ ...behind, leaderId: REAL.leaderId }, REAL], served)).toBeUndefined();
   });
 });
 
@@ -61,7 +61,7 @@ describe('etcd counts as started over', () => {
   });
 
   it('except when only the cluster record was deleted', () => {
-    expect(splitOf({ ...healthy, kube: { ...kube, record: undefined } })).toBeUndefined();
+    expect(splitSides({ ...healthy, kube: { ...kube, record: undefined } })).toBeUndefined();
   });
 });
 

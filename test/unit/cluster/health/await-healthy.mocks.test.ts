@@ -26,14 +26,14 @@ let api: FakeApi;
 
 beforeAll(async () => {
   const { observed, material } = await healthyFleet(spec, Date.now());
-  healthy = { ...observed, closer: {} };
+  healthy = { ...observed, inspection: {} };
   const kube = observed.kube ?? expect.fail('answers');
   api = await startApi(ctx, (request) => {
     const isLed = hasLeader();
     const leases = Object.fromEntries(
       Object.entries(kube.leases).map(([name, lease]) => [name, isLed ? lease : { ...lease, holder: '' }]),
     );
-    return healthyApi(spec, { ...kube, leases }, material.authorities.ca.certificate)(request);
+    return healthyApi(spec, { ...kube, leases }, material.cas.ca.certificate)(request);
   });
 });
 afterAll(() => api.close());
@@ -51,18 +51,21 @@ const without = (name: string): Observed => ({
 it('looks at the machines only once the API names nothing that fails', async () => {
   let asked = 0;
   hasLeader = () => ++asked > 30;
-  const look = vi.fn(async () => {
+  const observeCluster = vi.fn(async () => {
     expect(asked).toBeGreaterThan(30);
     return healthy;
   });
-  expect(await awaitHealthy(ctx, fleet, { look })).toEqual(expect.objectContaining({ failed: [] }));
-  expect(look).toHaveBeenCalledOnce();
+  expect(await awaitHealthy(ctx, fleet, { observeCluster })).toEqual(expect.objectContaining({ failed: [] }));
+  expect(observeCluster).toHaveBeenCalledOnce();
 });
 
 it('does not say "ok: healthy" when it stops waiting for a machine that is off', async () => {
   const ends = async (seen: Observed) => {
     const recording = recordingContext();
-    const { problem } = await awaitHealthy(recording, fleet, { look: async () => seen, mayMissMachines: true });
+    const { problem } = await awaitHealthy(recording, fleet, {
+      observeCluster: async () => seen,
+      mayMissMachines: true,
+    });
     expect(problem).toBeUndefined();
     return recording.events.filter(({ code }) => code === 'condition.changed').map(({ data }) => data);
   };
@@ -74,15 +77,15 @@ it('does not say "ok: healthy" when it stops waiting for a machine that is off',
 
 it('looks at them after 15 seconds all the same, and says first what failed', async () => {
   hasLeader = () => false;
-  const look = vi.fn(async () => without('w1'));
-  const { failed, problem } = await awaitHealthy(ctx, fleet, { look, deadlineMs: 20_000 });
+  const observeCluster = vi.fn(async () => without('w1'));
+  const { failed, problem } = await awaitHealthy(ctx, fleet, { observeCluster, deadlineMs: 20_000 });
   expect(failed.map(({ id }) => id)).toEqual(['machines']);
   expect(problem?.code).toBe('WAIT_TIMED_OUT');
   expect(problem?.message).toMatch(
     /^not met: the cluster is healthy: scheduler and controller-manager have a leader: /,
   );
   // After 15 seconds, and once more for the answer.
-  expect(look).toHaveBeenCalledTimes(2);
+  expect(observeCluster).toHaveBeenCalledTimes(2);
 });
 
 it.each([
@@ -91,17 +94,17 @@ it.each([
 ])('gives a cluster with %s the time that its pods need', async (_, wanted, minutes) => {
   vi.mocked(awaitKube).mockRejectedValue(new Error('no answer'));
   const machines = createFleet(wanted, () => createFakeDriver({ power: 'running' }));
-  const look = vi.fn(() => sleep(60_000, ctx).then(() => without('w1')));
+  const observeCluster = vi.fn(() => sleep(60_000, ctx).then(() => without('w1')));
   const startMs = Date.now();
-  expect((await awaitHealthy(ctx, machines, { look })).problem?.code).toBe('WAIT_TIMED_OUT');
+  expect((await awaitHealthy(ctx, machines, { observeCluster })).problem?.code).toBe('WAIT_TIMED_OUT');
   // A slow host only makes the wait longer and the looks fewer.
   expect(Date.now() - startMs).toBeGreaterThan(minutes * 60_000 - 1_000);
-  expect(look.mock.calls.length).toBeLessThanOrEqual(minutes);
+  expect(observeCluster.mock.calls.length).toBeLessThanOrEqual(minutes);
 });
 
 it('is content with a cluster that serves where machines may be missing', async () => {
-  const look = async () => without('w1');
-  const { conditions, failed, problem } = await awaitHealthy(ctx, fleet, { look, mayMissMachines: true });
+  const observeCluster = async () => without('w1');
+  const { conditions, failed, problem } = await awaitHealthy(ctx, fleet, { observeCluster, mayMissMachines: true });
   expect([failed, problem]).toEqual([[], undefined]);
   expect(conditions.find(({ id }) => id === 'machines')).toMatchObject({ state: 'failed' });
 });
@@ -114,30 +117,30 @@ it('does not wait for a member that has lost its data', async () => {
   const { cp2 } = healthy.machines;
   const facts = cp2?.facts && { ...cp2.facts, hasEtcdData: false };
   const machines = { ...healthy.machines, cp2: { name: 'cp2', state: 'running' as const, ...(facts && { facts }) } };
-  const look = vi.fn(async () => ({ ...healthy, machines, etcd: { ...etcd, members } }));
-  const { problem } = await awaitHealthy(ctx, fleet, { look });
+  const observeCluster = vi.fn(async () => ({ ...healthy, machines, etcd: { ...etcd, members } }));
+  const { problem } = await awaitHealthy(ctx, fleet, { observeCluster });
   expect(problem?.code).toBe('ETCD_MEMBER_LOST');
-  expect(look).toHaveBeenCalledOnce();
+  expect(observeCluster).toHaveBeenCalledOnce();
 });
 
 it('asks the machines when no API server answers', async () => {
   vi.mocked(awaitKube).mockRejectedValue(new Error('no answer'));
-  const look = vi.fn(async () => healthy);
-  expect((await awaitHealthy(ctx, fleet, { look, successes: 2 })).failed).toEqual([]);
-  expect(look).toHaveBeenCalledTimes(2);
+  const observeCluster = vi.fn(async () => healthy);
+  expect((await awaitHealthy(ctx, fleet, { observeCluster, successes: 2 })).failed).toEqual([]);
+  expect(observeCluster).toHaveBeenCalledTimes(2);
 });
 
 it('waits until every node can use Services, and not for a DNS cache that the owner installs', async () => {
-  const { closer: _, ...seen } = healthy;
+  const { inspection: _, ...seen } = healthy;
   vi.mocked(connectKube).mockResolvedValue(api.kube);
   const wait = (result: () => string) => {
     const answer = () => ({ stdout: `used\tmachine\tok\t${result()}\n` });
     const driver = createFakeDriver({ power: 'running', rules: [{ when: ['sh'], answer }] });
-    const look = async () => seen;
+    const observeCluster = async () => seen;
     return awaitHealthy(
       ctx,
       createFleet(spec, () => driver),
-      { look, mayMissMachines: true },
+      { observeCluster, mayMissMachines: true },
     );
   };
   const stateIn = ({ conditions, problem }: Health) => [

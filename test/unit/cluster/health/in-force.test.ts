@@ -109,6 +109,6 @@ it('a full disk, by its size or by the word of its kubelet', () => {
   const command = (name: string) => `quorate machine exec ${name} -- du -xh --max-depth=3 /var`;
   expect(commands(full)).toEqual([['disk-nearly-full', command('cp1')]]);
   // Members that cannot write are silent, and starting them would not help.
-  const { etcd: _etcd, kube: _kube, ...silent } = full;
-  expect(commands(silent)).toEqual([['disk-nearly-full', command('cp1')]]);
+  const { etcd: _etcd, kube: _kube, ...unreachable } = full;
+  expect(commands(unreachable)).toEqual([['disk-nearly-full', command('cp1')]]);
 });

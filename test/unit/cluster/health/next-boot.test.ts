@@ -1,7 +1,7 @@
 // The real script reads a machine in a temporary directory, and the commands of the notes run there.
 import { symlinkSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type BootingMachine, bootRisks } from '../../../../src/cluster/health/next-boot.ts';
+import { type BootRiskInput, bootRisks } from '../../../../src/cluster/health/next-boot.ts';
 import { healthNotes } from '../../../../src/cluster/health/notes.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from '../../../../src/cluster/observe/next-boot.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -35,11 +35,11 @@ afterEach(() => host.remove());
 const run = async (argv: readonly string[]) =>
   (await host.machine.exec(silentContext(), argv)).stdout.replaceAll(host.root, '');
 const read = async () => parseNextBoot(await run(['sh', '-c', NEXT_BOOT_SCRIPT])) ?? expect.fail('runs to its end');
-const risks = async (other: Partial<BootingMachine> = {}) =>
+const risks = async (other: Partial<BootRiskInput> = {}) =>
   bootRisks({ spec, machine, facts, boot: await read(), ...other });
 
 /** There is this one risk, and its command ends it. */
-async function expectFixed(what: string, other: Partial<BootingMachine> = {}): Promise<void> {
+async function expectFixed(what: string, other: Partial<BootRiskInput> = {}): Promise<void> {
   const found = await risks(other);
   expect(found).toEqual([{ what: expect.stringContaining(what), fix: expect.any(Array) }]);
   await run(found[0]?.fix as readonly string[]);

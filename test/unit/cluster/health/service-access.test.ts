@@ -11,7 +11,7 @@ import {
   type ServiceAttempt,
   withoutLoopback,
 } from '../../../../src/cluster/observe/service-access.ts';
-import type { PolicyReach } from '../../../../src/cluster/policies/reach.ts';
+import type { PolicyCoverage } from '../../../../src/cluster/policies/reach.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { absentCluster } from '../../../helpers/observed.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
@@ -105,14 +105,14 @@ describe('the condition', () => {
     ...{ origin, service: 'ok', dns: 'ok', servers: [dnsServiceIP] },
     ...other,
   });
-  const observedWith = (w1: Omit<NodeAccess, 'node'>, policies?: PolicyReach) => {
+  const observedWith = (w1: Omit<NodeAccess, 'node'>, policies?: PolicyCoverage) => {
     const nodes = [
       { node: 'cp1', attempts: [from('machine')] },
       { node: 'w1', ...w1 },
     ];
-    return { ...absentCluster(spec), closer: { services: { nodes, ...(policies && { policies }) } } };
+    return { ...absentCluster(spec), inspection: { services: { nodes, ...(policies && { policies }) } } };
   };
-  const check = (attempts: readonly ServiceAttempt[], policies?: PolicyReach) => {
+  const check = (attempts: readonly ServiceAttempt[], policies?: PolicyCoverage) => {
     const { state, detail } = servicesUsable.check(spec, observedWith({ attempts }, policies));
     return `${state}: ${detail}`;
   };

@@ -22,7 +22,7 @@ function bare(name: string, state: ObservedMachine['state']): ObservedMachine {
 }
 
 /** Without etcd's word, and with some machines changed. */
-function silent(...changed: readonly ObservedMachine[]): Observed {
+function unresponsive(...changed: readonly ObservedMachine[]): Observed {
   const { etcd: _etcd, kube: _kube, ...rest } = healthy;
   return with_(rest, changed);
 }
@@ -53,7 +53,7 @@ describe('situations', () => {
   });
 
   it('machines that are off come back by being switched on', () => {
-    const observed = silent(bare('cp2', 'stopped'), bare('cp3', 'stopped'));
+    const observed = unresponsive(bare('cp2', 'stopped'), bare('cp3', 'stopped'));
     expect(commands(withSurvivors(observed, 'cp1'))).toEqual([
       ['quorum-lost-machines-down', 'quorate machine start cp2 cp3'],
     ]);
@@ -61,45 +61,45 @@ describe('situations', () => {
 
   it('a cluster without power comes back by one command, its workers too', () => {
     const off = spec.machines.map(({ name }) => bare(name, 'stopped'));
-    expect(commands(silent(...off))).toEqual([['quorum-lost-machines-down', 'quorate machine start']]);
+    expect(commands(unresponsive(...off))).toEqual([['quorum-lost-machines-down', 'quorate machine start']]);
   });
 
   it('one survivor of three, the others gone', () => {
-    const observed = silent(bare('cp2', 'absent'), bare('cp3', 'absent'));
+    const observed = unresponsive(bare('cp2', 'absent'), bare('cp3', 'absent'));
     expect(commands(withSurvivors(observed, 'cp1'))).toEqual([
       ['quorum-lost-for-good', 'quorate recover quorum --survivor cp1 --lost cp2,cp3'],
     ]);
   });
 
   it('warns when those that are silent may come back', () => {
-    const observed = silent(bare('cp2', 'unreachable'), bare('cp3', 'unreachable'));
+    const observed = unresponsive(bare('cp2', 'unreachable'), bare('cp3', 'unreachable'));
     const [found] = situationsOf(spec, withSurvivors(observed, 'cp1'));
     expect(found?.id).toBe('quorum-lost-for-good');
     expect(found?.does).toContain('As long as cp2 or cp3 may come back');
   });
 
   it('every member without data: only a backup helps', () => {
-    const observed = silent(emptied('cp1'), emptied('cp2'), bare('cp3', 'absent'));
+    const observed = unresponsive(emptied('cp1'), emptied('cp2'), bare('cp3', 'absent'));
     expect(commands(observed)).toEqual([['all-control-planes-lost', 'quorate restore latest']]);
   });
 
   it('data is there and nobody answers: start it', () => {
-    expect(commands(silent())).toEqual([['etcd-silent', 'quorate up']]);
+    expect(commands(unresponsive())).toEqual([['etcd-silent', 'quorate up']]);
   });
 
   it('a survivor that has restarted serves no client, and is the survivor all the same', () => {
-    expect(commands(silent(emptied('cp1'), emptied('cp3')))).toEqual([
+    expect(commands(unresponsive(emptied('cp1'), emptied('cp3')))).toEqual([
       ['quorum-lost-for-good', 'quorate recover quorum --survivor cp2 --lost cp1,cp3'],
     ]);
   });
 
   it('no advice gives up data that could not be inspected', () => {
     const unreachable = ['cp1', 'cp2', 'cp3'].map((name) => bare(name, 'unreachable'));
-    expect(commands(silent(...unreachable))).toEqual([['quorum-lost-machines-down', 'quorate doctor']]);
-    expect(commands(silent(emptied('cp1'), emptied('cp2'), bare('cp3', 'unreachable')))).toEqual([
+    expect(commands(unresponsive(...unreachable))).toEqual([['quorum-lost-machines-down', 'quorate doctor']]);
+    expect(commands(unresponsive(emptied('cp1'), emptied('cp2'), bare('cp3', 'unreachable')))).toEqual([
       ['quorum-lost-machines-down', 'quorate doctor'],
     ]);
-    expect(commands(silent(emptied('cp1'), emptied('cp2'), bare('cp3', 'stopped')))).toEqual([
+    expect(commands(unresponsive(emptied('cp1'), emptied('cp2'), bare('cp3', 'stopped')))).toEqual([
       ['quorum-lost-machines-down', 'quorate machine start cp3'],
     ]);
   });

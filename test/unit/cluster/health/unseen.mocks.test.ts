@@ -6,7 +6,7 @@ import { healthNotes } from '../../../../src/cluster/health/notes.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
 import { inspectCluster } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
-import { NOTHING_SEEN, type Observed } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION, type Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
@@ -27,7 +27,7 @@ const machinesThatPrint = (stdout: string) =>
   createFakeDriver({ power: 'running', rules: [{ when: ['sh'], answer: { stdout } }] });
 
 /** The machines print nothing. */
-async function closerWith(respond: (request: ApiRequest) => ApiAnswer): Promise<Observed> {
+async function inspectionWith(respond: (request: ApiRequest) => ApiAnswer): Promise<Observed> {
   const api = await startApi(ctx, respond);
   onTestFinished(() => api.close());
   vi.mocked(connectKube).mockResolvedValue(api.kube);
@@ -40,7 +40,7 @@ async function closerWith(respond: (request: ApiRequest) => ApiAnswer): Promise<
 }
 
 it('no condition holds when nothing was seen', () => {
-  expect(idsOf(NOTHING_SEEN, 'ok')).toEqual([]);
+  expect(idsOf(EMPTY_OBSERVATION, 'ok')).toEqual([]);
 });
 
 it('no condition about all machines holds while one is unreachable', () => {
@@ -51,12 +51,12 @@ it('no condition about all machines holds while one is unreachable', () => {
 });
 
 it('checks fail when scripts print nothing', async () => {
-  const observed = await closerWith(() => ({ body: { items: [] } }));
+  const observed = await inspectionWith(() => ({ body: { items: [] } }));
   expect(idsOf(observed, 'failed')).toEqual(['kubelets', 'pod-network', 'service-access']);
 });
 
 it('checks fail when the API refuses lists', async () => {
-  const observed = await closerWith(() => ({ status: 403, body: { kind: 'Status', message: 'forbidden' } }));
+  const observed = await inspectionWith(() => ({ status: 403, body: { kind: 'Status', message: 'forbidden' } }));
   expect(idsOf(observed, 'failed')).toEqual(['kubelets', 'pod-network', 'admission', 'service-access']);
   expect(healthNotes(spec, observed)).toMatchObject([{ text: expect.stringMatching(/^cannot check APIServices: /) }]);
 });
@@ -73,7 +73,9 @@ it('an aggregated API that is down is a note with a command', async () => {
     api('v1.crashed', 'MissingEndpoints'),
     api('v1.own', 'ServiceNotFound', { 'app.kubernetes.io/managed-by': 'quorate' }),
   ];
-  const observed = await closerWith(({ path }) => ({ body: { items: path.endsWith('/apiservices') ? items : [] } }));
+  const observed = await inspectionWith(({ path }) => ({
+    body: { items: path.endsWith('/apiservices') ? items : [] },
+  }));
   expect(healthNotes(spec, observed)).toMatchObject([
     {
       text: 'APIService v1.left is not available (ServiceNotFound): namespaces cannot be deleted',

@@ -4,11 +4,11 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { renderDiagnosis } from '../../../../src/cli/commands/recover/diagnose.ts';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
-import { cutOffMachines } from '../../../../src/cluster/health/paths.ts';
+import { isolatedMachines } from '../../../../src/cluster/health/paths.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { workloadKey } from '../../../../src/cluster/kube/pod-trouble.ts';
 import type { ClusterInspection } from '../../../../src/cluster/observe/inspect-cluster.ts';
-import type { DialledPath } from '../../../../src/cluster/observe/network.ts';
+import type { ProbedConnection } from '../../../../src/cluster/observe/network.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { healthyCluster, withoutFormedMark } from '../../../helpers/observed.ts';
@@ -28,7 +28,7 @@ const failing = (observed: Observed) =>
   evaluate(HEALTH_CONDITIONS, spec, observed).flatMap(({ id, state, detail }) =>
     state === 'failed' ? [`${id}: ${detail}`] : [],
   );
-const closer = (look: ClusterInspection): Observed => ({ ...healthy, closer: look });
+const inspected = (inspection: ClusterInspection): Observed => ({ ...healthy, inspection: inspection });
 
 describe('what `quorate up` restores', () => {
   it('a node that was deleted', () => {
@@ -105,10 +105,10 @@ describe('certificates that have expired', () => {
 
 it('an API that refuses pods', () => {
   const by = { resource: 'resourcequota', name: 'q', namespace: 'kube-system' };
-  const observed = closer({ refusal: { reason: 'exceeded quota: q', by } });
+  const observed = inspected({ refusal: { reason: 'exceeded quota: q', by } });
   expect(failing(observed)).toEqual(['admission: exceeded quota: q']);
   expect(commands(observed)).toEqual([['pods-refused', 'quorate kubectl -n kube-system delete resourcequota q']]);
-  expect(failing(closer({ refusal: null }))).toEqual([]);
+  expect(failing(inspected({ refusal: null }))).toEqual([]);
 });
 
 describe('deleted RBAC permissions', () => {
@@ -133,7 +133,7 @@ describe('an add-on whose pods do not run', () => {
     return {
       ...healthy,
       kube: { ...kubeOf(healthy), workloads },
-      closer: { workloads: { 'Deployment kube-system/coredns': trouble } },
+      inspection: { workloads: { 'Deployment kube-system/coredns': trouble } },
     };
   };
 
@@ -162,7 +162,9 @@ describe('an add-on whose pods do not run', () => {
       ...healthy,
       machines: { ...healthy.machines, w2: { ...w2, name: 'w2', state: 'stopped' as const } },
       kube: { ...kube, workloads },
-      closer: { workloads: Object.fromEntries(workloads.map((one) => [workloadKey(one), { reason: '', edited: [] }])) },
+      inspection: {
+        workloads: Object.fromEntries(workloads.map((one) => [workloadKey(one), { reason: '', edited: [] }])),
+      },
     };
     expect(commands(observed)).toEqual([['machine-down', 'quorate machine start w2']]);
   });
@@ -178,8 +180,8 @@ describe('connections between nodes', () => {
   const path = (
     from: string,
     to: string,
-    answer: DialledPath['answer'] = 'reached',
-    what: DialledPath['what'] = 'pod',
+    answer: ProbedConnection['answer'] = 'reached',
+    what: ProbedConnection['what'] = 'pod',
   ) => ({ from, to, answer, what }) as const;
 
   it('blame the node at one end of all that fail', () => {
@@ -192,35 +194,35 @@ describe('connections between nodes', () => {
       path('cp1', 'w1'),
       path('w1', 'cp1'),
     ];
-    expect(cutOffMachines(network).map(({ machine }) => machine)).toEqual(['w2']);
-    expect(failing(closer({ network }))).toEqual([
+    expect(isolatedMachines(network).map(({ machine }) => machine)).toEqual(['w2']);
+    expect(failing(inspected({ network }))).toEqual([
       'kubelets: port 10250 of w2 is unreachable from cp1',
       'pod-network: w2 is cut off from pods on w1, cp1',
     ]);
-    expect(commands(closer({ network }))).toEqual([['node-cut-off', 'quorate machine exec w2 -- nft list ruleset']]);
+    expect(commands(inspected({ network }))).toEqual([['node-cut-off', 'quorate machine exec w2 -- nft list ruleset']]);
   });
 
   it('blame both of two nodes, not the ones that others reach', () => {
     const network = ['w1', 'w2'].flatMap((from) => [path(from, 'cp1', 'silent'), path(from, 'cp2', 'silent')]);
     const others = [path('cp1', 'cp2'), path('cp2', 'cp1'), path('cp3', 'cp1'), path('cp3', 'cp2')];
-    expect(cutOffMachines([...network, ...others]).map(({ machine }) => machine)).toEqual(['w1', 'w2']);
+    expect(isolatedMachines([...network, ...others]).map(({ machine }) => machine)).toEqual(['w1', 'w2']);
   });
 
   it('tell a machine whose pods alone are cut off', () => {
     const network = [path('w1', 'cp1', 'pods-only'), path('cp1', 'cp2')];
-    expect(failing(closer({ network }))).toEqual([
+    expect(failing(inspected({ network }))).toEqual([
       'pod-network: w1 is cut off from pods on cp1 (only its pods are affected, not the machine itself)',
     ]);
   });
 
-  const tunnel = (from: string, to: string, about: Partial<DialledPath> = {}): DialledPath => ({
+  const tunnel = (from: string, to: string, about: Partial<ProbedConnection> = {}): ProbedConnection => ({
     ...{ from, to, what: 'tunnel', answer: 'reached' },
     ...about,
   });
   const nodes = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
   const allPairs = nodes.flatMap((from, index) => nodes.slice(index + 1).map((to) => tunnel(from, to)));
-  const without = (cause: Partial<DialledPath>) =>
-    closer({
+  const without = (cause: Partial<ProbedConnection>) =>
+    inspected({
       network: [...allPairs.slice(0, -1), tunnel('w1', 'w2', { answer: 'silent', ...cause })],
     });
   const flannelOnW1 = '-n kube-flannel -l app=flannel --field-selector spec.nodeName=w1';
@@ -248,20 +250,20 @@ describe('connections between nodes', () => {
     const network = allPairs.map((path) =>
       path.to === 'w2' ? ({ ...path, answer: 'silent', cause: 'blocked' } as const) : path,
     );
-    expect(failing(closer({ network }))).toEqual([
+    expect(failing(inspected({ network }))).toEqual([
       'pod-network: w2 is cut off from pods on cp1, cp2, cp3, w1: UDP port 8472 is blocked; next: quorate machine exec w2 -- nft list ruleset',
     ]);
   });
 
   it('say how many pairs were tried', () => {
-    const detail = (network: readonly DialledPath[]) =>
-      evaluate(HEALTH_CONDITIONS, spec, closer({ network })).find(({ id }) => id === 'pod-network')?.detail;
+    const detail = (network: readonly ProbedConnection[]) =>
+      evaluate(HEALTH_CONDITIONS, spec, inspected({ network })).find(({ id }) => id === 'pod-network')?.detail;
     expect(detail(allPairs)).toBe('all 10 pairs of nodes');
     expect(detail(allPairs.slice(1))).toBe('9 of 10 pairs of nodes, sampled at random');
   });
 
   it('are well when all are reached', () => {
-    expect(failing(closer({ network: [path('w1', 'cp1')] }))).toEqual([]);
+    expect(failing(inspected({ network: [path('w1', 'cp1')] }))).toEqual([]);
   });
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { BlockedConnections } from '../../../../src/cluster/hubble/blocked.ts';
-import { type Blocked, whyBlocked } from '../../../../src/cluster/hubble/blocked-text.ts';
-import { closingPolicies } from '../../../../src/cluster/hubble/isolation.ts';
+import { type BlockedConnection, whyBlocked } from '../../../../src/cluster/hubble/blocked-text.ts';
+import { isolatingPolicies } from '../../../../src/cluster/hubble/isolation.ts';
 
 const NOW = Date.parse('2026-12-20T22:10:30Z');
 const CLIENT = {
@@ -30,7 +30,7 @@ function blocked(time: string, fields: object = {}, node = 'w1'): string {
 function listOf(
   lines: readonly string[],
   policies: Parameters<BlockedConnections['list']>[1] = [],
-): readonly Blocked[] {
+): readonly BlockedConnection[] {
   const connections = new BlockedConnections();
   for (const line of lines) connections.add(line);
   return connections.list(NOW, policies);
@@ -103,7 +103,7 @@ describe('blocked connections', () => {
 
 describe('the reason', () => {
   const policy = (name: string, spec: object, namespace: string | undefined = 'shop') =>
-    closingPolicies({ metadata: { name, ...(namespace === undefined ? {} : { namespace }) }, spec });
+    isolatingPolicies({ metadata: { name, ...(namespace === undefined ? {} : { namespace }) }, spec });
   const selector = (app: string) => ({ matchLabels: { app } });
 
   it('is the policy that denies it', () => {

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { type Hubble, hubbleOf, requireHubble } from '../../../../src/cluster/hubble/hubble.ts';
 import { followFlows, readFlows } from '../../../../src/cluster/hubble/observe.ts';
 import { openPrinter } from '../../../../src/cluster/hubble/print.ts';
-import { readRecordings } from '../../../../src/cluster/hubble/status.ts';
+import { readHubbleStatus } from '../../../../src/cluster/hubble/status.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import type { ProgramRun } from '../../../helpers/exec-server.ts';
@@ -107,7 +107,7 @@ describe('flows that are followed', () => {
       { filters: [] },
       {
         onFlows: (flows) => seen.push(...nodesOf(flows)),
-        onSilent: (nodes) => silent.push(...nodes.map(({ node }) => node)),
+        onUnreachable: (nodes) => silent.push(...nodes.map(({ node }) => node)),
       },
     );
     await eventually(() => expect(seen).toEqual(['a 01.5', 'a 02']));
@@ -120,7 +120,7 @@ describe('flows that are followed', () => {
 
   it('do not begin with a flag that upstream refuses', async () => {
     const hubble = await start({ hubble: (run) => run.exit(1, 'unknown flag: --nonsense') });
-    const follower = { onFlows: () => {}, onSilent: () => {} };
+    const follower = { onFlows: () => {}, onUnreachable: () => {} };
     await expect(followFlows(ctx, hubble, { filters: ['--nonsense'] }, follower)).rejects.toThrow('unknown flag');
   });
 });
@@ -165,7 +165,7 @@ describe('what nodes have recorded', () => {
         run.exit(0);
       },
     });
-    expect(await readRecordings(ctx, hubble)).toEqual([
+    expect(await readHubbleStatus(ctx, hubble)).toEqual([
       { node: 'a', recorded: 4095, capacity: 4095, flowsPerSecond: 25, uptimeSeconds: 3600, version: 'v' },
       { node: 'b', problem: 'it has no agent' },
     ]);

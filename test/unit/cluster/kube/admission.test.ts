@@ -1,6 +1,6 @@
 // Whether pods are let into kube-system: what an API server says when it refuses them, and what is made of it.
 import { afterEach, describe, expect, it } from 'vitest';
-import { podRefusal, wayPast } from '../../../../src/cluster/kube/admission.ts';
+import { admissionWorkaround, podRefusal } from '../../../../src/cluster/kube/admission.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { type ApiAnswer, type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 
@@ -59,7 +59,9 @@ describe('a dry-run pod', () => {
       reason: 'webhook pods.example.com does not answer: service "engine" not found',
       by: { resource: 'validatingwebhookconfiguration', name: 'engine' },
     });
-    expect(refusal && wayPast(refusal).command).toBe('quorate kubectl delete validatingwebhookconfiguration engine');
+    expect(refusal && admissionWorkaround(refusal).command).toBe(
+      'quorate kubectl delete validatingwebhookconfiguration engine',
+    );
   });
 
   it.each([
@@ -90,6 +92,6 @@ describe('a dry-run pod', () => {
   it('says what the API said where nobody is known to refuse it', async () => {
     const refusal = await tried(refusing(403, 'violates PodSecurity "restricted:latest"'));
     expect(refusal).toEqual({ reason: 'violates PodSecurity "restricted:latest"' });
-    expect(refusal && wayPast(refusal).command).toContain('get events');
+    expect(refusal && admissionWorkaround(refusal).command).toContain('get events');
   });
 });

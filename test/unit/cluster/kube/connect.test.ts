@@ -16,7 +16,7 @@ it('those that have not expired: each machine renews its own', async () => {
   const spec = makeSpec();
   const driver = createFakeDriver({ power: 'running' });
   const material = await generateSharedMaterial(ctx);
-  const issue = await loadCa(material.authorities.ca);
+  const issue = await loadCa(material.cas.ca);
   const write = async (name: string, issuedMs: number) => {
     const request = { commonName: name, organizations: [], sans: [], usages: ['client' as const], ttlMs: DAY_MS };
     const { certificate } = await issue(request, issuedMs);

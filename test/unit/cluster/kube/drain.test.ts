@@ -86,7 +86,7 @@ const budget: ApiAnswer = {
 };
 const FAST = { deadlineMs: DEADLINE_MS, pauseMs: 10 };
 /** Until the drain has looked at the pods a few times. */
-const someLooks = (requests: readonly ApiRequest[]) =>
+const somePolls = (requests: readonly ApiRequest[]) =>
   eventually(() => expect(requests.filter(({ path }) => path === '/api/v1/pods').length).toBeGreaterThan(3));
 const evictions = (requests: readonly ApiRequest[]) => requests.filter(({ path }) => path.endsWith('/eviction'));
 
@@ -148,7 +148,7 @@ describe('drainNode', () => {
   it('stops on request', async () => {
     const { ctx, kube, requests } = await start({ pods: [pod('web-1')], evict: () => budget });
     const drained = expect(drainNode(ctx, kube, 'w1', FAST)).rejects.toMatchObject({ code: 'ABORTED' });
-    await someLooks(requests);
+    await somePolls(requests);
     ctx.abort.abort(new QuorateError('ABORTED', 'stopped'));
     await drained;
   });
@@ -169,7 +169,7 @@ describe('drainNode', () => {
     const cluster: Cluster = { pods: [pod('slow')], evict: () => ({ status: 201, body: {} }) };
     const { ctx, kube, requests } = await start(cluster);
     const drained = drainNode(ctx, kube, 'w1', FAST);
-    await someLooks(requests);
+    await somePolls(requests);
     cluster.pods = [];
     expect(await drained).toEqual({ evicted: ['default/slow'], left: [] });
     expect(evictions(requests)).toHaveLength(1);
@@ -182,15 +182,15 @@ describe('drainNode', () => {
     expect(await drainNode(dead.ctx, dead.kube, 'w1', FAST)).toEqual(expected);
     expect(dead.ctx.events.map(({ code }) => code)).toContain('warning');
     await dead.close();
-    const living = await start(stuck());
-    expect(await drainNode(living.ctx, living.kube, 'w1', { ...FAST, skipWait: true })).toEqual(expected);
+    const running = await start(stuck());
+    expect(await drainNode(running.ctx, running.kube, 'w1', { ...FAST, skipWait: true })).toEqual(expected);
   });
 
   it('stops waiting when the node dies meanwhile', async () => {
     const cluster: Cluster = { pods: [pod('stuck')], evict: () => ({ status: 201, body: {} }) };
     const { ctx, kube, requests } = await start(cluster);
     const drained = drainNode(ctx, kube, 'w1', FAST);
-    await someLooks(requests);
+    await somePolls(requests);
     cluster.ready = false;
     expect(await drained).toMatchObject({ left: ['default/stuck'] });
   });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { machineOfHolder, programOfLease } from '../../../../src/cluster/kube/elections.ts';
+import { componentOfLease, machineOfHolder } from '../../../../src/cluster/kube/elections.ts';
 
 it.each([
   ['cp1_0b2c8a3e-1b5f-4c1e-9d0a-3f1f0c9e7a11', 'cp1'],
@@ -11,6 +11,6 @@ it.each([
 });
 
 it("knows Cilium's operator by its lease, and no other program's", () => {
-  expect(programOfLease('cilium-operator-resource-lock')).toBe('cilium-operator');
-  expect(programOfLease('apiserver-abc')).toBeUndefined();
+  expect(componentOfLease('cilium-operator-resource-lock')).toBe('cilium-operator');
+  expect(componentOfLease('apiserver-abc')).toBeUndefined();
 });

@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { WHILE_CONNECTED } from '../../../../src/cluster/kube/exec.ts';
+import { KILL_ON_DISCONNECT } from '../../../../src/cluster/kube/exec.ts';
 
-const run = (...argv: readonly string[]) => spawn('sh', ['-c', WHILE_CONNECTED, 'quorate', ...argv]);
+const run = (...argv: readonly string[]) => spawn('sh', ['-c', KILL_ON_DISCONNECT, 'quorate', ...argv]);
 
 describe('a program without standard input', () => {
   it('ends with the connection', async () => {

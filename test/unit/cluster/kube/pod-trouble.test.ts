@@ -1,6 +1,6 @@
 // Why a workload is not whole, from what the API holds of its pods.
 import { afterEach, describe, expect, it } from 'vitest';
-import { workloadTroubles } from '../../../../src/cluster/kube/pod-trouble.ts';
+import { workloadProblems } from '../../../../src/cluster/kube/pod-trouble.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 
@@ -46,7 +46,7 @@ async function trouble({ pods = [], events = [], conditions = [], log, managers 
       },
     };
   });
-  const found = await workloadTroubles(api.kube, [workload, { ...WORKLOAD, name: 'whole', ready: 2 }]);
+  const found = await workloadProblems(api.kube, [workload, { ...WORKLOAD, name: 'whole', ready: 2 }]);
   expect(Object.keys(found)).toEqual([`${workload.kind} kube-system/coredns`]);
   return Object.values(found)[0];
 }

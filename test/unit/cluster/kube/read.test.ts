@@ -10,7 +10,7 @@ const spec = makeSpec();
 const { observed, material } = await healthyFleet(spec, Date.now());
 const kube = observed.kube;
 if (kube === undefined) throw new Error('a healthy cluster has an API');
-const answer = healthyApi(spec, kube, material.authorities.ca.certificate);
+const answer = healthyApi(spec, kube, material.cas.ca.certificate);
 
 describe('readKube', () => {
   it('sees nodes, static pods, add-ons and the record as the API holds them', async () => {

@@ -6,14 +6,14 @@ import { describe, expect, it } from 'vitest';
 import { openTunnel } from '../../../../src/cluster/kube/tunnel.ts';
 import { runCommand } from '../../../../src/core/command.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { machineOver } from '../../../../src/machines/remote-files.ts';
+import { machineFromExec } from '../../../../src/machines/remote-files.ts';
 import { hasProgram } from '../../../helpers/programs.ts';
 
 const IN_EMPTY_NETWORK = ['unshare', ...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--net'];
 const hasNetworks = spawnSync(IN_EMPTY_NETWORK[0] ?? '', [...IN_EMPTY_NETWORK.slice(1), 'true']).status === 0;
 
 const machine = (before: readonly string[] = []) =>
-  machineOver((ctx, argv, options) => runCommand(ctx, [...before, ...argv], options), { name: 'cp1', address: '' });
+  machineFromExec((ctx, argv, options) => runCommand(ctx, [...before, ...argv], options), { name: 'cp1', address: '' });
 
 describe.skipIf(!hasProgram('socat'))('a tunnel (needs socat)', () => {
   it('carries bytes both ways on several connections, and ends them with their clients', async () => {

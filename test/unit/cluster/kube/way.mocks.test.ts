@@ -9,9 +9,9 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vite
 import { parse } from 'yaml';
 import { openFleet } from '../../../../src/change/open-cluster.ts';
 import { kubectl } from '../../../../src/cli/commands/kubectl.ts';
-import { apiRouteTo, isOutside } from '../../../../src/cluster/kube/api-route.ts';
+import { apiRouteTo, needsTunnel } from '../../../../src/cluster/kube/api-route.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
-import { connects } from '../../../../src/cluster/kube/connects.ts';
+import { probeTcp } from '../../../../src/cluster/kube/connects.ts';
 import { probeApiServer } from '../../../../src/cluster/kube/probe.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
@@ -21,7 +21,7 @@ import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 // Nothing here connects to the addresses of machines.
-vi.mock('../../../../src/cluster/kube/connects.ts', () => ({ connects: vi.fn() }));
+vi.mock('../../../../src/cluster/kube/connects.ts', () => ({ probeTcp: vi.fn() }));
 vi.mock('../../../../src/change/open-cluster.ts', () => ({ openFleet: vi.fn() }));
 
 const ctx = silentContext();
@@ -34,9 +34,9 @@ let api: Server;
 /** One for each request. */
 let sockets: unknown[];
 beforeAll(async () => {
-  const authority = await createCa('kubernetes', Date.now());
-  ca = authority.certificate;
-  const issue = await loadCa(authority);
+  const caCert = await createCa('kubernetes', Date.now());
+  ca = caCert.certificate;
+  const issue = await loadCa(caCert);
   const request = {
     commonName: 'kube-apiserver',
     organizations: [],
@@ -65,14 +65,14 @@ afterAll(() => {
 
 /** Machines that connect to the API server of this test, whatever address they are given. */
 let ran: string[];
-let silent: Set<string>;
+let unreachable: Set<string>;
 let isServing: boolean;
 beforeEach(() => {
   ran = [];
   sockets = [];
-  silent = new Set();
+  unreachable = new Set();
   isServing = true;
-  vi.mocked(connects).mockReset().mockRejectedValue(new Error('no answer'));
+  vi.mocked(probeTcp).mockReset().mockRejectedValue(new Error('no answer'));
 });
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -82,7 +82,7 @@ afterEach(() => {
 function machine(name: string, address: string): Machine {
   const run = (argv: readonly string[]) => {
     ran.push(`${name}: ${argv.join(' ')}`);
-    if (silent.has(name)) throw new QuorateError('MACHINE_UNREACHABLE', `${name} is unreachable over SSH`);
+    if (unreachable.has(name)) throw new QuorateError('MACHINE_UNREACHABLE', `${name} is unreachable over SSH`);
   };
   return {
     name,
@@ -124,7 +124,7 @@ current-context: a
 `;
 
 it('connects to the address itself where an API server answers, and runs nothing on machines', async () => {
-  vi.mocked(connects).mockImplementation(async ({ host }) => {
+  vi.mocked(probeTcp).mockImplementation(async ({ host }) => {
     if (host !== '10.88.0.13') throw new Error('no answer');
   });
   expect(await apiRouteTo(ctx, fleetOf(), CP1)).toEqual(CP1);
@@ -133,7 +133,7 @@ it('connects to the address itself where an API server answers, and runs nothing
 
 it('never looks for another way to machines that quorate has created', async () => {
   expect(await apiRouteTo(ctx, fleetOf({} as MachineProvider), CP1)).toEqual(CP1);
-  expect(connects).not.toHaveBeenCalled();
+  expect(probeTcp).not.toHaveBeenCalled();
 });
 
 it("talks to the API over SSH, and checks the server's certificate", async () => {
@@ -153,7 +153,7 @@ it("talks to the API over SSH, and checks the server's certificate", async () =>
 
 it('goes to an API server through its own machine, and to the endpoint through a worker that answers', async () => {
   const fleet = fleetOf();
-  silent.add('w1');
+  unreachable.add('w1');
   expect(await probeApiServer(ctx, fleet, CP1, ca)).toEqual({ ready: true });
   expect(await probeApiServer(ctx, fleet, spec.endpoint, ca)).toEqual({ ready: true });
   expect(await probeApiServer(ctx, fleet, spec.endpoint, ca)).toEqual({ ready: true });
@@ -166,7 +166,7 @@ it('goes to an API server through its own machine, and to the endpoint through a
 });
 
 it('uses a public endpoint directly', async () => {
-  vi.mocked(connects).mockImplementation(async ({ host }) => {
+  vi.mocked(probeTcp).mockImplementation(async ({ host }) => {
     if (host !== spec.endpoint.host) throw new Error('no answer');
   });
   const fleet = fleetOf();
@@ -176,7 +176,7 @@ it('uses a public endpoint directly', async () => {
 
 it('says why a machine could not connect', async () => {
   const fleet = fleetOf();
-  expect(await isOutside(ctx, fleet)).toBe(true);
+  expect(await needsTunnel(ctx, fleet)).toBe(true);
   isServing = false;
   expect(await probeApiServer(ctx, fleet, CP1, ca)).toEqual({ ready: false, detail: 'connection refused' });
 });
@@ -185,11 +185,11 @@ it('decides nothing while no API server answers anywhere', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const fleet = fleetOf();
   isServing = false;
-  expect(await isOutside(ctx, fleet)).toBe(false);
+  expect(await needsTunnel(ctx, fleet)).toBe(false);
   isServing = true;
-  expect(await isOutside(ctx, fleet)).toBe(false);
+  expect(await needsTunnel(ctx, fleet)).toBe(false);
   await vi.advanceTimersByTimeAsync(5_000);
-  expect(await isOutside(ctx, fleet)).toBe(true);
+  expect(await needsTunnel(ctx, fleet)).toBe(true);
 });
 
 it('gives kubectl a port of this host, and the name that the certificate has', async () => {

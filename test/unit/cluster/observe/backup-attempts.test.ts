@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
-import { backupsMade } from '../../../../src/cluster/health/health.ts';
+import { backupsRecent } from '../../../../src/cluster/health/health.ts';
 import { clusterBackups } from '../../../../src/cluster/observe/backup-attempts.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
@@ -108,13 +108,13 @@ describe('backups of a cluster', () => {
     ],
     ['a backup could not start', () => ({ cp3: { unit: 'failed' } }), 'failed', /^cp3: quorate-backup.service failed/],
   ])('%s', (_what, words, wanted, detail) => {
-    const { state, detail: said } = backupsMade.check(spec, told(words()));
+    const { state, detail: said } = backupsRecent.check(spec, told(words()));
     expect([state, said]).toEqual([wanted, expect.stringMatching(detail)]);
   });
 
   it('count as too old sooner when the schedule runs every few minutes', () => {
     const often = { ...spec, etcd: { ...spec.etcd, snapshots: { ...spec.etcd.snapshots, schedule: '*/5 * * * *' } } };
-    expect(backupsMade.check(often, told({ cp1: { backup: made(5), age: 99 } })).state).toBe('failed');
+    expect(backupsRecent.check(often, told({ cp1: { backup: made(5), age: 99 } })).state).toBe('failed');
   });
 
   it('are one section of the status, with what failed and the newest rehearsal', async () => {

@@ -83,7 +83,7 @@ describe('credentials', () => {
 });
 
 describe('a private CA', () => {
-  const authority = () => readCa({ ...S3, credentialsFile: 'c', caFile: path });
+  const caBundle = () => readCa({ ...S3, credentialsFile: 'c', caFile: path });
 
   it('is read as text, saved by whatever editor, and in binary form', async () => {
     const { certificate } = await createCa('s3', Date.now());
@@ -95,14 +95,14 @@ describe('a private CA', () => {
       Buffer.from(pem.replace(/-----.*-----/g, ''), 'base64'),
     ]) {
       writeFileSync(path, content);
-      expect((await authority())?.startsWith(pem)).toBe(true);
+      expect((await caBundle())?.startsWith(pem)).toBe(true);
     }
     expect(await readCa({ ...S3, credentialsFile: 'c' })).toBeUndefined();
   });
 
   it('fails to load from a file that is missing or is not a certificate', async () => {
-    await expect(authority()).rejects.toThrow(/there is no such file/);
+    await expect(caBundle()).rejects.toThrow(/there is no such file/);
     writeFileSync(path, 'text');
-    await expect(authority()).rejects.toMatchObject({ message: `${path} contains no certificate` });
+    await expect(caBundle()).rejects.toMatchObject({ message: `${path} contains no certificate` });
   });
 });

@@ -2,7 +2,7 @@
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { flannelChecks } from '../../../../src/cluster/observe/flannel-tunnels.ts';
-import type { DialledPath } from '../../../../src/cluster/observe/network.ts';
+import type { ProbedConnection } from '../../../../src/cluster/observe/network.ts';
 import { shellJoin } from '../../../../src/core/text.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
@@ -60,7 +60,7 @@ describe.skipIf(tools.exitCode !== 0)(
     afterAll(() => api.close());
 
     /** What w1 finds out of w2 and w3 after `trouble`. */
-    async function look(trouble: string): Promise<readonly DialledPath[]> {
+    async function probe(trouble: string): Promise<readonly ProbedConnection[]> {
       const check = (await flannelChecks(api.kube))('w1', ['w2', 'w3']);
       const command = shellJoin(['ip', 'netns', 'exec', 'w1', ...(check.command ?? [])]);
       const { stdout, stderr, exitCode } = await inNewNetwork(`${trouble}\n${command}`);
@@ -68,7 +68,7 @@ describe.skipIf(tools.exitCode !== 0)(
       const paths = check.read(stdout.split('\n').map((line) => line.split('\t')));
       return [...paths].sort((a, b) => a.to.localeCompare(b.to));
     }
-    const path = (to: string, about: Partial<DialledPath> = {}) => ({
+    const path = (to: string, about: Partial<ProbedConnection> = {}) => ({
       ...{ from: 'w1', to, what: 'tunnel', answer: 'reached' },
       ...about,
     });
@@ -76,14 +76,14 @@ describe.skipIf(tools.exitCode !== 0)(
     it('are whole, also where a firewall lets nothing else in', async () => {
       const closed =
         'table inet x { chain x { type filter hook input priority 0; policy drop; udp dport 8472 accept; }; }';
-      expect(await look(`echo '${closed}' | ip netns exec w2 nft -f -`)).toEqual([path('w2'), path('w3')]);
+      expect(await probe(`echo '${closed}' | ip netns exec w2 nft -f -`)).toEqual([path('w2'), path('w3')]);
     });
 
     it('are told apart: one that is blocked, and one that loses large packets', async () => {
       const blocked = 'table inet x { chain x { type filter hook input priority 0; ip saddr 192.0.2.1 drop; }; }';
       const trouble = `echo '${blocked}' | ip netns exec w2 nft -f -
 echo 'table inet x { chain x { type filter hook input priority 0; meta length > 1400 drop; }; }' | ip netns exec w3 nft -f -`;
-      expect(await look(trouble)).toEqual([
+      expect(await probe(trouble)).toEqual([
         path('w2', { answer: 'silent', cause: 'blocked' }),
         path('w3', { answer: 'silent', cause: 'size' }),
       ]);
@@ -95,12 +95,12 @@ echo 'table inet x { chain x { type filter hook input priority 0; meta length > 
       'bridge -n w1 fdb del 02:00:00:00:00:02 dev flannel.1 dst 192.0.2.2 self',
       'bridge -n w1 fdb replace 02:00:00:00:00:02 dev flannel.1 dst 192.0.2.9 self permanent',
     ])('lack an entry after: %s', async (trouble) => {
-      expect(await look(trouble)).toEqual([path('w2', { answer: 'silent', cause: 'entry', at: 'w1' }), path('w3')]);
+      expect(await probe(trouble)).toEqual([path('w2', { answer: 'silent', cause: 'entry', at: 'w1' }), path('w3')]);
     });
 
     it('are all broken where the device has another address than its node says', async () => {
       const cause = { answer: 'silent', cause: 'entry', at: 'w1' } as const;
-      expect(await look('ip -n w1 link set flannel.1 address 02:00:00:00:00:99')).toEqual([
+      expect(await probe('ip -n w1 link set flannel.1 address 02:00:00:00:00:99')).toEqual([
         path('w2', cause),
         path('w3', cause),
       ]);

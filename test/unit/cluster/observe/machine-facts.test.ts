@@ -206,9 +206,9 @@ describe('machine facts', () => {
       sh -c "$0" facts -- 2>/dev/null | grep envoy
       kill $!
       rm -r "$image"`;
-    const look = (files: string) =>
+    const probe = (files: string) =>
       execFileSync('unshare', [...PRIVATE, 'sh', '-c', inImage(files), FACTS_SCRIPT], { encoding: 'utf8' });
-    expect(look('cilium-envoy')).toBe('fact\tenvoy\tyes\n');
-    expect(look('cilium-dbg')).toBe('fact\tenvoy\tno\n');
+    expect(probe('cilium-envoy')).toBe('fact\tenvoy\tyes\n');
+    expect(probe('cilium-dbg')).toBe('fact\tenvoy\tno\n');
   });
 });

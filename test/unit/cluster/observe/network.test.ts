@@ -64,7 +64,7 @@ describe('the network inspection of a Cilium cluster', () => {
   };
 
   /** `broken`: two workers whose packets to each other are lost. `idle`: nodes whose agents do not run. */
-  async function look(workers: number, broken: readonly string[], idle: readonly string[] = []) {
+  async function probe(workers: number, broken: readonly string[], idle: readonly string[] = []) {
     const ctx = recordingContext();
     const spec = specOf(workers);
     const ends = spec.machines.map(({ name }) => ({
@@ -108,20 +108,20 @@ describe('the network inspection of a Cilium cluster', () => {
       observed,
       api.kube,
     );
-    return { dials, silent: paths.filter(({ answer }) => answer !== 'reached'), paths };
+    return { dials, unanswered: paths.filter(({ answer }) => answer !== 'reached'), paths };
   }
 
   it('sees one broken pair of 200 nodes, with a few connections for each node', async () => {
-    const { silent, dials, paths } = await look(200, ['w3', 'w150']);
+    const { unanswered, dials, paths } = await probe(200, ['w3', 'w150']);
     // Seven others each, at two addresses, and the pair that its agents suspect.
     expect(dials).toBeLessThanOrEqual(200 * 7 * 2 + 4);
     expect(new Set(paths.flatMap(({ from, to }) => [from, to])).size).toBe(200);
-    expect(new Set(silent.flatMap(({ from, to }) => [from, to]))).toEqual(new Set(['w3', 'w150']));
-    expect(silent[0]).toMatchObject({ what: 'tunnel', cause: 'blocked' });
+    expect(new Set(unanswered.flatMap(({ from, to }) => [from, to]))).toEqual(new Set(['w3', 'w150']));
+    expect(unanswered[0]).toMatchObject({ what: 'tunnel', cause: 'blocked' });
   });
 
   it('blames an agent that does not run', async () => {
-    const { silent } = await look(3, ['w1', 'w2'], ['w2']);
-    expect(silent).toEqual([expect.objectContaining({ cause: 'agent', at: 'w2' })]);
+    const { unanswered } = await probe(3, ['w1', 'w2'], ['w2']);
+    expect(unanswered).toEqual([expect.objectContaining({ cause: 'agent', at: 'w2' })]);
   });
 });

@@ -1,7 +1,7 @@
 import type { V1Pod } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { closingPolicies, hasPolicy } from '../../../../src/cluster/hubble/isolation.ts';
-import { openPods } from '../../../../src/cluster/policies/open-pods.ts';
+import { hasPolicy, isolatingPolicies } from '../../../../src/cluster/hubble/isolation.ts';
+import { unisolatedPods } from '../../../../src/cluster/policies/open-pods.ts';
 import { defaultDenyPolicy } from '../../../../src/node/addons/cilium/default-deny.ts';
 import { addonObjects } from '../../../../src/node/addons/index.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
@@ -11,7 +11,7 @@ const denying = (...exemptNamespaces: string[]): ClusterSpec => ({
   ...makeSpec(),
   security: { networkPolicy: { default: 'deny', exemptNamespaces } },
 });
-const read = (object: object) => closingPolicies(object);
+const read = (object: object) => isolatingPolicies(object);
 const pod = (namespace: string, name: string, hostNetwork = false): V1Pod => ({
   metadata: { namespace, name, labels: { app: name } },
   spec: { hostNetwork, containers: [] },
@@ -46,7 +46,7 @@ describe('deny by default', () => {
       pod('shop', 'agent', true),
       pod('ingress', 'a'),
     ];
-    expect(openPods(denying('ingress'), pods, policies)).toEqual([
+    expect(unisolatedPods(denying('ingress'), pods, policies)).toEqual([
       { namespace: 'shop', side: 'egress', names: ['api'] },
       { namespace: 'shop', side: 'ingress and egress', names: ['web', 'job'] },
     ]);
@@ -54,7 +54,7 @@ describe('deny by default', () => {
 
   it('names only the pods of a namespace that stops being exempt', () => {
     const before = read(defaultDenyPolicy(denying('ingress')));
-    const open = openPods(denying(), [pod('shop', 'web'), pod('ingress', 'proxy')], before);
+    const open = unisolatedPods(denying(), [pod('shop', 'web'), pod('ingress', 'proxy')], before);
     expect(open.map(({ names }) => names)).toEqual([['proxy']]);
   });
 });

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { explainRefusals } from '../../../../src/change/machine/refused-pods.ts';
 import { planWarnings } from '../../../../src/cli/screens/plan-screen.ts';
-import { refusedPods, warningsIn } from '../../../../src/cluster/policies/pod-security.ts';
+import { parseWarningHeader, refusedPods } from '../../../../src/cluster/policies/pod-security.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -83,8 +83,8 @@ describe('a new Pod Security level', () => {
 
 describe('warnings of an API server', () => {
   it('are read from one header or several', () => {
-    expect(warningsIn()).toEqual([]);
-    expect(warningsIn('299 - "one"')).toEqual(['one']);
-    expect(warningsIn('299 - "a, \\"b\\"", 299 - "c"')).toEqual(['a, "b"', 'c']);
+    expect(parseWarningHeader()).toEqual([]);
+    expect(parseWarningHeader('299 - "one"')).toEqual(['one']);
+    expect(parseWarningHeader('299 - "a, \\"b\\"", 299 - "c"')).toEqual(['a, "b"', 'c']);
   });
 });

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
-import { notesOf } from '../../../../src/cluster/policies/notes.ts';
-import { readUnenforced } from '../../../../src/cluster/policies/unenforced.ts';
+import { policyNotes } from '../../../../src/cluster/policies/notes.ts';
+import { readUnenforcedPolicies } from '../../../../src/cluster/policies/unenforced.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
@@ -33,7 +33,7 @@ async function read(
     if (path === '/apis/apps/v1/daemonsets') return list(daemons.map((name) => ({ name, namespace: 'kube-system' })));
     return undefined;
   });
-  const counts = await readUnenforced(
+  const counts = await readUnenforcedPolicies(
     api.kube,
     makeSpec({ overrides: { networking: { ...makeSpec().networking, cni } } }),
   );
@@ -60,7 +60,7 @@ describe('the status of a cluster with such policies', () => {
   const spec = makeSpec();
 
   it('names their namespaces, and where to read on', async () => {
-    const observed = { ...(await healthyCluster(spec)), closer: { unenforcedPolicies: { web: 2, db: 1 } } };
+    const observed = { ...(await healthyCluster(spec)), inspection: { unenforcedPolicies: { web: 2, db: 1 } } };
     const screen = renderStatus(statusReport(spec, observed), PLAIN_THEME);
     expect(screen.split('\n').slice(-2)).toEqual([
       '! flannel does not enforce your NetworkPolicies: 3 in db, web',
@@ -72,7 +72,7 @@ describe('the status of a cluster with such policies', () => {
   it('counts namespaces beyond the third', async () => {
     const observed = await healthyCluster(spec);
     const unenforcedPolicies = { a: 1, b: 1, c: 1, d: 1, e: 1 };
-    const [note] = notesOf({ ...observed, closer: { unenforcedPolicies } });
+    const [note] = policyNotes({ ...observed, inspection: { unenforcedPolicies } });
     expect(note?.text).toMatch(/: 5 in a, b, c and 2 more namespaces$/);
   });
 });

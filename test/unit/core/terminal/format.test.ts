@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { age, bytes, clock, count, percent } from '../../../../src/core/terminal/format.ts';
+import { age, bytes, count, formatElapsed, percent } from '../../../../src/core/terminal/format.ts';
 
 describe('numbers for people', () => {
   it.each([
@@ -9,7 +9,7 @@ describe('numbers for people', () => {
     [295_000, '4m55s'],
     [3_900_000, '1h05m'],
     [-5, '0s'],
-  ])('a running clock of %d ms is %s', (ms, text) => expect(clock(ms)).toBe(text));
+  ])('a running clock of %d ms is %s', (ms, text) => expect(formatElapsed(ms)).toBe(text));
 
   it.each([
     [0, '0 B'],

@@ -42,18 +42,18 @@ describe('blocked connections on the dashboard', () => {
     const watch = connectionWatch(silentContext(), hubble);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(runs()).toBe(0);
-    expect(watch.look()).toEqual({ isReady: false, blocked: [], others: 0, silent: [] });
+    expect(watch.latest()).toEqual({ isReady: false, blocked: [], others: 0, silent: [] });
     await vi.advanceTimersByTimeAsync(5_000);
-    expect(watch.look()).toMatchObject({
+    expect(watch.latest()).toMatchObject({
       isReady: true,
       blocked: [{ from: '198.51.100.7', to: 'shop/web-0', port: '80/TCP' }],
     });
     await vi.advanceTimersByTimeAsync(25_000);
     expect(open.size).toBe(1);
-    watch.look();
+    watch.latest();
     await vi.advanceTimersByTimeAsync(31_000);
     expect({ open: open.size, runs: runs() }).toEqual({ open: 0, runs: 1 });
-    watch.look();
+    watch.latest();
     await vi.advanceTimersByTimeAsync(1_000);
     expect(runs()).toBe(2);
     watch.close();
@@ -73,15 +73,15 @@ describe('blocked connections on the dashboard', () => {
       return hubble.run(ctx, agent, words, options);
     };
     const watch = connectionWatch(silentContext(), { ...hubble, run });
-    const silentAfter = async (ms: number) => {
-      watch.look();
+    const unreachableAfter = async (ms: number) => {
+      watch.latest();
       await vi.advanceTimersByTimeAsync(ms);
-      return watch.look().silent;
+      return watch.latest().silent;
     };
-    expect(await silentAfter(6_000)).toEqual([]);
-    expect(await silentAfter(6_000)).toEqual([{ node: 'w1', reason: 'no route' }]);
+    expect(await unreachableAfter(6_000)).toEqual([]);
+    expect(await unreachableAfter(6_000)).toEqual([{ node: 'w1', reason: 'no route' }]);
     isDown = false;
-    expect(await silentAfter(12_000)).toEqual([]);
+    expect(await unreachableAfter(12_000)).toEqual([]);
     watch.close();
   });
 
@@ -91,15 +91,15 @@ describe('blocked connections on the dashboard', () => {
     const agents = () =>
       isDown ? Promise.reject(new QuorateError('API_UNREACHABLE', 'no API server is ready')) : hubble.agents();
     const watch = connectionWatch(silentContext(), { ...hubble, agents });
-    watch.look();
+    watch.latest();
     await vi.advanceTimersByTimeAsync(5_000);
-    expect(watch.look().problem).toBe('no API server is ready');
+    expect(watch.latest().problem).toBe('no API server is ready');
     isDown = false;
     for (let question = 0; question < 3; question += 1) {
-      watch.look();
+      watch.latest();
       await vi.advanceTimersByTimeAsync(5_000);
     }
-    expect(watch.look()).not.toHaveProperty('problem');
+    expect(watch.latest()).not.toHaveProperty('problem');
     watch.close();
   });
 });

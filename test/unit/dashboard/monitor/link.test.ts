@@ -1,21 +1,21 @@
 import { type Duplex, duplexPair } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type Link, openLink } from '../../../../src/dashboard/monitor/links/link.ts';
+import { openPollStream, type PollStream } from '../../../../src/dashboard/monitor/links/link.ts';
 
-const PATIENCE_MS = 1_500;
+const RESPONSE_TIMEOUT_MS = 1_500;
 let theirs: Duplex | undefined;
 let opened: number;
 let answers: (readonly string[])[];
 let questions: string;
 let canOpen: boolean;
-let link: Link;
+let link: PollStream;
 let nowMs: number;
 
 beforeEach(() => {
   [opened, answers, questions, canOpen, nowMs] = [0, [], '', true, 1_000_000];
-  link = openLink({
+  link = openPollStream({
     now: () => nowMs,
-    patienceMs: PATIENCE_MS,
+    responseTimeoutMs: RESPONSE_TIMEOUT_MS,
     onAnswer: (lines) => void answers.push(lines),
     open: async () => {
       opened += 1;
@@ -63,9 +63,9 @@ describe('a link to a machine', () => {
     theirs?.write('beat\nend\n');
     await settle();
     await ask('beat', 1_000);
-    expect(link.isSilent()).toBe(false);
-    nowMs += PATIENCE_MS + 1;
-    expect(link.isSilent()).toBe(true);
+    expect(link.isUnresponsive()).toBe(false);
+    nowMs += RESPONSE_TIMEOUT_MS + 1;
+    expect(link.isUnresponsive()).toBe(true);
   });
 
   it('treats the end of the stream as unreachable, and reconnects with backoff', async () => {
@@ -73,16 +73,16 @@ describe('a link to a machine', () => {
     canOpen = false;
     theirs?.end();
     await settle();
-    expect(link.isSilent()).toBe(true);
+    expect(link.isUnresponsive()).toBe(true);
     for (let second = 0; second < 15; second++) await ask('beat', 1_000);
     // After 1, 2, 4 and 8 seconds.
     expect(opened).toBe(5);
     canOpen = true;
     await ask('look', 10_000);
-    expect(link.isSilent()).toBe(true);
+    expect(link.isUnresponsive()).toBe(true);
     theirs?.write('beat\n');
     await settle();
-    expect(link.isSilent()).toBe(false);
+    expect(link.isUnresponsive()).toBe(false);
   });
 
   it('opens nothing any more once it is closed', async () => {

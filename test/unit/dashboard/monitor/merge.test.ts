@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
-import { composePicture, essence } from '../../../../src/dashboard/monitor/compose.ts';
+import { buildClusterState, stateFingerprint } from '../../../../src/dashboard/monitor/compose.ts';
 import type { MachineSample, MemberSample } from '../../../../src/dashboard/monitor/links/sample.ts';
-import { type InspectionRequests, merge } from '../../../../src/dashboard/monitor/merge.ts';
-import type { Picture } from '../../../../src/dashboard/monitor/picture.ts';
+import { type LatestSamples, mergeSamples } from '../../../../src/dashboard/monitor/merge.ts';
+import type { ClusterState } from '../../../../src/dashboard/monitor/picture.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -29,7 +29,7 @@ const sample = (more: Partial<MachineSample> = {}): MachineSample => ({
 const leading = sample({ member: member({ isLeader: true }) });
 
 /** All is well: cp1 leads and holds the address. */
-function looks(more: Partial<InspectionRequests> = {}): InspectionRequests {
+function samples(more: Partial<LatestSamples> = {}): LatestSamples {
   const nowMs = whole.takenAtMs + 5_000;
   return {
     nowMs,
@@ -40,23 +40,23 @@ function looks(more: Partial<InspectionRequests> = {}): InspectionRequests {
     ...more,
   };
 }
-const pictureOf = (seen: InspectionRequests): Picture => composePicture(spec, merge(spec, whole, seen));
-const roles = ({ status }: Picture) => Object.fromEntries(status.etcd.map(({ name, role }) => [name, role]));
+const pictureOf = (seen: LatestSamples): ClusterState => buildClusterState(spec, mergeSamples(spec, whole, seen));
+const roles = ({ status }: ClusterState) => Object.fromEntries(status.etcd.map(({ name, role }) => [name, role]));
 
 describe('a full inspection merged with later probes', () => {
   it('stays as it is while nothing happens: only numbers move', () => {
-    const picture = pictureOf(looks());
+    const picture = pictureOf(samples());
     expect(picture.status).toMatchObject({
       quorum: { survives: 1, up: 3 },
       warnings: [],
       endpoint: { vipHolders: ['cp1'] },
     });
-    const later = looks({ nowMs: whole.takenAtMs + 9_000 });
-    expect(essence(pictureOf(later))).toBe(essence(picture));
+    const later = samples({ nowMs: whole.takenAtMs + 9_000 });
+    expect(stateFingerprint(pictureOf(later))).toBe(stateFingerprint(picture));
   });
 
   it('shows a powered-off control plane at once: member, API server, address and the fix', () => {
-    const { status, situations } = pictureOf(looks({ power: { ...looks().power, cp1: 'stopped' } }));
+    const { status, situations } = pictureOf(samples({ power: { ...samples().power, cp1: 'stopped' } }));
     expect(status.machines[0]).toMatchObject({ name: 'cp1', state: 'stopped' });
     expect(status.apiServers[0]).toMatchObject({ ready: false, detail: 'the machine is stopped' });
     expect(status.endpoint.vipHolders).toEqual([]);
@@ -65,7 +65,7 @@ describe('a full inspection merged with later probes', () => {
   });
 
   it('shows a host that stops responding as unreachable', () => {
-    const seen = looks({ power: {}, machines: { ...looks().machines, cp3: 'silent' } });
+    const seen = samples({ power: {}, machines: { ...samples().machines, cp3: 'silent' } });
     const picture = pictureOf(seen);
     expect(picture.status.machines[2]).toMatchObject({ state: 'unreachable' });
     expect(roles(picture)).toEqual({ cp1: 'leader', cp2: 'follower', cp3: 'down' });
@@ -73,13 +73,13 @@ describe('a full inspection merged with later probes', () => {
 
   it('names the new leader and the new holder of the address as soon as they say so', () => {
     const machines = { cp1: 'silent', cp2: { ...leading, holdsVip: true }, cp3: sample() } as const;
-    const picture = pictureOf(looks({ machines }));
+    const picture = pictureOf(samples({ machines }));
     expect(roles(picture)).toEqual({ cp1: 'down', cp2: 'leader', cp3: 'follower' });
     expect(picture.status.endpoint.vipHolders).toEqual(['cp2']);
   });
 
   it('believes the newer of two members that claim to lead', () => {
-    expect(roles(pictureOf(looks({ machines: { cp1: leading, cp2: leading, cp3: sample() } })))).toMatchObject({
+    expect(roles(pictureOf(samples({ machines: { cp1: leading, cp2: leading, cp3: sample() } })))).toMatchObject({
       cp1: 'follower',
       cp2: 'leader',
     });
@@ -87,8 +87,11 @@ describe('a full inspection merged with later probes', () => {
 
   it('shows a member that is down on a machine that is up', () => {
     const later = { ...whole, takenAtMs: whole.takenAtMs + 600_000, kube: undefined };
-    const seen = looks({ nowMs: later.takenAtMs, machines: { ...looks().machines, cp2: sample({ member: 'down' }) } });
-    const picture = composePicture(spec, merge(spec, later, seen));
+    const seen = samples({
+      nowMs: later.takenAtMs,
+      machines: { ...samples().machines, cp2: sample({ member: 'down' }) },
+    });
+    const picture = buildClusterState(spec, mergeSamples(spec, later, seen));
     expect(roles(picture)).toMatchObject({ cp2: 'down' });
     expect(picture.situations).toMatchObject([{ command: 'quorate etcd member replace cp2' }]);
   });
@@ -96,7 +99,7 @@ describe('a full inspection merged with later probes', () => {
   it('believes the load balancers about API servers, the majority of them', () => {
     const backends = { ...UP, cp3: 'DOWN' };
     const two = { cp1: { ...leading, backends }, cp2: sample({ backends }), cp3: sample() };
-    expect(pictureOf(looks({ machines: two })).status.apiServers.map(({ ready }) => ready)).toEqual([
+    expect(pictureOf(samples({ machines: two })).status.apiServers.map(({ ready }) => ready)).toEqual([
       true,
       true,
       false,
@@ -106,10 +109,10 @@ describe('a full inspection merged with later probes', () => {
   it('takes nodes and leases from the API, and knows nothing of them once no API server has answered for a while', () => {
     const nodes = [{ name: 'w1', ready: false, schedulable: false, version: 'v1.36.3' }];
     const leases = { 'kube-scheduler': { holder: 'cp3', renewedMs: whole.takenAtMs, transitions: 2 } };
-    const { status } = pictureOf(looks({ api: { ...looks().api, nodes, leases } }));
+    const { status } = pictureOf(samples({ api: { ...samples().api, nodes, leases } }));
     expect(status.machines.find(({ name }) => name === 'w1')).toMatchObject({ node: 'NotReady', schedulable: false });
     expect(status.leases.find(({ name }) => name === 'kube-scheduler')?.holder).toBe('cp3');
-    const later = looks({ nowMs: whole.takenAtMs + 60_000, api: { latencyMs: null, leases: {}, answeredAtMs: 0 } });
+    const later = samples({ nowMs: whole.takenAtMs + 60_000, api: { latencyMs: null, leases: {}, answeredAtMs: 0 } });
     expect(pictureOf(later).status).toMatchObject({ leases: [], machines: [{ node: 'unknown' }, {}, {}, {}, {}] });
   });
 });
@@ -119,15 +122,15 @@ describe('etcd without a leader', () => {
 
   it('keeps its quorum for a few seconds while a majority elects a leader', () => {
     const machines = { ...leaderless, cp3: leaderless.cp2 };
-    const justLost = looks({ machines, leaderSeenMs: looks().nowMs - 2_000 });
+    const justLost = samples({ machines, leaderSeenMs: samples().nowMs - 2_000 });
     expect(pictureOf(justLost).status.quorum).toMatchObject({ up: 2, survives: 0 });
-    const longLost = looks({ machines, leaderSeenMs: looks().nowMs - 8_000 });
+    const longLost = samples({ machines, leaderSeenMs: samples().nowMs - 8_000 });
     expect(pictureOf(longLost).status.quorum).toMatchObject({ up: 2, survives: -1 });
   });
 
   it('has lost its quorum with a minority, and the picture names the recovery command', () => {
-    const power = { ...looks().power, cp1: 'stopped', cp3: 'stopped' } as const;
-    const { status, situations } = pictureOf(looks({ power, machines: leaderless }));
+    const power = { ...samples().power, cp1: 'stopped', cp3: 'stopped' } as const;
+    const { status, situations } = pictureOf(samples({ power, machines: leaderless }));
     expect(status.quorum).toMatchObject({ up: 1, needed: 2, survives: -1 });
     expect(situations).toMatchObject([{ id: 'quorum-lost-machines-down', command: 'quorate machine start cp1 cp3' }]);
   });

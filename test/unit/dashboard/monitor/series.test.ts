@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { MemberSample } from '../../../../src/dashboard/monitor/links/sample.ts';
-import { appendPoints, pointsOf, type Round, SERIES_MS } from '../../../../src/dashboard/monitor/series.ts';
+import {
+  appendPoints,
+  pointsOf,
+  type SampleRound,
+  SERIES_RETENTION_MS,
+} from '../../../../src/dashboard/monitor/series.ts';
 
 const member = (fsyncs: number, fsyncSeconds: number): MemberSample => ({
   hasLeader: true,
@@ -10,7 +15,7 @@ const member = (fsyncs: number, fsyncSeconds: number): MemberSample => ({
   fsyncs,
   fsyncSeconds,
 });
-const round = (t: number, members: Round['members']): Round => ({ t, members, latencyMs: 2.5 });
+const round = (t: number, members: SampleRound['members']): SampleRound => ({ t, members, latencyMs: 2.5 });
 
 describe('the points of a round', () => {
   it('are the mean since the previous round, and null for a member that does not respond', () => {
@@ -33,8 +38,8 @@ describe('the points of a round', () => {
 describe('a series', () => {
   it('keeps a quarter of an hour', () => {
     const point = (t: number) => ({ t, series: 'api-latency', values: {} }) as const;
-    const series = appendPoints([point(0), point(10)], [point(SERIES_MS + 5)], SERIES_MS + 5);
-    expect(series.map(({ t }) => t)).toEqual([10, SERIES_MS + 5]);
-    expect(appendPoints(series, [point(3 * SERIES_MS)], 3 * SERIES_MS)).toHaveLength(1);
+    const series = appendPoints([point(0), point(10)], [point(SERIES_RETENTION_MS + 5)], SERIES_RETENTION_MS + 5);
+    expect(series.map(({ t }) => t)).toEqual([10, SERIES_RETENTION_MS + 5]);
+    expect(appendPoints(series, [point(3 * SERIES_RETENTION_MS)], 3 * SERIES_RETENTION_MS)).toHaveLength(1);
   });
 });

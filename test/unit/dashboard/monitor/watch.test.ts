@@ -9,7 +9,7 @@ import { growthSpec } from '../../../../bench/growth/spec.ts';
 import { setStage } from '../../../../bench/growth/stage.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { SAMPLE_SCRIPT } from '../../../../src/dashboard/monitor/links/sample.ts';
-import type { Picture } from '../../../../src/dashboard/monitor/picture.ts';
+import type { ClusterState } from '../../../../src/dashboard/monitor/picture.ts';
 import { type Watch, watchCluster } from '../../../../src/dashboard/monitor/watch.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { eventually } from '../../../helpers/eventually.ts';
@@ -17,7 +17,7 @@ import { loopbackNetwork } from '../../../helpers/loopback.ts';
 
 const ctx = silentContext();
 /** Between two of these steps everything that has arrived is read, however slow the host is. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 let directory = '';
 let close = async () => {};
 let players: Players;
@@ -31,8 +31,9 @@ function serveSamples(name: string): (stream: Duplex) => void {
     stream.setEncoding('utf8').on('data', (text: string) => {
       const isLeader = name === leader;
       const member = `etcd_server_has_leader 1\netcd_server_is_leader ${isLeader ? 1 : 0}\netcd_server_is_learner 0`;
-      const look = `vip ${isLeader ? 'held' : 'none'}\n${member}\ncurl 0\n`;
-      for (const question of text.trim().split('\n')) stream.write(`beat\n${question === 'look' ? look : ''}end\n`);
+      const sampleText = `vip ${isLeader ? 'held' : 'none'}\n${member}\ncurl 0\n`;
+      for (const question of text.trim().split('\n'))
+        stream.write(`beat\n${question === 'look' ? sampleText : ''}end\n`);
     });
   };
 }
@@ -65,9 +66,9 @@ afterAll(async () => {
 });
 
 /** How long it takes by the watcher's clock until the picture is so, milliseconds. */
-async function until(what: (picture: Picture) => boolean): Promise<number> {
+async function until(what: (picture: ClusterState) => boolean): Promise<number> {
   const start = Date.now();
-  await eventually(() => expect(what(watch.current())).toBe(true), LOOK_MS);
+  await eventually(() => expect(what(watch.current())).toBe(true), POLL_MS);
   return Date.now() - start;
 }
 

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { Picture } from '../../../../src/dashboard/monitor/picture.ts';
-import { type Box, placePlanes, sceneOf } from '../../../../src/dashboard/ui/topology/layout.ts';
+import type { ClusterState } from '../../../../src/dashboard/monitor/picture.ts';
+import { type Box, layOutControlPlanes, layOutDiagram } from '../../../../src/dashboard/ui/topology/layout.ts';
 import { healthyModel, pictureOf } from '../../../helpers/dashboard/pictures.ts';
 
 const SHAPES = [
@@ -15,7 +15,7 @@ const overlap = (a: Box, b: Box) =>
   a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
 describe('the topology', () => {
-  const pictures: Picture[] = [];
+  const pictures: ClusterState[] = [];
   beforeAll(async () => {
     for (const shape of SHAPES) pictures.push(pictureOf(await healthyModel({ ...shape, workers: 0 })));
     // Five clusters' certificates.
@@ -23,7 +23,7 @@ describe('the topology', () => {
 
   it.each([300, 560, 960, 1240])('fits into %i pixels, and nothing covers anything else', (width) => {
     for (const picture of pictures) {
-      const { controlPlanes, etcd, balancers, height } = sceneOf(picture, width);
+      const { controlPlanes, etcd, balancers, height } = layOutDiagram(picture, width);
       const boxes: Box[] = [balancers, ...controlPlanes.planes, ...(etcd?.planes ?? [])];
       for (const [index, box] of boxes.entries()) {
         expect(box.x).toBeGreaterThanOrEqual(0);
@@ -39,7 +39,7 @@ describe('the topology', () => {
     const planes = ['cp1', 'cp2'].map((name) => ({ name, zone: '', address: '', parts: [] }));
     const [first, second] = planes;
     if (!first || !second) return;
-    const { links } = placePlanes([{ ...first, down: 'switched off' }, second], 900, 0);
+    const { links } = layOutControlPlanes([{ ...first, down: 'switched off' }, second], 900, 0);
     expect(links.map(({ isBroken }) => isBroken)).toEqual([true, false]);
   });
 });

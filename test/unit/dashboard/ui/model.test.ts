@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Point } from '../../../../src/dashboard/monitor/picture.ts';
-import { curvesOf, faultSpans, newest } from '../../../../src/dashboard/ui/curves/table.ts';
-import { KEPT_MS, NOTHING, withUpdate } from '../../../../src/dashboard/ui/model/live.ts';
-import { planesOf, workersOf } from '../../../../src/dashboard/ui/model/machines.ts';
-import { sentence, slotsOf, verdictOf } from '../../../../src/dashboard/ui/model/verdict.ts';
+import { faultSpans, latestValues, toChartData } from '../../../../src/dashboard/ui/curves/table.ts';
+import { INITIAL_STATE, RETENTION_MS, withUpdate } from '../../../../src/dashboard/ui/model/live.ts';
+import { controlPlaneModels, workersOf } from '../../../../src/dashboard/ui/model/machines.ts';
+import { formatSentence, verdictOf, voterSlots } from '../../../../src/dashboard/ui/model/verdict.ts';
 import { healthyModel, type Model, pictureOf, switchedOff } from '../../../helpers/dashboard/pictures.ts';
 
 let healthy: Model;
@@ -34,7 +34,7 @@ describe('the verdict', () => {
 
   it('fills the places that writes need first', () => {
     const quorum = { voters: 3, up: 2, needed: 2, survives: 0, designed: 1 };
-    expect(slotsOf(quorum).map(({ isUp, isNeeded }) => [isUp, isNeeded])).toEqual([
+    expect(voterSlots(quorum).map(({ isUp, isNeeded }) => [isUp, isNeeded])).toEqual([
       [true, true],
       [true, true],
       [false, false],
@@ -48,12 +48,12 @@ describe('texts', () => {
     ['etcd does not answer', 'etcd does not answer.'],
     ['cp2 is a learner', 'cp2 is a learner.'],
     ['is it?', 'Is it?'],
-  ])('%s', (text, expected) => expect(sentence(text)).toBe(expected));
+  ])('%s', (text, expected) => expect(formatSentence(text)).toBe(expected));
 });
 
 describe('machines', () => {
   it('show who leads, and nothing that works on a machine that is off', () => {
-    const [first, second] = planesOf(pictureOf(switchedOff(healthy, 'cp1')).status, 'control-plane');
+    const [first, second] = controlPlaneModels(pictureOf(switchedOff(healthy, 'cp1')).status, 'control-plane');
     expect(first?.down).toBe('switched off');
     expect(first?.parts.map(({ word }) => word)).toEqual(['down', 'down', 'down', 'down']);
     expect(second?.parts.map(({ word }) => word)).toEqual(['ready', 'leads', 'leads', 'leader']);
@@ -71,7 +71,7 @@ describe('machines', () => {
 
 describe('curves', () => {
   it('have a gap where nobody answered', () => {
-    const curves = curvesOf([point(1000, { cp1: 2, cp2: 3 }), point(2000, { cp1: null, cp2: 4 })]);
+    const curves = toChartData([point(1000, { cp1: 2, cp2: 3 }), point(2000, { cp1: null, cp2: 4 })]);
     expect(curves).toEqual({
       names: ['cp1', 'cp2'],
       columns: [
@@ -80,7 +80,7 @@ describe('curves', () => {
         [3, 4],
       ],
     });
-    expect(newest(curves)).toEqual([
+    expect(latestValues(curves)).toEqual([
       ['cp1', null],
       ['cp2', 4],
     ]);
@@ -88,7 +88,7 @@ describe('curves', () => {
 
   it('show how much a counter has grown, over a new start of its process too', () => {
     const points = [5, 6, null, 0, 2].map((value, index) => point(index, { cp1: value }));
-    expect(curvesOf(points, { isCounter: true }).columns[1]).toEqual([0, 1, null, 1, 3]);
+    expect(toChartData(points, { isCounter: true }).columns[1]).toEqual([0, 1, null, 1, 3]);
   });
 
   it('mark a fault until it is healed', () => {
@@ -99,13 +99,13 @@ describe('curves', () => {
   });
 
   it('take a point once, and forget the old ones', () => {
-    const first = withUpdate(NOTHING, { type: 'points', data: [point(0, { cp1: 1 }), point(1000, { cp1: 2 })] });
+    const first = withUpdate(INITIAL_STATE, { type: 'points', data: [point(0, { cp1: 1 }), point(1000, { cp1: 2 })] });
     const again = withUpdate(first, {
       type: 'points',
-      data: [point(1000, { cp1: 2 }), point(KEPT_MS + 500, { cp1: 3 })],
+      data: [point(1000, { cp1: 2 }), point(RETENTION_MS + 500, { cp1: 3 })],
     });
-    expect(again.points['etcd-fsync']?.map(({ t }) => t)).toEqual([1000, KEPT_MS + 500]);
+    expect(again.points['etcd-fsync']?.map(({ t }) => t)).toEqual([1000, RETENTION_MS + 500]);
     const earlier = withUpdate(again, { type: 'points', data: [point(900, { cp1: 1 })] });
-    expect(earlier.points['etcd-fsync']?.map(({ t }) => t)).toEqual([900, 1000, KEPT_MS + 500]);
+    expect(earlier.points['etcd-fsync']?.map(({ t }) => t)).toEqual([900, 1000, RETENTION_MS + 500]);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkLeases, SAME_TIME_MS, SEEN_WITHIN_MS } from '../../../../src/drills/checkers/leases.ts';
+import { CLOCK_TOLERANCE_MS, checkLeases, MAX_OBSERVATION_DELAY_MS } from '../../../../src/drills/checkers/leases.ts';
 import { clockStep } from '../../../../src/drills/faults/clock.ts';
 import type { StateRecord } from '../../../../src/drills/history/history.ts';
 import { fault, header, history, lease } from '../../../helpers/drills/build.ts';
@@ -17,7 +17,7 @@ describe('a lease has one acting holder', () => {
   it.each([
     ['that renews it', renewed],
     ['and another one once its time is over', [...renewed, cp2(19_000)]],
-    ['to the accuracy of its times', [...renewed, cp2(19_000 - SAME_TIME_MS)]],
+    ['to the accuracy of its times', [...renewed, cp2(19_000 - CLOCK_TOLERANCE_MS)]],
     ['and another one after it was given up', [...renewed, released(5000), cp2(5300)]],
     [
       'that takes it back after giving it up',
@@ -69,7 +69,7 @@ describe('the lease check is unknown', () => {
   });
 
   it('when the recorder was blind while the lease changed hands: the former holder may have given it up', () => {
-    const late = { ...cp2(9000), t: 9000 + SEEN_WITHIN_MS + 1 };
+    const late = { ...cp2(9000), t: 9000 + MAX_OBSERVATION_DELAY_MS + 1 };
     expect(check(...renewed, late)).toMatchObject({ verdict: 'unknown', counts: { untold: 1 } });
   });
 

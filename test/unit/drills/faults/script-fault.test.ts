@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../../src/core/context.ts';
-import { type ActiveFault, onEach } from '../../../../src/drills/faults/fault.ts';
+import { type ActiveFault, forEachTarget } from '../../../../src/drills/faults/fault.ts';
 import { FAULTS } from '../../../../src/drills/faults/index.ts';
 import { networkDrop } from '../../../../src/drills/faults/network.ts';
 import { powerOff } from '../../../../src/drills/faults/power.ts';
@@ -100,7 +100,7 @@ sshd() { echo "listenaddress 0.0.0.0:2022"; }
       here.remove();
     }
   };
-  const vipIsSilent = `arp saddr ip ${spec.endpoint.vip} drop`;
+  const vipIsUnreachable = `arp saddr ip ${spec.endpoint.vip} drop`;
 
   it('are all but those of SSH, on the device of the machine, where it forwards too', async () => {
     const rules = await rulesOf({ peers: 'all' });
@@ -118,10 +118,10 @@ sshd() { echo "listenaddress 0.0.0.0:2022"; }
   });
 
   it('include the claim to the virtual IP if no machine may hear this one', async () => {
-    expect(await rulesOf({ peers: 'all' })).toContain(vipIsSilent);
-    expect(await rulesOf({ peers: 'all', direction: 'output' })).toContain(vipIsSilent);
-    expect(await rulesOf({ peers: 'all', direction: 'input' })).not.toContain(vipIsSilent);
-    expect(await rulesOf({ peers: 'others' })).not.toContain(vipIsSilent);
+    expect(await rulesOf({ peers: 'all' })).toContain(vipIsUnreachable);
+    expect(await rulesOf({ peers: 'all', direction: 'output' })).toContain(vipIsUnreachable);
+    expect(await rulesOf({ peers: 'all', direction: 'input' })).not.toContain(vipIsUnreachable);
+    expect(await rulesOf({ peers: 'others' })).not.toContain(vipIsUnreachable);
   });
 });
 
@@ -167,7 +167,7 @@ sleep() { :; }
 
 it('work on several machines waits for all of them, even if the first fails', async () => {
   const ended: string[] = [];
-  const work = onEach({ ...active(), targets: spec.machines.slice(0, 2) }, async ({ name }) => {
+  const work = forEachTarget({ ...active(), targets: spec.machines.slice(0, 2) }, async ({ name }) => {
     if (name === 'cp1') throw new Error('cp1 failed');
     await new Promise((resolve) => setTimeout(resolve, 5));
     ended.push(name);

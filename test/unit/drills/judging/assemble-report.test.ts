@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import type { History } from '../../../../src/drills/history/history.ts';
-import { assembleReport, judgeAll } from '../../../../src/drills/judging/assemble-report.ts';
+import { assembleReport, evaluateRepetitions } from '../../../../src/drills/judging/assemble-report.ts';
 import type { Scenario } from '../../../../src/drills/scenarios/scenario.ts';
 import type { RunManifest, StoredRepetition, StoredScenario } from '../../../../src/drills/storage/store.ts';
 import { makeRun, makeScenario, sumUp } from '../../../helpers/drill.ts';
@@ -58,7 +58,7 @@ describe('a report', () => {
   it('says that a run goes on, was killed, or was stopped, and how far it got', () => {
     const { endedAt: _endedAt, ...running } = manifest({ outcome: 'running', repeat: 5 });
     const runs = [makeRun({ scenario: 'a' })];
-    expect(assemble({ manifest: running, runs, isUnderWay: true }).incomplete).toEqual([
+    expect(assemble({ manifest: running, runs, isInProgress: true }).incomplete).toEqual([
       'still running: 1 of 10 repetitions',
     ]);
     expect(assemble({ manifest: running, runs }).incomplete).toEqual([
@@ -137,7 +137,7 @@ describe('a stored repetition', () => {
     try {
       const repetitions = [{ repetition: 1, seed: 1, history: 'a-1.ndjson', ...repetition }];
       const run = { directory, manifest: manifest({ scenarios: [{ definition: A, repetitions }] }) };
-      const [report] = await judgeAll(run, {
+      const [report] = await evaluateRepetitions(run, {
         scenarios: CATALOGUE,
         readHistory: async (path) => {
           if (!readable) throw new Error(`no ${path.slice(directory.length + 1)}`);

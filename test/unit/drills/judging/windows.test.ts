@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { OperationType } from '../../../../src/drills/history/history.ts';
-import { operationsBySeries, outageWindows, probingEnd, workingFrom } from '../../../../src/drills/judging/windows.ts';
+import { operationsBySeries, outageWindows, probingEnd, recoveryTime } from '../../../../src/drills/judging/windows.ts';
 import { history, mark, op } from '../../../helpers/drills/build.ts';
 
 /** One operation every 50 ms, each of 10 ms: o = ok, f = refused, i = no answer. */
@@ -70,8 +70,8 @@ describe('probing', () => {
 
   it('tells when a series works again: at the first of three successes that were asked for from then on', () => {
     const operations = every50('ooofoofooo');
-    expect(workingFrom(operations, 0)).toBe(10);
-    expect(workingFrom(operations, 60)).toBe(360);
-    expect(workingFrom(operations, 360)).toBeUndefined();
+    expect(recoveryTime(operations, 0)).toBe(10);
+    expect(recoveryTime(operations, 60)).toBe(360);
+    expect(recoveryTime(operations, 360)).toBeUndefined();
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { blastRadius, scenarioRadius } from '../../../../src/drills/planning/blast-radius.ts';
 import {
   derivedSeed,
-  lackOf,
+  missingPrerequisite,
   planRepetitions,
   SEED_LIMIT,
   scenarioNamed,
@@ -10,7 +10,7 @@ import {
 } from '../../../../src/drills/planning/select.ts';
 import { checkNamedTarget } from '../../../../src/drills/planning/targets.ts';
 import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
-import type { FaultCall, Needs, Target } from '../../../../src/drills/scenarios/scenario.ts';
+import type { FaultCall, Prerequisites, Target } from '../../../../src/drills/scenarios/scenario.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { makeScenario } from '../../../helpers/drill.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -57,14 +57,15 @@ describe('the choice of scenarios', () => {
 
   it('says what a cluster lacks', () => {
     const needy = makeScenario({ name: 'zones', needs: { controlPlanes: 5, workers: 1, zones: 2 } });
-    expect(lackOf(needy, makeSpec({ workers: 1 }))).toBe(
+    expect(missingPrerequisite(needy, makeSpec({ workers: 1 }))).toBe(
       'needs 5 control planes, the cluster has 3, needs 2 zones, the cluster has 0',
     );
-    expect(lackOf(makeScenario({ name: 'x' }), makeSpec())).toBeUndefined();
+    expect(missingPrerequisite(makeScenario({ name: 'x' }), makeSpec())).toBeUndefined();
   });
 
   it('says when a cluster lacks load balancers or separate clocks', () => {
-    const lack = (needs: Needs, spec: ClusterSpec) => lackOf(makeScenario({ name: 'n', needs }), spec);
+    const lack = (needs: Prerequisites, spec: ClusterSpec) =>
+      missingPrerequisite(makeScenario({ name: 'n', needs }), spec);
     const named = makeSpec();
     const { host, port, authority, url } = named.endpoint;
     const withoutVip = makeSpec({ overrides: { endpoint: { host, port, authority, url } } });

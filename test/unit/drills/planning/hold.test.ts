@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { holdFaults, scenarioNamed } from '../../../../src/drills/planning/select.ts';
+import { scenarioNamed, withMinFaultDuration } from '../../../../src/drills/planning/select.ts';
 import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
 
 const HOUR_MS = 3_600_000;
-const held = SCENARIOS.map((scenario) => ({ scenario, longer: holdFaults(scenario, HOUR_MS) }));
+const held = SCENARIOS.map((scenario) => ({ scenario, longer: withMinFaultDuration(scenario, HOUR_MS) }));
 
 describe('a drill that is held', () => {
   it('has a fault that stays for at least that long, and at most for longer', () => {
@@ -16,7 +16,7 @@ describe('a drill that is held', () => {
   });
 
   it('heals first what it healed first: one control plane returns before the others', () => {
-    const [leader, others] = holdFaults(scenarioNamed(SCENARIOS, 'control-planes-one-back'), HOUR_MS).faults;
+    const [leader, others] = withMinFaultDuration(scenarioNamed(SCENARIOS, 'control-planes-one-back'), HOUR_MS).faults;
     expect(leader?.forMs).toBe(15_000);
     expect(others?.forMs).toBe(HOUR_MS);
   });
@@ -24,6 +24,6 @@ describe('a drill that is held', () => {
   it('leaves alone what heals itself, and what lasts longer anyway', () => {
     const selfHealing = (faults: readonly object[]) => faults.filter((fault) => !('forMs' in fault));
     for (const { scenario, longer } of held) expect(selfHealing(longer.faults)).toEqual(selfHealing(scenario.faults));
-    expect(SCENARIOS.map((scenario) => holdFaults(scenario, 0))).toEqual(SCENARIOS);
+    expect(SCENARIOS.map((scenario) => withMinFaultDuration(scenario, 0))).toEqual(SCENARIOS);
   });
 });

@@ -1,9 +1,9 @@
 // Which scenarios mean something on clusters of other shapes, and what they take there.
 import { describe, expect, it } from 'vitest';
-import { tolerance } from '../../../../src/cluster/quorum.ts';
+import { failureTolerance } from '../../../../src/cluster/quorum.ts';
 import { scenarioRadius, votersLost } from '../../../../src/drills/planning/blast-radius.ts';
-import { lackOf, scenarioNamed } from '../../../../src/drills/planning/select.ts';
-import { targetHit } from '../../../../src/drills/planning/targets.ts';
+import { missingPrerequisite, scenarioNamed } from '../../../../src/drills/planning/select.ts';
+import { targetScope } from '../../../../src/drills/planning/targets.ts';
 import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
 import type { Scenario } from '../../../../src/drills/scenarios/scenario.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../../../src/spec/types.ts';
@@ -29,8 +29,9 @@ const LAYOUTS: readonly (readonly [string, ClusterSpec])[] = [
   ['three control planes, and a zone without any', zoned(makeSpec({ workers: 1 }), 'abcd')],
 ];
 
-const lackOn = (spec: ClusterSpec, name: string) => lackOf(scenarioNamed(SCENARIOS, name), spec);
-const skippedOn = (spec: ClusterSpec) => SCENARIOS.filter((each) => lackOf(each, spec)).map(({ name }) => name);
+const lackOn = (spec: ClusterSpec, name: string) => missingPrerequisite(scenarioNamed(SCENARIOS, name), spec);
+const skippedOn = (spec: ClusterSpec) =>
+  SCENARIOS.filter((each) => missingPrerequisite(each, spec)).map(({ name }) => name);
 
 /** An alarm stops writes without taking a voter. */
 const expectsLoss = ({ expects, faults }: Scenario) =>
@@ -38,10 +39,10 @@ const expectsLoss = ({ expects, faults }: Scenario) =>
   faults.every(({ fault }) => fault !== 'etcd-no-space');
 
 describe.each(LAYOUTS)('%s', (_name, spec) => {
-  const offered = SCENARIOS.filter((scenario) => lackOf(scenario, spec) === undefined);
+  const offered = SCENARIOS.filter((scenario) => missingPrerequisite(scenario, spec) === undefined);
 
   it('lose their quorum in every scenario that expects it to be lost', () => {
-    const tolerated = tolerance(etcdMachines(spec).length);
+    const tolerated = failureTolerance(etcdMachines(spec).length);
     const harmless = offered.filter((scenario) => expectsLoss(scenario) && votersLost(spec, scenario) <= tolerated);
     expect(harmless.map(({ name }) => name)).toEqual([]);
   });
@@ -51,7 +52,7 @@ describe.each(LAYOUTS)('%s', (_name, spec) => {
     const titled = offered.filter(({ title }) => title.startsWith('A control plane '));
     expect(titled.length).toBeGreaterThan(0);
     for (const { name, faults } of titled) {
-      const hit = faults.flatMap(({ target }) => targetHit(spec, target).among);
+      const hit = faults.flatMap(({ target }) => targetScope(spec, target).among);
       expect(
         hit.filter((machine) => !known.includes(machine)),
         name,

@@ -2,12 +2,17 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { quorum } from '../../../../src/cluster/quorum.ts';
-import type { RoleView } from '../../../../src/drills/planning/targets.ts';
-import { chooseAllTargets, chooseTargets, createRandom, targetWords } from '../../../../src/drills/planning/targets.ts';
+import type { RoleHolders } from '../../../../src/drills/planning/targets.ts';
+import {
+  chooseAllTargets,
+  chooseTargets,
+  createRandom,
+  describeTarget,
+} from '../../../../src/drills/planning/targets.ts';
 import type { Target } from '../../../../src/drills/scenarios/scenario.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
-const roles: RoleView = {
+const roles: RoleHolders = {
   etcdLeader: 'cp2',
   vipHolder: 'cp1',
   leases: { 'kube-scheduler': 'cp3', 'kube-controller-manager': 'cp1' },
@@ -92,9 +97,9 @@ describe('targets', () => {
   });
 
   it('has words for every target', () => {
-    expect(targetWords({ pick: 'minority', of: 'etcd' })).toBe('less than half of the etcd members');
-    expect(targetWords({ pick: 'majority', of: 'etcd' })).toBe('more than half of the etcd members');
-    expect(targetWords({ pick: 'all', of: 'loadbalancer' })).toBe('all load balancers');
-    expect(targetWords({ pick: 'zones', count: 2 })).toBe('all machines of 2 zones');
+    expect(describeTarget({ pick: 'minority', of: 'etcd' })).toBe('less than half of the etcd members');
+    expect(describeTarget({ pick: 'majority', of: 'etcd' })).toBe('more than half of the etcd members');
+    expect(describeTarget({ pick: 'all', of: 'loadbalancer' })).toBe('all load balancers');
+    expect(describeTarget({ pick: 'zones', count: 2 })).toBe('all machines of 2 zones');
   });
 });

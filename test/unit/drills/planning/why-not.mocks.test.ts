@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { Context } from '../../../../src/core/context.ts';
 import { faultNamed } from '../../../../src/drills/faults/index.ts';
-import { whyNot } from '../../../../src/drills/planning/skip-reasons.ts';
+import { skipReason } from '../../../../src/drills/planning/skip-reasons.ts';
 import type { Target } from '../../../../src/drills/scenarios/scenario.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { makeScenario } from '../../../helpers/drill.ts';
@@ -29,7 +29,7 @@ function reasonFor(target: Target, good: readonly string[], named: readonly stri
     },
   });
   const scenario = makeScenario({ name: 's', faults: [{ fault: 'f', target, atMs: 0 }] });
-  return whyNot(ctx, tools, observed(...holders), scenario, named);
+  return skipReason(ctx, tools, observed(...holders), scenario, named);
 }
 
 describe('why a scenario cannot be run', () => {

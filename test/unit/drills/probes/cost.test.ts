@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import type { HistoryRecord } from '../../../../src/drills/history/history.ts';
 import type { Recorder } from '../../../../src/drills/history/recorder.ts';
-import { startCost } from '../../../../src/drills/probes/ticker.ts';
+import { recordProbeOverhead } from '../../../../src/drills/probes/ticker.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 
 it('the cost of probing is recorded with the idle time of the host', async () => {
   const records: HistoryRecord[] = [];
   const recorder = { now: () => performance.now(), write: (record: HistoryRecord) => records.push(record) };
-  const running = startCost(recorder as unknown as Recorder);
+  const running = recordProbeOverhead(recorder as unknown as Recorder);
   await eventually(() => expect(records.length).toBeGreaterThan(0));
   await running.stop();
   const [record] = records;

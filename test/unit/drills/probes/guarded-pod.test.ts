@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import {
   changePolicy,
-  findGuardedPod,
-  guardedSeries,
-  prepareGuardedPod,
+  findPolicyTestPod,
+  policySeries,
+  preparePolicyTestPod,
 } from '../../../../src/drills/probes/guarded-pod.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
@@ -59,11 +59,11 @@ it('is ready once the policy is in force, which is tried through another node', 
   const spec = makeSpec({ overrides: { machines } });
   const driver = createFakeDriver();
   const tools = { fleet: createFleet(spec, () => driver), kube: async () => kube };
-  await prepareGuardedPod(ctx, tools, 'w1');
+  await preparePolicyTestPod(ctx, tools, 'w1');
   expect([allowed.asked(), old.asked(), forbidden.asked()]).toEqual([2, 2, 2]);
 
-  const found = (await findGuardedPod(kube)) ?? expect.fail('it runs');
-  const series = guardedSeries(spec, found);
+  const found = (await findPolicyTestPod(kube)) ?? expect.fail('it runs');
+  const series = policySeries(spec, found);
   const replies = await Promise.all(
     series.map(async ({ client }) => (await client.ask({ method: 'GET', path: '/' }, 500)).kind),
   );

@@ -1,15 +1,15 @@
 import net, { type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { dialTls, newConnections, reusedConnection } from '../../../../src/drills/probes/http1.ts';
-import type { Client, Question } from '../../../../src/drills/probes/operation.ts';
-import { judge, type Operation } from '../../../../src/drills/probes/operation.ts';
+import { connectionPerRequestClient, dialTls, keepAliveClient } from '../../../../src/drills/probes/http1.ts';
+import type { Client, HttpRequest } from '../../../../src/drills/probes/operation.ts';
+import { classifyOutcome, type Operation } from '../../../../src/drills/probes/operation.ts';
 import { DEADLINE_MS, eventually } from '../../../helpers/eventually.ts';
 import { answer, type Behaviour, startTlsServer, type TlsServer } from './tls-server.ts';
 
 const HOST = '127.0.0.1';
 /** For questions that get no answer, milliseconds. */
 const SHORT_MS = 50;
-const PATCH: Question = { method: 'PATCH', path: '/x', body: '{}', contentType: 'application/json' };
+const PATCH: HttpRequest = { method: 'PATCH', path: '/x', body: '{}', contentType: 'application/json' };
 const WRITE: Operation = { name: 'write', key: 'r1', value: 'v1', question: PATCH, read: () => ({ revision: 7 }) };
 const READ: Operation = {
   name: 'read',
@@ -30,14 +30,14 @@ async function serve(behave: Behaviour, address = HOST): Promise<TlsServer> {
   return server;
 }
 
-function clientOf(server: Pick<TlsServer, 'port' | 'secureContext'>, make: typeof newConnections): Client {
+function clientOf(server: Pick<TlsServer, 'port' | 'secureContext'>, make: typeof connectionPerRequestClient): Client {
   const client = make(dialTls({ host: HOST, port: server.port, secureContext: server.secureContext }), HOST);
   ends.push(client.close);
   return client;
 }
 
 async function outcome(operation: Operation, client: Client, deadlineMs = DEADLINE_MS) {
-  return judge(operation, await client.ask(operation.question, deadlineMs));
+  return classifyOutcome(operation, await client.ask(operation.question, deadlineMs));
 }
 
 /** Accepts connections and does `then` with them, below TLS. */
@@ -57,8 +57,8 @@ async function rawServer(then: (socket: net.Socket) => void): Promise<number> {
 }
 
 describe.each([
-  ['new', newConnections],
-  ['reused', reusedConnection],
+  ['new', connectionPerRequestClient],
+  ['reused', keepAliveClient],
 ] as const)('how an operation on a %s connection ends', (_name, make) => {
   it.each([
     [200, 'ok', 'ok'],
@@ -159,27 +159,27 @@ describe.each([
 describe('connections', () => {
   it('are opened for each request, or reused', async () => {
     const server = await serve((socket, _question, count) => socket.write(answer(200, String(count))));
-    const fresh = clientOf(server, newConnections);
+    const fresh = clientOf(server, connectionPerRequestClient);
     for (let count = 0; count < 3; count += 1) expect((await outcome(READ, fresh)).value).toBe('1');
     expect(server.connections()).toBe(3);
-    const kept = clientOf(server, reusedConnection);
+    const kept = clientOf(server, keepAliveClient);
     for (const count of ['1', '2', '3']) expect((await outcome(READ, kept)).value).toBe(count);
     expect(server.connections()).toBe(4);
   });
 
   it('are reopened after a timeout, and after the server closes them', async () => {
-    let isSilent = false;
+    let isUnresponsive = false;
     const server = await serve((socket) => {
-      if (!isSilent) socket.write(answer(200, 'kept', 'connection: close\r\n'));
+      if (!isUnresponsive) socket.write(answer(200, 'kept', 'connection: close\r\n'));
     });
-    const client = clientOf(server, reusedConnection);
+    const client = clientOf(server, keepAliveClient);
     for (let count = 1; count < 3; count += 1) {
       expect((await outcome(READ, client)).type).toBe('ok');
       expect(server.connections()).toBe(count);
     }
-    isSilent = true;
+    isUnresponsive = true;
     expect((await outcome(READ, client, SHORT_MS)).type).toBe('fail');
-    isSilent = false;
+    isUnresponsive = false;
     expect((await outcome(READ, client)).type).toBe('ok');
   });
 
@@ -190,7 +190,7 @@ describe('connections', () => {
       if (question.includes('slow')) held.push(reply);
       else reply();
     });
-    const client = clientOf(server, reusedConnection);
+    const client = clientOf(server, keepAliveClient);
     const slow = client.ask({ method: 'GET', path: '/slow' }, DEADLINE_MS);
     expect((await client.ask({ method: 'GET', path: '/quick' }, DEADLINE_MS)).kind).toBe('answer');
     await eventually(() => expect(held).toHaveLength(1));

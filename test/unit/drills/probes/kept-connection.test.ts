@@ -1,6 +1,6 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { keptConnection, type WaitLimits } from '../../../../src/drills/probes/http2.ts';
+import { type PingTimeouts, sharedConnectionClient } from '../../../../src/drills/probes/http2.ts';
 import type { Client } from '../../../../src/drills/probes/operation.ts';
 import { DEADLINE_MS, eventually } from '../../../helpers/eventually.ts';
 import { startH2Api } from './api-h2.ts';
@@ -11,9 +11,9 @@ afterEach(async () => {
   for (const end of ends.splice(0)) await end();
 });
 
-async function serving(behave: (stream: ServerHttp2Stream, path: string) => void, patience?: WaitLimits) {
+async function serving(behave: (stream: ServerHttp2Stream, path: string) => void, timeouts?: PingTimeouts) {
   const api = await startH2Api(behave);
-  const client = keptConnection(api.authority, api.dial, patience);
+  const client = sharedConnectionClient(api.authority, api.dial, timeouts);
   ends.push(client.close, api.close);
   return { api, client };
 }

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { readRegister, readWritten, writeQuestion } from '../../../../src/drills/probes/api.ts';
+import { parseWriteRevision, readRegister, writeRequest } from '../../../../src/drills/probes/api.ts';
 import {
-  getQuestion,
-  putQuestion,
-  readGet,
+  parsePutResponse,
+  parseRangeResponse,
+  putRequest,
+  rangeRequest,
   readLeadership,
   readMembers,
-  readPut,
 } from '../../../../src/drills/probes/etcd.ts';
-import { parseAnswer, renderQuestion } from '../../../../src/drills/probes/http1.ts';
+import { parseResponse, serializeRequest } from '../../../../src/drills/probes/http1.ts';
 import { readAddressLine, readServerLine } from '../../../../src/drills/probes/states.ts';
 
 describe('etcd responses', () => {
@@ -20,17 +20,17 @@ describe('etcd responses', () => {
   };
 
   it('are written and read in base64', () => {
-    expect(JSON.parse(putQuestion('a', 'ü').body ?? '')).toEqual({ key: 'YQ==', value: 'w7w=' });
-    expect(JSON.parse(getQuestion('a').body ?? '')).toEqual({ key: 'YQ==' });
-    expect(readPut(JSON.stringify({ header }))).toEqual({ revision: 2781 });
+    expect(JSON.parse(putRequest('a', 'ü').body ?? '')).toEqual({ key: 'YQ==', value: 'w7w=' });
+    expect(JSON.parse(rangeRequest('a').body ?? '')).toEqual({ key: 'YQ==' });
+    expect(parsePutResponse(JSON.stringify({ header }))).toEqual({ revision: 2781 });
     const kvs = [{ key: 'YQ==', value: 'w7w=', mod_revision: '2700' }];
-    expect(readGet(JSON.stringify({ header, kvs, count: '1' }))).toEqual({ value: 'ü', revision: 2700 });
-    expect(readGet(JSON.stringify({ header }))).toEqual({ value: null });
+    expect(parseRangeResponse(JSON.stringify({ header, kvs, count: '1' }))).toEqual({ value: 'ü', revision: 2700 });
+    expect(parseRangeResponse(JSON.stringify({ header }))).toEqual({ value: null });
   });
 
   it('are refused if invalid, not taken for an absent key', () => {
-    expect(() => readGet('{"code":14,"message":"etcdserver: no leader"}')).toThrow();
-    expect(() => readPut('{}')).toThrow();
+    expect(() => parseRangeResponse('{"code":14,"message":"etcdserver: no leader"}')).toThrow();
+    expect(() => parsePutResponse('{}')).toThrow();
   });
 
   it('name leader and members by ids that no number can hold', () => {
@@ -50,18 +50,18 @@ describe('registers of the API', () => {
   it('have a value and a revision', () => {
     expect(readRegister(body({ value: 'v' }))).toEqual({ value: 'v', revision: 17 });
     expect(readRegister(body())).toEqual({ value: null, revision: 17 });
-    expect(readWritten(body({ value: 'v' }))).toEqual({ revision: 17 });
-    expect(writeQuestion('r1', 'v')).toMatchObject({ method: 'PATCH', body: '{"data":{"value":"v"}}' });
+    expect(parseWriteRevision(body({ value: 'v' }))).toEqual({ revision: 17 });
+    expect(writeRequest('r1', 'v')).toMatchObject({ method: 'PATCH', body: '{"data":{"value":"v"}}' });
   });
 
   it('are not read from anything else', () => {
     expect(() => readRegister('{"kind":"Status","metadata":{}}')).toThrow();
-    expect(() => readWritten('ok')).toThrow();
+    expect(() => parseWriteRevision('ok')).toThrow();
   });
 });
 
 describe('HTTP', () => {
-  const parse = (text: string, hasEnded = false) => parseAnswer(Buffer.from(text), hasEnded);
+  const parse = (text: string, hasEnded = false) => parseResponse(Buffer.from(text), hasEnded);
 
   it('is parsed only once a response is complete', () => {
     const whole = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nab';
@@ -79,7 +79,7 @@ describe('HTTP', () => {
   });
 
   it('is written with the length of its body in bytes', () => {
-    const text = renderQuestion({ method: 'PATCH', path: '/x', body: 'ü', contentType: 'text/plain' }, 'host');
+    const text = serializeRequest({ method: 'PATCH', path: '/x', body: 'ü', contentType: 'text/plain' }, 'host');
     expect(text).toMatch(/^PATCH \/x HTTP\/1\.1\r\nhost: host\r\n/);
     expect(text).toContain('content-length: 2\r\n');
     expect(text.endsWith('\r\n\r\nü')).toBe(true);

@@ -5,12 +5,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { StateRecord } from '../../../../src/drills/history/history.ts';
-import { createLedger } from '../../../../src/drills/probes/api.ts';
-import type { Client, Question, Reply } from '../../../../src/drills/probes/operation.ts';
+import { createSetWriter } from '../../../../src/drills/probes/api.ts';
+import type { Client, HttpRequest, Reply } from '../../../../src/drills/probes/operation.ts';
 import { leaseStates, nodeStates, podStates, stateWriter } from '../../../../src/drills/probes/states.ts';
-import { lighten } from '../../../../src/drills/probes/ticker.ts';
+import { reduceRate } from '../../../../src/drills/probes/ticker.ts';
 import { workloadObjects } from '../../../../src/drills/probes/workload.ts';
-import { firstThatAnswers, workloadSeries } from '../../../../src/drills/probes/workload-series.ts';
+import { failoverClient, workloadSeries } from '../../../../src/drills/probes/workload-series.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { DEADLINE_MS, eventually } from '../../../helpers/eventually.ts';
@@ -91,11 +91,11 @@ describe('states', () => {
 describe('the ledger', () => {
   function ledgerOf(reply: () => Promise<Reply>) {
     const made: string[] = [];
-    const ask = async ({ body }: Question) => {
+    const ask = async ({ body }: HttpRequest) => {
       made.push(JSON.parse(body ?? '').metadata.name);
       return reply();
     };
-    return { made, ledger: createLedger('p', { ask, close: () => {} }) };
+    return { made, ledger: createSetWriter('p', { ask, close: () => {} }) };
   }
 
   it('begins a set every hundred elements, made beforehand, and each element is new', async () => {
@@ -140,7 +140,7 @@ describe('the workload', () => {
       },
       close: () => {},
     });
-    const both = firstThatAnswers([
+    const both = failoverClient([
       client('dead', { kind: 'none', wasSent: false, error: 'connect ECONNREFUSED' }),
       client('alive', { kind: 'answer', status: 503, body: '' }),
     ]);
@@ -178,7 +178,7 @@ describe('the workload', () => {
   it('is asked by light probes before CoreDNS closes an idle connection', () => {
     const fleet = { spec: makeSpec({ workers: 1 }), machine: () => ({}) } as unknown as Fleet;
     const series = workloadSeries(silentContext(), fleet, { clusterIp: '10.96.0.9', port: 80, nodePort: 30_000 });
-    expect(Object.fromEntries(series.map(lighten).map(({ info }) => [info.name, info.intervalMs]))).toEqual({
+    expect(Object.fromEntries(series.map(reduceRate).map(({ info }) => [info.name, info.intervalMs]))).toEqual({
       'nodeport-new': 2_500,
       'nodeport-reused': 2_500,
       'service-new': 5_000,

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { OperationRecord } from '../../../../src/drills/history/history.ts';
 import type { Client, Operation, Reply } from '../../../../src/drills/probes/operation.ts';
-import { lighten, processNumbers, type Series, startTicking } from '../../../../src/drills/probes/ticker.ts';
+import { clientIdAllocator, reduceRate, type Series, startTicking } from '../../../../src/drills/probes/ticker.ts';
 import { memoryRecorder } from './recording.ts';
 
 const OK: Reply = { kind: 'answer', status: 200, body: '' };
@@ -29,7 +29,7 @@ function seriesOf(replyMs: number, reply: Reply = OK): Series {
 
 /** Ticks for `forMs`, the first time after 5 ms, and returns what was recorded. */
 async function record(forMs: number, series: Series, recorder = memoryRecorder()) {
-  const running = startTicking(series, recorder, processNumbers(), 5);
+  const running = startTicking(series, recorder, clientIdAllocator(), 5);
   await vi.advanceTimersByTimeAsync(forMs);
   const stopped = running.stop();
   await vi.runAllTimersAsync();
@@ -57,7 +57,7 @@ describe('ticking', () => {
   });
 
   it('asks at a fifth of the rate when it is light', async () => {
-    const { begins } = await record(250, lighten(seriesOf(1)));
+    const { begins } = await record(250, reduceRate(seriesOf(1)));
     expect(begins).toEqual([5, 105, 205]);
   });
 

@@ -1,7 +1,7 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { WatchRecord } from '../../../../src/drills/history/history.ts';
-import { follow, watchRecorder } from '../../../../src/drills/probes/informer.ts';
+import { listAndWatch, watchRecorder } from '../../../../src/drills/probes/informer.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import { configMap, type H2Api, sendEvent, sendList, startH2Api } from './api-h2.ts';
 import { memoryRecorder } from './recording.ts';
@@ -23,7 +23,7 @@ const from = (path: string) => new URLSearchParams(path.split('?')[1]).get('reso
 async function watching(behave: (stream: ServerHttp2Stream, path: string) => void) {
   const recorder = memoryRecorder();
   api = await startH2Api(behave);
-  follow(api.link, '/maps', {}, watchRecorder(recorder));
+  listAndWatch(api.link, '/maps', {}, watchRecorder(recorder));
   api.link.start();
   const seen = () =>
     (recorder.records as WatchRecord[]).map(({ event, key, value, revision, error }) =>

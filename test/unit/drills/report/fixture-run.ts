@@ -9,7 +9,7 @@ import type {
   OutageWindow,
   SeriesTimeline,
 } from '../../../../src/drills/judging/report-model.ts';
-import { type CheckResult, unitOf, worst } from '../../../../src/drills/judging/report-model.ts';
+import { type CheckResult, unitOf, worstVerdict } from '../../../../src/drills/judging/report-model.ts';
 import type { Expectation, Family, Profile } from '../../../../src/drills/scenarios/scenario.ts';
 
 /** Numbers between 0 and 1 that are the same in every run (mulberry32). */
@@ -205,7 +205,7 @@ export function runOf(recipe: Recipe, profile: Profile, repetition: number): Dri
     profile,
     startedAt: '2026-10-05T12:00:00.000Z',
     durationMs,
-    verdict: worst(expectations.map(({ verdict }) => verdict)),
+    verdict: worstVerdict(expectations.map(({ verdict }) => verdict)),
     faults: [spanOf(fault)],
     checks,
     expectations,

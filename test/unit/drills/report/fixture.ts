@@ -1,18 +1,18 @@
 // A report as drills make it, of repetitions that are made by hand.
-import { spreadOf } from '../../../../src/drills/judging/expectations.ts';
+import { distributionOf } from '../../../../src/drills/judging/expectations.ts';
 import type {
+  Distribution,
   DrillReport,
   DrillRunReport,
   ScenarioReport,
-  Spread,
 } from '../../../../src/drills/judging/report-model.ts';
-import { type CheckResult, worst } from '../../../../src/drills/judging/report-model.ts';
+import { type CheckResult, worstVerdict } from '../../../../src/drills/judging/report-model.ts';
 import type { Profile } from '../../../../src/drills/scenarios/scenario.ts';
 import { type Recipe, runOf } from './fixture-run.ts';
 
-function spreadsOf(runs: readonly DrillRunReport[], profile: Profile): Spread[] {
+function spreadsOf(runs: readonly DrillRunReport[], profile: Profile): Distribution[] {
   return (runs[0]?.expectations ?? []).map(({ expectation }, at) =>
-    spreadOf(
+    distributionOf(
       expectation,
       profile,
       runs.map((run) => run.expectations[at]?.measurement.value),
@@ -24,7 +24,7 @@ function spreadsOf(runs: readonly DrillRunReport[], profile: Profile): Spread[] 
 function checksOf(runs: readonly DrillRunReport[]): CheckResult[] {
   return (runs[0]?.checks ?? []).map((first, at) => {
     const all = runs.flatMap((run) => run.checks[at] ?? []);
-    const verdict = worst(all.map((check) => check.verdict));
+    const verdict = worstVerdict(all.map((check) => check.verdict));
     const names = Object.keys(first.counts);
     const counts = Object.fromEntries(
       names.map((name) => [name, all.reduce((sum, check) => sum + (check.counts[name] ?? 0), 0)]),
@@ -39,7 +39,7 @@ export function scenarioOf(recipe: Recipe, profile: Profile): ScenarioReport {
   const runs = Array.from({ length: recipe.repetitions }, (_, at) => runOf(recipe, profile, at + 1));
   const spreads = spreadsOf(runs, profile);
   const checks = checksOf(runs);
-  const verdict = worst([...spreads, ...checks, ...runs].map((part) => part.verdict));
+  const verdict = worstVerdict([...spreads, ...checks, ...runs].map((part) => part.verdict));
   return { scenario: name, title, family, description, proves, profile, verdict, spreads, checks, runs };
 }
 
@@ -75,7 +75,7 @@ export function reportOf(scenarios: readonly ScenarioReport[]): DrillReport {
     durationMs: 4_325_000,
     seed: 42,
     repeat: 10,
-    verdict: worst(ran),
+    verdict: worstVerdict(ran),
     acknowledged: counted('acknowledged'),
     lost: counted('lost'),
     scenarios,

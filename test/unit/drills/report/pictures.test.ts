@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ChangeMark } from '../../../../src/drills/judging/report-model.ts';
-import { axisOf, shareOf, slotPath, ticks, tracksOf } from '../../../../src/drills/report/html/tracks.ts';
-import { amount, limits, roundAmount } from '../../../../src/drills/report/numbers.ts';
-import { worstEnding, worstOutage, worstRun } from '../../../../src/drills/report/summary.ts';
+import { axisOf, axisPercent, slotPath, ticks, tracksOf } from '../../../../src/drills/report/html/tracks.ts';
+import { formatAmount, formatLimits, formatRoundAmount } from '../../../../src/drills/report/numbers.ts';
+import { worstOutage, worstOutcome, worstRun } from '../../../../src/drills/report/summary.ts';
 import { sampleReport } from './scenarios.ts';
 
 const mark = (t: number, what: ChangeMark['what'], subject: string, value: string): ChangeMark => ({
@@ -90,7 +90,7 @@ describe('the axis of time', () => {
       '32000 +20 s',
       '37000 +25 s',
     ]);
-    expect([0, 10_000, 99_000].map((ms) => shareOf(ms, axis))).toEqual([0, 25, 100]);
+    expect([0, 10_000, 99_000].map((ms) => axisPercent(ms, axis))).toEqual([0, 25, 100]);
   });
 
   it('has few labels, however long a history is', () => {
@@ -107,16 +107,16 @@ describe('numbers', () => {
     [3010, '3.01 s'],
     [125_400, '125.4 s'],
     [725_000, '12 min 5 s'],
-  ])('%d ms is %s', (value, text) => expect(amount(value, 'ms')).toBe(text));
+  ])('%d ms is %s', (value, text) => expect(formatAmount(value, 'ms')).toBe(text));
 
   it('limits are round', () => {
     expect([
-      roundAmount(3000, 'ms'),
-      roundAmount(1500, 'ms'),
-      roundAmount(250, 'ms'),
-      roundAmount(1200, 'count'),
+      formatRoundAmount(3000, 'ms'),
+      formatRoundAmount(1500, 'ms'),
+      formatRoundAmount(250, 'ms'),
+      formatRoundAmount(1200, 'count'),
     ]).toEqual(['3 s', '1.5 s', '250 ms', '1,200']);
-    expect(limits({ atLeast: 1, atMost: 2, unit: 'count' }, { atMost: '<=', atLeast: '>=' })).toBe('>= 1, <= 2');
+    expect(formatLimits({ atLeast: 1, atMost: 2, unit: 'count' }, { atMost: '<=', atLeast: '>=' })).toBe('>= 1, <= 2');
   });
 });
 
@@ -141,8 +141,8 @@ describe('the summary', () => {
   });
 
   it('ranks fail before unknown before pass before skipped', () => {
-    expect(worstEnding(['skipped', 'pass', 'unknown', 'fail'])).toBe('fail');
-    expect(worstEnding(['skipped', 'pass'])).toBe('pass');
-    expect(worstEnding(['skipped'])).toBe('skipped');
+    expect(worstOutcome(['skipped', 'pass', 'unknown', 'fail'])).toBe('fail');
+    expect(worstOutcome(['skipped', 'pass'])).toBe('pass');
+    expect(worstOutcome(['skipped'])).toBe('skipped');
   });
 });

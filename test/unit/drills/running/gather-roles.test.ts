@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { gatherRoles } from '../../../../src/drills/running/gather-roles.ts';
+import { colocateLeaders } from '../../../../src/drills/running/gather-roles.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -49,7 +49,7 @@ const moments = (log: readonly string[]) =>
 describe('a lease that is brought to another machine', () => {
   it('is given up when all others are frozen, and its holder is to be killed', async () => {
     const { tools, log, left } = clusterOf(() => 'cp1_1');
-    const roles = await gatherRoles(silentContext(), tools, 'r', ROLES);
+    const roles = await colocateLeaders(silentContext(), tools, 'r', ROLES);
     expect(roles.leases).toEqual({ 'kube-controller-manager': 'cp1', 'kube-scheduler': 'cp1' });
     expect(moments(log)).toEqual([
       ...['cp2 frozen', 'cp3 frozen'],
@@ -66,7 +66,7 @@ describe('a lease that is brought to another machine', () => {
       return '';
     });
     const ctx = { ...silentContext(), signal: stop.signal };
-    await expect(gatherRoles(ctx, tools, 'r', ROLES)).rejects.toMatchObject({ code: 'ABORTED' });
+    await expect(colocateLeaders(ctx, tools, 'r', ROLES)).rejects.toMatchObject({ code: 'ABORTED' });
     expect(moments(log).slice(2)).toEqual(['cp2 to be killed', 'given up', 'cp2 healed', 'cp3 healed']);
     expect([...left]).toEqual([]);
   });

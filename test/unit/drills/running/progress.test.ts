@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { HistoryRecord, OperationRecord } from '../../../../src/drills/history/history.ts';
-import { createPicture, reportProgress } from '../../../../src/drills/running/progress.ts';
+import { createProbeStats, reportProgress } from '../../../../src/drills/running/progress.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 
 const op = (complete: number, type: OperationRecord['type'], series = 'api-write-new'): OperationRecord => ({
@@ -17,7 +17,7 @@ const op = (complete: number, type: OperationRecord['type'], series = 'api-write
 
 describe('what clients see', () => {
   it('calls a series silent from its third failure in a row, since its last success', () => {
-    const picture = createPicture();
+    const picture = createProbeStats();
     for (const record of [op(100, 'ok'), op(200, 'fail'), op(300, 'info')]) picture.add(record);
     expect(picture.at(350)).toEqual({ operations: 3, failed: 2, silent: [] });
     picture.add(op(400, 'fail'));
@@ -32,7 +32,7 @@ describe('what clients see', () => {
   });
 
   it('counts a series that never worked from its first question', () => {
-    const picture = createPicture();
+    const picture = createProbeStats();
     for (const at of [105, 205, 305]) picture.add(op(at, 'fail'));
     expect(picture.at(400).silent).toEqual([{ series: 'api-write-new', sinceMs: 300 }]);
   });

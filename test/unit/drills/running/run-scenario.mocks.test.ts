@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { awaitHealthy } from '../../../../src/cluster/health/await-healthy.ts';
-import { NOTHING_SEEN } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { readHistory } from '../../../../src/drills/history/read-history.ts';
 import { startProbeProcess } from '../../../../src/drills/probes/probe-process.ts';
@@ -22,9 +22,9 @@ vi.mock('../../../../src/drills/probes/workload.ts', async (original) => ({
 vi.mock('../../../../src/drills/probes/probe-process.ts', () => ({ startProbeProcess: vi.fn() }));
 vi.mock('../../../../src/drills/running/watching.ts', async (original) => ({
   ...(await original<object>()),
-  untilQuiet: async () => {},
-  watchOn: async () => {},
-  QUIET_DEADLINE_MS: 0,
+  awaitSteadyState: async () => {},
+  observeRecovery: async () => {},
+  STEADY_STATE_DEADLINE_MS: 0,
 }));
 
 /** A soak whose last reading fails, and why the cluster does not recover. */
@@ -33,7 +33,7 @@ async function endOf(problem?: QuorateError) {
   const readFinals = async () => Promise.reject(new QuorateError('API_UNREACHABLE', 'no API server answers'));
   const start = async () => ({ stop: async () => {}, readFinals });
   vi.mocked(startProbeProcess).mockResolvedValue({ series: [], registers: {}, start, end: async () => {} });
-  const health = { observed: NOTHING_SEEN, conditions: [], failed: [] };
+  const health = { observed: EMPTY_OBSERVATION, conditions: [], failed: [] };
   vi.mocked(awaitHealthy)
     .mockResolvedValueOnce(health)
     .mockResolvedValueOnce(problem === undefined ? health : { ...health, problem });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { FAULTS, faultNamed } from '../../../../src/drills/faults/index.ts';
 import { scenarioNamed } from '../../../../src/drills/planning/select.ts';
-import { targetWords } from '../../../../src/drills/planning/targets.ts';
+import { describeTarget } from '../../../../src/drills/planning/targets.ts';
 import { metricName } from '../../../../src/drills/report/numbers.ts';
 import { FAMILIES } from '../../../../src/drills/scenarios/families.ts';
 import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
@@ -23,7 +23,7 @@ describe('the catalogue', () => {
         const title = faultNamed(fault).title(['cp1'], options, {});
         expect(title).toContain('cp1');
         expect(title).not.toContain('undefined');
-        expect(targetWords(target)).not.toContain('undefined');
+        expect(describeTarget(target)).not.toContain('undefined');
       }
     }
     const used = new Set(SCENARIOS.flatMap(({ faults }) => faults.map(({ fault }) => fault)));

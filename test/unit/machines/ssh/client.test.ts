@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { expandHome } from '../../../../src/core/paths.ts';
-import { configArgv, controlArgv, isStrict, sshArgv } from '../../../../src/machines/ssh/client.ts';
+import { configArgv, controlArgv, hasStrictHostKeyChecking, sshArgv } from '../../../../src/machines/ssh/client.ts';
 import { makeSocketDirectory, type SshTarget, socketPath, sshTarget } from '../../../../src/machines/ssh/target.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -42,9 +42,9 @@ describe('a command line of ssh', () => {
 
   it("keeps the user's stricter host key setting, and never disables the check", () => {
     expect(line(sshArgv(TARGET, { sharing: 'no', knownHostsOnly: true }, ['true']))).not.toContain('StrictHost');
-    expect(isStrict('user ops\nstricthostkeychecking true\n')).toBe(true);
+    expect(hasStrictHostKeyChecking('user ops\nstricthostkeychecking true\n')).toBe(true);
     for (const word of ['ask', 'accept-new', 'false', 'off'])
-      expect(isStrict(`stricthostkeychecking ${word}\n`)).toBe(false);
+      expect(hasStrictHostKeyChecking(`stricthostkeychecking ${word}\n`)).toBe(false);
   });
 
   it('asks for a terminal only where one is wanted', () => {

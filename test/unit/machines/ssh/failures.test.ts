@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { loginError, sudoRefused, unreachable } from '../../../../src/machines/ssh/failures.ts';
+import { loginError, sudoRefusedError, unreachableError } from '../../../../src/machines/ssh/failures.ts';
 
 const TARGET = { machine: 'cp1', host: '192.0.2.11', user: 'ops', port: 2222, keyPath: '/k' };
 const CHANGED = `@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@
@@ -26,8 +26,8 @@ describe('what ssh says when it cannot log in', () => {
 
   it('comes with the command that helps', () => {
     expect(loginError(TARGET, CHANGED).hint).toContain("ssh-keygen -R '[192.0.2.11]:2222'");
-    expect(unreachable(TARGET, 'gone').hint).toBe('test the connection: ssh -i /k -p 2222 ops@192.0.2.11');
-    const refused = sudoRefused(TARGET, 'warning\nsudo: a password is required\n');
+    expect(unreachableError(TARGET, 'gone').hint).toBe('test the connection: ssh -i /k -p 2222 ops@192.0.2.11');
+    const refused = sudoRefusedError(TARGET, 'warning\nsudo: a password is required\n');
     expect(refused.message).toBe('ops may not run commands as root on cp1: sudo: a password is required');
     expect(refused.hint).toContain("echo 'ops ALL=(root) NOPASSWD: ALL' > /etc/sudoers.d/quorate");
   });

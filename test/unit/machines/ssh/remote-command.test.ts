@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ExecResult, runCommand } from '../../../../src/core/command.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { type Input, inputBytes, Lifeline } from '../../../../src/machines/ssh/lifeline.ts';
+import { inputBytes, type StdinData, StdinPipe } from '../../../../src/machines/ssh/lifeline.ts';
 import {
-  readEnd,
+  classifyExit,
   remoteArgv,
   rootProbeArgv,
   START_MARK,
@@ -26,9 +26,9 @@ beforeAll(async () => {
 });
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
-async function run(argv: readonly string[], input: Input = ''): Promise<ExecResult> {
+async function run(argv: readonly string[], input: StdinData = ''): Promise<ExecResult> {
   const bytes = inputBytes(input);
-  const lifeline = await Lifeline.open(ctx, directory);
+  const lifeline = await StdinPipe.open(ctx, directory);
   try {
     const running = runCommand(ctx, local(argv, bytes), {
       stdin: { file: lifeline.path },
@@ -87,8 +87,8 @@ describe('a remote command', () => {
     ]);
     expect((await run(['sh', '-c', 'exit 3'])).exitCode).toBe(3);
     const own = await run(['sh', '-c', 'echo oh >&2; exit 255']);
-    expect(readEnd(own)).toMatchObject({ isLost: false, result: { exitCode: 255, stderr: 'oh\n' } });
-    expect(readEnd({ ...own, stderr: 'oh\n' }).isLost).toBe(true);
+    expect(classifyExit(own)).toMatchObject({ isLost: false, result: { exitCode: 255, stderr: 'oh\n' } });
+    expect(classifyExit({ ...own, stderr: 'oh\n' }).isLost).toBe(true);
   });
 
   it('ends with its connection, children and all, and not before', async () => {

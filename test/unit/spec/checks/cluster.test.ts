@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { parseSpec } from '../../../../src/spec/load.ts';
-import { amountOf } from '../../../../src/spec/upstream/kinds.ts';
-import { merged } from '../../../../src/spec/values.ts';
+import { parseQuantity } from '../../../../src/spec/upstream/kinds.ts';
+import { deepMerge } from '../../../../src/spec/values.ts';
 import { clusterWith, followFixes, problemsOf } from '../../../helpers/follow-fix.ts';
 
 const found = (settings: string, worker = '{}') => problemsOf(clusterWith(parse(settings), parse(worker)));
@@ -111,11 +111,11 @@ describe('settings that fit', () => {
 
   it("leave quorate's own value where Kubernetes has written null", () => {
     const { spec } = parseSpec(JSON.stringify(clusterWith({ kubeProxy: { conntrack: { maxPerCore: null } } })));
-    expect(merged({ conntrack: { maxPerCore: 0 } }, spec.kubeProxy)).toEqual({ conntrack: { maxPerCore: 0 } });
+    expect(deepMerge({ conntrack: { maxPerCore: 0 } }, spec.kubeProxy)).toEqual({ conntrack: { maxPerCore: 0 } });
   });
 
   it('have amounts as Kubernetes reads them', () => {
-    expect(['500m', '1Ki', '2G', '1e3', '1E', '7', '5%'].map(amountOf)).toEqual([
+    expect(['500m', '1Ki', '2G', '1e3', '1E', '7', '5%'].map(parseQuantity)).toEqual([
       0.5,
       1024,
       2e9,

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { namesIn, UPSTREAM } from '../../../../src/spec/upstream/table.ts';
-import { type Fields, merged, valueIn } from '../../../../src/spec/values.ts';
+import { deepMerge, type Fields, ownValue } from '../../../../src/spec/values.ts';
 import { clusterWith, followFixes, problemsOf } from '../../../helpers/follow-fix.ts';
 
 const fixed = (settings: string) => followFixes(clusterWith(parse(settings)));
@@ -12,7 +12,7 @@ const ISSUER = 'oidc-issuer-url: https://id.example.com, oidc-client-id: k8s';
 describe('the fix for --oidc-* flags', () => {
   const providers = (flags: string, more = '') => {
     const { file, said } = fixed(`apiServer: { extraArgs: ${flags}${more} }`);
-    return { jwt: valueIn(file, ['spec', 'apiServer', 'authentication', 'jwt']), said };
+    return { jwt: ownValue(file, ['spec', 'apiServer', 'authentication', 'jwt']), said };
   };
 
   it('keeps the rule that says who may sign in', () => {
@@ -189,7 +189,7 @@ describe('following all fixes', () => {
   it('gives the same result for several mistakes at once as for each alone', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray([...CARRIED], { minLength: 2, maxLength: 5 }), (some) => {
-        const { file } = followFixes(clusterWith(merged({}, ...some.map(([written]) => parse(written)))));
+        const { file } = followFixes(clusterWith(deepMerge({}, ...some.map(([written]) => parse(written)))));
         for (const [, expected] of some) expect(file.spec).toMatchObject(parse(expected));
       }),
       { numRuns: 25 },

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { componentVersions, supportedKubernetesVersions } from '../../../../src/artifacts/components.ts';
 import { cacheDir } from '../../../../src/core/paths.ts';
-import { kindCalled } from '../../../../src/spec/upstream/kinds.ts';
-import { find, minorOf, NEWEST_MINOR, namesIn, UPSTREAM } from '../../../../src/spec/upstream/table.ts';
+import { kindNamed } from '../../../../src/spec/upstream/kinds.ts';
+import { findEntry, minorOf, NEWEST_MINOR, namesIn, UPSTREAM } from '../../../../src/spec/upstream/table.ts';
 import { parseVersion } from '../../../../src/spec/versions.ts';
 
 const ARTIFACTS = join(cacheDir(), 'artifacts');
@@ -49,7 +49,7 @@ describe('what Kubernetes accepts', () => {
       .filter(({ flag }) => !['help', 'version'].includes(flag));
     expect(flags.length).toBeGreaterThan(50);
     for (const { flag, type } of flags) {
-      const { kind } = find(UPSTREAM.flags[name], flag, minor);
+      const { kind } = findEntry(UPSTREAM.flags[name], flag, minor);
       if (kind === undefined) {
         // etcd v3.7 still describes --discovery, which it refuses.
         expect(() => execFileSync(path, [`--${flag}=`, '--help'], { stdio: 'ignore' }), `--${flag}`).toThrow();
@@ -61,7 +61,7 @@ describe('what Kubernetes accepts', () => {
     const hidden = namesIn(UPSTREAM.flags[name], minor).filter((flag) => !shown.has(flag));
     if (name === 'etcd') return;
     const argv = hidden.map((flag) => {
-      const kind = kindCalled(find(UPSTREAM.flags[name], flag, minor).kind ?? '');
+      const kind = kindNamed(findEntry(UPSTREAM.flags[name], flag, minor).kind ?? '');
       return `--${flag}=${kind?.example ?? ''}`;
     });
     execFileSync(path, [...argv, '--help'], { stdio: 'ignore' });
@@ -79,10 +79,10 @@ describe('what Kubernetes accepts', () => {
 
   it('says since or until when a name exists', () => {
     const entries = { later: 'int 36-', former: 'text -35', moved: 'text -35, int 36-', gap: 'bool 35-35' };
-    expect(find(entries, 'later', 35)).toEqual({ absence: 'exists since v1.36' });
-    expect(find(entries, 'former', 36)).toEqual({ absence: 'was removed in v1.36' });
-    expect(find(entries, 'moved', 36)).toEqual({ kind: 'int' });
-    expect(find(entries, 'gap', 37)).toEqual({ absence: 'was removed in v1.36' });
-    expect(find(entries, 'constructor', 36)).toEqual({});
+    expect(findEntry(entries, 'later', 35)).toEqual({ absence: 'exists since v1.36' });
+    expect(findEntry(entries, 'former', 36)).toEqual({ absence: 'was removed in v1.36' });
+    expect(findEntry(entries, 'moved', 36)).toEqual({ kind: 'int' });
+    expect(findEntry(entries, 'gap', 37)).toEqual({ absence: 'was removed in v1.36' });
+    expect(findEntry(entries, 'constructor', 36)).toEqual({});
   });
 });

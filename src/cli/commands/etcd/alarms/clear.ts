@@ -1,10 +1,10 @@
 import { type ChangeOptions, changeCluster } from '../../../../change/change-cluster.ts';
-import type { Defragmented } from '../../../../change/machine/defrag-member.ts';
-import { voterMachine } from '../../../../change/machine/healthy-member.ts';
+import type { DefragResult } from '../../../../change/machine/defrag-member.ts';
+import { findHealthyVoter } from '../../../../change/machine/healthy-member.ts';
 import { openEtcd } from '../../../../change/open-etcd.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../../../change/step.ts';
 import { readEtcd } from '../../../../cluster/etcd/etcdctl.ts';
-import { checkWrite, disarm } from '../../../../cluster/etcd/maintenance.ts';
+import { checkWrite, disarmAlarms } from '../../../../cluster/etcd/maintenance.ts';
 import type { EtcdAlarm } from '../../../../cluster/etcd-status.ts';
 import { type ClusterView, clusterView } from '../../../../cluster/view.ts';
 import type { Context } from '../../../../core/context.ts';
@@ -15,7 +15,7 @@ import { formatDuration } from '../../../../core/wait.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { confirmPlan } from '../../../change.ts';
 import type { CommandDefinition, Result, Session } from '../../../command.ts';
-import { type Compacted, compactSteps } from '../../../operations/etcd-compact.ts';
+import { type CompactionResult, compactSteps } from '../../../operations/etcd-compact.ts';
 import {
   chooseToDefrag,
   defragmentedLines,
@@ -40,7 +40,7 @@ export interface ClearReport {
   /** The alarms that were found. */
   readonly alarms: readonly EtcdAlarm[];
   readonly revision?: number;
-  readonly defragmented: readonly Defragmented[];
+  readonly defragmented: readonly DefragResult[];
   readonly skipped: readonly SkippedMember[];
   /** A key was written and deleted. */
   readonly writable: boolean;
@@ -68,7 +68,7 @@ export function clearAlarms(ctx: Context, spec: ClusterSpec, options: ChangeOpti
 }
 
 /** Also clears the alarms of members that have left. */
-export const clearAlarmsPhase: Phase<Compacted | Defragmented | undefined> = {
+export const clearAlarmsPhase: Phase<CompactionResult | DefragResult | undefined> = {
   id: 'clear-alarms',
   title: 'Clear etcd alarms',
   needs: ['etcd', 'kube'],
@@ -107,8 +107,8 @@ function disarmStep(why: string): Step<undefined> {
     title: 'clear the alarms, and write a key to verify that writes work',
     why,
     run: async (ctx, tools) => {
-      const { via } = await voterMachine(ctx, tools);
-      await disarm(ctx, via);
+      const { via } = await findHealthyVoter(ctx, tools);
+      await disarmAlarms(ctx, via);
       await checkWrite(ctx, via);
       const { alarms } = clusterView(tools.fleet.spec, { etcd: await readEtcd(ctx, [via]) });
       if (alarms.length === 0) return undefined;

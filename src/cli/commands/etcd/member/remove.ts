@@ -1,7 +1,7 @@
 import { Argument, Option } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../../change/change-cluster.ts';
 import { handOverLeadership } from '../../../../change/machine/apply-change.ts';
-import { removeEtcdMember, voterMachine } from '../../../../change/machine/healthy-member.ts';
+import { findHealthyVoter, removeEtcdMember } from '../../../../change/machine/healthy-member.ts';
 import { openEtcd, requireMember } from '../../../../change/open-etcd.ts';
 import { type Phase, SERIAL_LANE } from '../../../../change/step.ts';
 import type { Toolbox } from '../../../../change/toolbox.ts';
@@ -10,7 +10,7 @@ import type { Context } from '../../../../core/context.ts';
 import { QuorateError } from '../../../../core/errors.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { confirmPlan } from '../../../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'EtcdMemberRemoval',
@@ -44,14 +44,14 @@ export function removeMember(
   return changeCluster(ctx, spec, { ...options, verb: 'etcd member remove' }, async ({ apply }) => {
     const etcd = await openEtcd(ctx, spec, options);
     const member = requireMember(spec, clusterView(spec, etcd.observed).members, word);
-    if (!force) refuseInUse(spec, member);
+    if (!force) refuseMemberInUse(spec, member);
     const { report } = await apply(etcd, { phases: [removeMemberPhase(member.id)] });
     const { name, id, isLearner } = member;
     return { cluster: spec.name, name, id, wasLearner: isLearner, durationMs: report.durationMs };
   });
 }
 
-export function refuseInUse(spec: ClusterSpec, { id, machine, isLearner }: MemberView): void {
+export function refuseMemberInUse(spec: ClusterSpec, { id, machine, isLearner }: MemberView): void {
   if (machine === undefined || isLearner || !spec.machines.includes(machine)) return;
   const { name } = machine;
   throw new QuorateError('ETCD_MEMBER_IN_USE', `${name} is in cluster.yaml, and cannot serve without its etcd member`, {
@@ -87,13 +87,13 @@ export function removeMemberPhase(id: string): Phase {
 async function remove(ctx: Context, tools: Toolbox, member: MemberView): Promise<void> {
   const { machine, status } = member;
   if (machine !== undefined && status !== undefined) await handOverLeadership(ctx, tools.fleet.machine(machine.name));
-  const { etcd, via } = await voterMachine(ctx, tools, member.id);
+  const { etcd, via } = await findHealthyVoter(ctx, tools, member.id);
   await removeEtcdMember(ctx, tools, etcd.members, { member, via });
 }
 
 export async function run(
   session: Session,
-  { args: [member], options: { force = false } }: Call<{ readonly force?: boolean }, [member: string]>,
+  { args: [member], options: { force = false } }: Invocation<{ readonly force?: boolean }, [member: string]>,
 ): Promise<Result> {
   const confirm = confirmPlan(session);
   const report = await removeMember(session.ctx, await session.spec(), member, { confirm, force });

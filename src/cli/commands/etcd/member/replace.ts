@@ -3,12 +3,12 @@ import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../.
 import { openEtcd } from '../../../../change/open-etcd.ts';
 import { PHASES } from '../../../../change/phases/index.ts';
 import { replaceMember, withoutMember } from '../../../../change/phases/replace-member.ts';
-import { carriesEtcd } from '../../../../cluster/view.ts';
+import { runsEtcd } from '../../../../cluster/view.ts';
 import type { Context } from '../../../../core/context.ts';
 import { QuorateError } from '../../../../core/errors.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { changeResult, confirmPlan } from '../../../change.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'EtcdMemberReplace',
@@ -35,7 +35,7 @@ export function replaceMemberOf(
     const etcd = await openEtcd(ctx, spec, options);
     etcd.fleet.machine(name);
     const machine = spec.machines.find((candidate) => candidate.name === name);
-    if (machine === undefined || !carriesEtcd(spec, machine)) {
+    if (machine === undefined || !runsEtcd(spec, machine)) {
       throw new QuorateError('ETCD_MEMBER_NOT_FOUND', `${name} is not an etcd member in cluster.yaml`);
     }
     if (etcd.observed.machines[name]?.facts === undefined) {
@@ -53,7 +53,10 @@ export function replaceMemberOf(
   });
 }
 
-export async function run(session: Session, { args: [machine] }: Call<object, [machine: string]>): Promise<Result> {
+export async function run(
+  session: Session,
+  { args: [machine] }: Invocation<object, [machine: string]>,
+): Promise<Result> {
   const confirm = confirmPlan(session);
   return changeResult(await replaceMemberOf(session.ctx, await session.spec(), machine, { confirm }));
 }

@@ -1,7 +1,7 @@
 import { Argument, Option } from 'commander';
 import { fetchBackup } from '../../../../backup/backups.ts';
 import { bytes } from '../../../../core/terminal/format.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotFetch',
@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
 
 export async function run(
   session: Session,
-  { args, options }: Call<{ readonly to: string }, [string]>,
+  { args, options }: Invocation<{ readonly to: string }, [string]>,
 ): Promise<Result> {
   const report = await fetchBackup(session.ctx, await session.spec(), args[0], options.to);
   return {

@@ -4,7 +4,7 @@ import { FAMILIES } from '../../../../core/error-codes.ts';
 import { QuorateError } from '../../../../core/errors.ts';
 import { count } from '../../../../core/terminal/format.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 import { problemLines } from './shared.ts';
 
 export const command: CommandDefinition = {
@@ -43,7 +43,7 @@ interface PruneFlags {
   readonly keep?: number;
 }
 
-export async function run(session: Session, { options: { olderThan, keep } }: Call<PruneFlags>): Promise<Result> {
+export async function run(session: Session, { options: { olderThan, keep } }: Invocation<PruneFlags>): Promise<Result> {
   const spec = await session.spec();
   const age = olderThan ?? (keep === undefined ? parseAge(spec.etcd.snapshots.retention) : undefined);
   const report = await pruneBackups(session.ctx, spec, {

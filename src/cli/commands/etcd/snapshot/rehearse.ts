@@ -3,9 +3,9 @@ import { FAMILIES } from '../../../../core/error-codes.ts';
 import { age, bytes } from '../../../../core/terminal/format.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../../core/wait.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 import { renderConditions } from '../../../screens/conditions.ts';
-import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions } from './shared.ts';
+import { BACKUP_ARGUMENT, OPEN_BACKUP_OPTIONS, type OpenBackupFlags, openBackupOptions } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotRehearsal',
@@ -16,12 +16,12 @@ export const command: CommandDefinition = {
     ['quorate etcd snapshot rehearse ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster', 'act'],
-  arguments: [BACKUP],
-  options: OPEN_OPTIONS,
+  arguments: [BACKUP_ARGUMENT],
+  options: OPEN_BACKUP_OPTIONS,
 };
 
-export async function run(session: Session, { args, options }: Call<OpenFlags, [string]>): Promise<Result> {
-  const report = await rehearseBackup(session.ctx, await session.spec(), args[0], openOptions(options));
+export async function run(session: Session, { args, options }: Invocation<OpenBackupFlags, [string]>): Promise<Result> {
+  const report = await rehearseBackup(session.ctx, await session.spec(), args[0], openBackupOptions(options));
   const exitCode = report.outcome === 'ok' ? 0 : FAMILIES['drill-failed'];
   return { data: report, text: (theme) => render(report, theme), exitCode };
 }

@@ -2,9 +2,9 @@ import { Option } from 'commander';
 import { type SaveReport, saveBackup } from '../../../../backup/save-backup.ts';
 import { bytes } from '../../../../core/terminal/format.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
-import { exactly } from '../../../../core/time-factor.ts';
+import { unscaled } from '../../../../core/time-factor.ts';
 import { formatDuration } from '../../../../core/wait.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotSave',
@@ -26,12 +26,12 @@ interface SaveFlags {
   readonly to?: string;
 }
 
-export async function run(session: Session, { options: { machine, to } }: Call<SaveFlags>): Promise<Result> {
+export async function run(session: Session, { options: { machine, to } }: Invocation<SaveFlags>): Promise<Result> {
   const { timeoutMs } = session.options;
   const report = await saveBackup(session.ctx, await session.spec(), {
     machine,
     outputDir: to,
-    ...(timeoutMs === undefined ? {} : { deadlineMs: exactly(timeoutMs) }),
+    ...(timeoutMs === undefined ? {} : { deadlineMs: unscaled(timeoutMs) }),
   });
   return { data: report, text: (theme) => render(report, theme) };
 }

@@ -6,16 +6,16 @@ import type { StoreProblem } from '../../../../backup-archive/store.ts';
 import { QuorateError } from '../../../../core/errors.ts';
 import type { ErrorData } from '../../../../core/events.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
-import { BUNDLE_OPTIONS, type BundleFlags, bundleOf } from '../../../bundle/options.ts';
+import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../../bundle/options.ts';
 
 const WHICH = 'a name from quorate etcd snapshot list, a file on this host, or latest';
 
 /** `[backup]`, or `<archive>` where it must be named. */
-export const BACKUP = new Argument('[backup]', WHICH).default('latest');
-export const ARCHIVE = new Argument('<archive>', WHICH);
+export const BACKUP_ARGUMENT = new Argument('[backup]', WHICH).default('latest');
+export const ARCHIVE_ARGUMENT = new Argument('<archive>', WHICH);
 
 /** Reading a backup needs keys, and binaries of the backup's versions. */
-export const OPEN_OPTIONS = [
+export const OPEN_BACKUP_OPTIONS = [
   new Option('--identity <file>', 'private key that decrypts backups (default: the key on this host)'),
   new Option(
     '--passphrase-file <file>',
@@ -24,16 +24,16 @@ export const OPEN_OPTIONS = [
   ...BUNDLE_OPTIONS,
 ];
 
-export interface OpenFlags extends BundleFlags {
+export interface OpenBackupFlags extends BundleFlags {
   readonly identity?: string;
   readonly passphraseFile?: string;
 }
 
-export function openOptions({ identity, passphraseFile, ...flags }: OpenFlags): OpenBackupOptions {
+export function openBackupOptions({ identity, passphraseFile, ...flags }: OpenBackupFlags): OpenBackupOptions {
   return {
     identityFile: identity,
     passphraseFile,
-    ...bundleOf(flags),
+    ...bundleFromFlags(flags),
   };
 }
 

@@ -2,8 +2,14 @@ import { type BackupStatus, backupStatus } from '../../../../backup/backups.ts';
 import { errorData } from '../../../../core/errors.ts';
 import { age, bytes, count } from '../../../../core/terminal/format.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
-import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, refuseWithoutEtcdutl } from './shared.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
+import {
+  BACKUP_ARGUMENT,
+  OPEN_BACKUP_OPTIONS,
+  type OpenBackupFlags,
+  openBackupOptions,
+  refuseWithoutEtcdutl,
+} from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotStatus',
@@ -14,12 +20,12 @@ export const command: CommandDefinition = {
     ['quorate etcd snapshot status demo-20261121T114500Z-cp1', ''],
   ],
   takes: ['cluster'],
-  arguments: [BACKUP],
-  options: OPEN_OPTIONS,
+  arguments: [BACKUP_ARGUMENT],
+  options: OPEN_BACKUP_OPTIONS,
 };
 
-export async function run(session: Session, { args, options }: Call<OpenFlags, [string]>): Promise<Result> {
-  const status = await backupStatus(session.ctx, await session.spec(), args[0], openOptions(options)).catch(
+export async function run(session: Session, { args, options }: Invocation<OpenBackupFlags, [string]>): Promise<Result> {
+  const status = await backupStatus(session.ctx, await session.spec(), args[0], openBackupOptions(options)).catch(
     (error: unknown) => {
       refuseWithoutEtcdutl(errorData(error));
       throw error;

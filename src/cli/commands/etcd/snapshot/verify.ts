@@ -3,8 +3,15 @@ import { type Verification, type VerifyReport, verifyBackups } from '../../../..
 import { FAMILIES } from '../../../../core/error-codes.ts';
 import type { Theme } from '../../../../core/terminal/theme.ts';
 import { formatDuration } from '../../../../core/wait.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../command.ts';
-import { BACKUP, OPEN_OPTIONS, type OpenFlags, openOptions, problemLines, refuseWithoutEtcdutl } from './shared.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
+import {
+  BACKUP_ARGUMENT,
+  OPEN_BACKUP_OPTIONS,
+  type OpenBackupFlags,
+  openBackupOptions,
+  problemLines,
+  refuseWithoutEtcdutl,
+} from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotVerify',
@@ -16,15 +23,15 @@ export const command: CommandDefinition = {
     ['quorate etcd snapshot verify ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster'],
-  arguments: [BACKUP],
-  options: [new Option('--all', 'every backup, one after the other'), ...OPEN_OPTIONS],
+  arguments: [BACKUP_ARGUMENT],
+  options: [new Option('--all', 'every backup, one after the other'), ...OPEN_BACKUP_OPTIONS],
 };
 
-type VerifyFlags = OpenFlags & { readonly all?: boolean };
+type VerifyFlags = OpenBackupFlags & { readonly all?: boolean };
 
-export async function run(session: Session, { args, options }: Call<VerifyFlags, [string]>): Promise<Result> {
+export async function run(session: Session, { args, options }: Invocation<VerifyFlags, [string]>): Promise<Result> {
   const wanted = options.all === true ? undefined : args[0];
-  const report = await verifyBackups(session.ctx, await session.spec(), wanted, openOptions(options));
+  const report = await verifyBackups(session.ctx, await session.spec(), wanted, openBackupOptions(options));
   const exitCode = exitCodeOf(report);
   return { data: { ...report, ok: exitCode === 0 }, text: (theme) => render(report, theme), exitCode };
 }

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { type BackupKeyReport, setBackupKey } from '../../../../../backup/backup-key.ts';
 import { readPassphrase } from '../../../../../backup/key-files.ts';
 import type { Theme } from '../../../../../core/terminal/theme.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotKeyCreation',
@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
 
 export async function run(
   session: Session,
-  { options: { passphraseFile } }: Call<{ readonly passphraseFile?: string }>,
+  { options: { passphraseFile } }: Invocation<{ readonly passphraseFile?: string }>,
 ): Promise<Result> {
   const { ctx } = session;
   const spec = await session.spec();

@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
 import { exportKey } from '../../../../../backup-archive/keys.ts';
 import { cipherNameOf } from '../../../../../spec/backup-ciphers.ts';
-import type { Call, CommandDefinition, Result, Session } from '../../../../command.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotKeyExport',
@@ -15,7 +15,7 @@ export const command: CommandDefinition = {
   arguments: [new Argument('<file>', 'a file that does not exist yet')],
 };
 
-export async function run(session: Session, { args }: Call<object, [string]>): Promise<Result> {
+export async function run(session: Session, { args }: Invocation<object, [string]>): Promise<Result> {
   const spec = await session.spec();
   const { name } = spec;
   const path = await exportKey(name, cipherNameOf(spec), args[0], session.ctx);
