@@ -5,7 +5,7 @@ import { QuorateError } from '../core/errors.ts';
 import { findByName, memoizeByObject } from '../core/per-object.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
-import { BOOTSTRAPPED_MARKER_PATH, STAND_IN_DIR } from '../node/paths.ts';
+import { FORMED_PATH, STAND_IN_DIR } from '../node/paths.ts';
 import { KUBELET_CONF_PATH } from '../pki/names.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { memberOf } from './etcd/members.ts';
@@ -167,7 +167,7 @@ function hasServed(spec: ClusterSpec, machines: Observed['machines']): boolean {
   const has = (path: string, name: string) => machines[name]?.facts?.files[path] !== undefined;
   return (
     machinesOf(spec, 'worker').some(({ name }) => has(KUBELET_CONF_PATH, name)) ||
-    Object.keys(machines).some((name) => has(BOOTSTRAPPED_MARKER_PATH, name))
+    Object.keys(machines).some((name) => has(FORMED_PATH, name))
   );
 }
 

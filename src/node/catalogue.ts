@@ -22,7 +22,7 @@ import { certificateRenewal } from './components/renewal.ts';
 import { shellProfile } from './components/shell-profile.ts';
 import { staticPods } from './components/static-pods.ts';
 import type { MachineFacts } from './facts.ts';
-import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_COPIES_DIR } from './paths.ts';
+import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_DIR } from './paths.ts';
 
 /** In the order in which a machine starts and changes them. A reset stops them in reverse. */
 export const CATALOGUE: readonly Component[] = [
@@ -87,7 +87,7 @@ export function driftOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineF
 export const MANAGED_PATHS: readonly string[] = outermost([
   ...CATALOGUE.flatMap((component) => [...extraPathsOf(component), ...pathsOf(component)]),
   LAST_GOOD_MARK,
-  WRITTEN_COPIES_DIR,
+  WRITTEN_DIR,
 ]);
 
 /** Units whose state an observation reads. The kubelet's configuration depends on systemd-resolved. */

@@ -33,8 +33,8 @@ export const CONFLIST_PATH = '/etc/cni/net.d/10-flannel.conflist';
 /** Cilium's agent writes it when it is ready. containerd takes the first file. */
 export const CILIUM_CONFLIST_PATH = '/etc/cni/net.d/05-cilium.conflist';
 /** Makes new pods wait while a node changes its pod network. */
-export const PLACEHOLDER_CONFLIST_PATH = '/etc/cni/net.d/00-hold.conflist';
-export const PLACEHOLDER_PLUGIN_PATH = '/opt/cni/bin/hold-pods';
+export const HOLD_CONFLIST_PATH = '/etc/cni/net.d/00-hold.conflist';
+export const HOLD_PLUGIN_PATH = '/opt/cni/bin/hold-pods';
 /** Where flanneld writes the subnet that it has leased for the node. */
 export const FLANNEL_LEASE_PATH = '/run/flannel/subnet.env';
 
@@ -43,7 +43,7 @@ export const SYS_NET = '/sys/class/net';
 /** quorate's nftables tables as nft listed them once they were loaded, in files named FAMILY-TABLE. */
 export const LOADED_TABLES_DIR = '/run/quorate-network';
 /** Kernel settings as they were before the cluster (scripts/lib/kernel.sh). */
-export const ORIGINAL_SYSCTLS_PATH = '/var/lib/quorate/kernel-settings';
+export const FORMER_SETTINGS_PATH = '/var/lib/quorate/kernel-settings';
 
 /** Name of the cluster that the machine belongs to. */
 export const CLUSTER_PATH = '/etc/quorate/cluster';
@@ -54,7 +54,7 @@ export const MACHINES_PATH = '/etc/quorate/machines';
 /** Proxies as environment variables, for services. Only root may read it. */
 export const PROXY_PATH = '/etc/quorate/proxy.env';
 /** Written once the cluster has formed. From then on, a member's empty disk means data loss. */
-export const BOOTSTRAPPED_MARKER_PATH = '/etc/quorate/formed';
+export const FORMED_PATH = '/etc/quorate/formed';
 /** Certificates of stand-ins for lost members (ADR 0013). They exist until the recovery is complete. */
 export const STAND_IN_DIR = '/etc/quorate/stand-in';
 /** Programs and data of stand-ins, on a real disk as for every member. */
@@ -63,7 +63,7 @@ export const STAND_IN_DATA_DIR = '/var/lib/quorate/stand-in';
 export const OPERATOR_LOCK_PATH = '/run/quorate/operator.lock';
 
 /** A copy of each file that quorate has written. One that differs from its copy was changed by hand. */
-export const WRITTEN_COPIES_DIR = '/var/lib/quorate/written';
+export const WRITTEN_DIR = '/var/lib/quorate/written';
 
 /** A machine's previous state, kept until a change is verified (change/machine/rollback-state.ts). */
 export const LAST_GOOD_DIR = '/var/lib/quorate/last-good';
@@ -74,7 +74,7 @@ export const BACKUP_CONFIG_DIR = '/etc/quorate/backup';
 /** age recipients that backups are encrypted to, one a line. */
 export const RECIPIENTS_PATH = `${BACKUP_CONFIG_DIR}/recipients`;
 /** An age identity with a passphrase, if the cluster has one. */
-export const ENCRYPTED_IDENTITY_PATH = `${BACKUP_CONFIG_DIR}/identity.age`;
+export const LOCKED_IDENTITY_PATH = `${BACKUP_CONFIG_DIR}/identity.age`;
 export const S3_CREDENTIALS_PATH = `${BACKUP_CONFIG_DIR}/s3-credentials`;
 /** The private CA of the bucket's certificate, if there is one. */
 export const S3_CA_PATH = `${BACKUP_CONFIG_DIR}/s3-ca.crt`;
@@ -92,6 +92,6 @@ export const TEXTFILE_METRICS_DIR = '/var/lib/prometheus/node-exporter';
 /** `{"revision":N}`: the revision that the last restore started from. Clients here may have seen later revisions. */
 export const RESTORED_PATH = '/var/lib/quorate/restored.json';
 /** Where a restore keeps the data that it replaces; seconds since the Unix epoch follow. */
-export const REPLACED_DATA_PREFIX = '/var/lib/etcd/before-restore-';
+export const FORMER_DATA_PREFIX = '/var/lib/etcd/before-restore-';
 /** Exists until the restored data is first written to. Until then, that data is not worth keeping. */
-export const UNVERIFIED_RESTORE_MARK = '/var/lib/etcd/restore-unproved';
+export const UNPROVED_MARK = '/var/lib/etcd/restore-unproved';

@@ -21,7 +21,7 @@ import { textFile } from '../../src/node/file.ts';
 import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/alertmanager.ts';
 import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
-import { BOOTSTRAPPED_MARKER_PATH } from '../../src/node/paths.ts';
+import { FORMED_PATH } from '../../src/node/paths.ts';
 import { expectedCertificates } from '../../src/pki/expected.ts';
 import { controlPlaneKubeletConf, issueCertificates } from '../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/pki/names.ts';
@@ -70,7 +70,7 @@ export async function healthyCluster(spec: ClusterSpec): Promise<Observed> {
 /** The machines before their first `up` has ended. */
 export function withoutFormedMark({ machines }: Observed): Observed['machines'] {
   const entries = Object.values(machines).map(({ facts, ...seen }) => {
-    const { [BOOTSTRAPPED_MARKER_PATH]: _mark, ...files } = facts?.files ?? {};
+    const { [FORMED_PATH]: _mark, ...files } = facts?.files ?? {};
     return [seen.name, { ...seen, facts: facts && { ...facts, files } }];
   });
   return Object.fromEntries(entries);
@@ -273,7 +273,7 @@ async function filesOf(
     ...(machine.role === 'control-plane' && spec.etcd.snapshots.recipients.length === 0
       ? [recipientsFile([RECIPIENT])]
       : []),
-    ...(isMember ? [textFile(BOOTSTRAPPED_MARKER_PATH, 'Written by quorate once the cluster was whole.\n')] : []),
+    ...(isMember ? [textFile(FORMED_PATH, 'Written by quorate once the cluster was whole.\n')] : []),
   ];
 }
 

@@ -2,7 +2,7 @@
 
 import type { Toolbox } from '../../src/change/toolbox.ts';
 import type { Machine } from '../../src/machines/machine.ts';
-import { WRITTEN_COPIES_DIR } from '../../src/node/paths.ts';
+import { WRITTEN_DIR } from '../../src/node/paths.ts';
 import { type ClusterSpec, controlPlanes } from '../../src/spec/types.ts';
 import { makeToolbox } from './toolbox.ts';
 
@@ -32,7 +32,7 @@ export function recordingTools(spec: ClusterSpec, answer: (argv: readonly string
       },
       writeFiles: async (_ctx, written) => {
         for (const { path, content } of written) {
-          if (path.startsWith(WRITTEN_COPIES_DIR)) continue;
+          if (path.startsWith(WRITTEN_DIR)) continue;
           files.set(path, content.toString());
           log.push(`${name}: write ${path}`);
         }

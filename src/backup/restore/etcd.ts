@@ -13,7 +13,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import { initialCluster, peerURL } from '../../node/etcd.ts';
-import { UNVERIFIED_RESTORE_MARK } from '../../node/paths.ts';
+import { UNPROVED_MARK } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import restoreMember from '../../node/scripts/restore-member.sh';
 import { etcdMachines } from '../../spec/types.ts';
@@ -107,7 +107,7 @@ export function compareData({ meta }: RestoreSource): Phase {
             throw new QuorateError('RESTORE_UNPROVED', text, { data: { differences } });
           }
           // From now on API servers write to this data, so a later restore must keep a copy of it.
-          for (const machine of machines) await machine.exec(ctx, ['rm', '-f', UNVERIFIED_RESTORE_MARK]);
+          for (const machine of machines) await machine.exec(ctx, ['rm', '-f', UNPROVED_MARK]);
           const hash = `${found.contentHash.slice(0, 12)}…`;
           ctx.emit('note', { text: `${found.keys} keys with content hash ${hash}, as in the backup` });
         },

@@ -8,7 +8,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { BOOTSTRAPPED_MARKER_PATH } from '../../node/paths.ts';
+import { FORMED_PATH } from '../../node/paths.ts';
 import { KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import {
   generateSharedMaterial,
@@ -110,7 +110,7 @@ function refuseNewKeys(fleet: Fleet, observed: Observed): void {
   const former = fleet.machines.filter(({ name, role }) => {
     const facts = observed.machines[name]?.facts;
     const hasJoined = role === 'worker' && facts?.files[KUBELET_CONF_PATH] !== undefined;
-    return facts?.hasEtcdData || facts?.files[BOOTSTRAPPED_MARKER_PATH] !== undefined || hasJoined;
+    return facts?.hasEtcdData || facts?.files[FORMED_PATH] !== undefined || hasJoined;
   });
   if (former.length === 0) return;
   const names = former.map(({ name }) => name).join(', ');

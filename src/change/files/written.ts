@@ -3,13 +3,13 @@ import type { Context } from '../../core/context.ts';
 import type { FileContent } from '../../core/file.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { WRITTEN_COPIES_DIR } from '../../node/paths.ts';
+import { WRITTEN_DIR } from '../../node/paths.ts';
 
-export const writtenCopyPath = (path: string): string => `${WRITTEN_COPIES_DIR}${path}`;
+export const writtenCopyPath = (path: string): string => `${WRITTEN_DIR}${path}`;
 
 /** Maps the path of a copy to the path of the original file. */
 export const originalPath = (path: string): string | undefined =>
-  path.startsWith(`${WRITTEN_COPIES_DIR}/`) ? path.slice(WRITTEN_COPIES_DIR.length) : undefined;
+  path.startsWith(`${WRITTEN_DIR}/`) ? path.slice(WRITTEN_DIR.length) : undefined;
 
 const copyOf = ({ path, content }: FileContent): FileContent => ({ path: writtenCopyPath(path), content, mode: 0o600 });
 

@@ -20,7 +20,7 @@ import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
-import { CILIUM_CONFLIST_PATH, PLACEHOLDER_CONFLIST_PATH, PLACEHOLDER_PLUGIN_PATH } from '../../node/paths.ts';
+import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import holdNewPods from '../../node/scripts/hold-new-pods.sh';
 import holdPods from '../../node/scripts/hold-pods.sh';
@@ -65,7 +65,7 @@ export async function changeNetwork(
 /** Idempotent: safe to rerun after an interruption, in either direction. */
 async function moveTo(ctx: Context, tools: Toolbox, name: string, network: ManagedPodNetwork): Promise<void> {
   const remote = tools.fleet.machine(name);
-  await remote.writeFiles(ctx, [{ path: PLACEHOLDER_PLUGIN_PATH, content: renderScript(holdPods), mode: 0o755 }]);
+  await remote.writeFiles(ctx, [{ path: HOLD_PLUGIN_PATH, content: renderScript(holdPods), mode: 0o755 }]);
   await runScript(ctx, remote, holdNewPods);
   // Both networks give out the same addresses, so none may be in use.
   await endPods(ctx, tools, name);
@@ -80,7 +80,7 @@ async function moveTo(ctx: Context, tools: Toolbox, name: string, network: Manag
     await awaitNoAgent(ctx, tools, name);
     await runScript(ctx, remote, removeCilium);
   }
-  await remote.exec(ctx, ['rm', '-f', PLACEHOLDER_CONFLIST_PATH, PLACEHOLDER_PLUGIN_PATH]);
+  await remote.exec(ctx, ['rm', '-f', HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH]);
 }
 
 async function moveBack(

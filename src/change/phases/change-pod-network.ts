@@ -1,7 +1,7 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
-import { CILIUM_CONFLIST_PATH, PLACEHOLDER_CONFLIST_PATH } from '../../node/paths.ts';
+import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH } from '../../node/paths.ts';
 import { controlPlanes, type MachineSpec, type ManagedPodNetwork, machinesOf } from '../../spec/types.ts';
 import { changeNetwork } from '../machine/change-network.ts';
 import { explainDrain } from '../machine/moving-pods.ts';
@@ -58,5 +58,5 @@ function hasNetwork({ machines, kube }: Observed, name: string, network: Managed
     files[CILIUM_CONFLIST_PATH] !== undefined,
     ...Object.entries(CILIUM_NODE_LABEL).map(([key, value]) => labels[key] === value),
   ];
-  return files[PLACEHOLDER_CONFLIST_PATH] === undefined && marks.every((mark) => mark === (network === 'cilium'));
+  return files[HOLD_CONFLIST_PATH] === undefined && marks.every((mark) => mark === (network === 'cilium'));
 }

@@ -1,7 +1,7 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { textFile } from '../../node/file.ts';
-import { BOOTSTRAPPED_MARKER_PATH } from '../../node/paths.ts';
+import { FORMED_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
 import { fileGroupInput } from '../files/node-groups.ts';
@@ -59,7 +59,7 @@ function formedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
   return managedFilesStep(machine, facts, {
     id: 'formed',
     what: 'the marker that the cluster has formed',
-    files: [textFile(BOOTSTRAPPED_MARKER_PATH, 'Written by quorate once the cluster was whole.\n')],
+    files: [textFile(FORMED_PATH, 'Written by quorate once the cluster was whole.\n')],
     units: [],
   }).map((step) => ({ ...step, lane: SERIAL_LANE }));
 }

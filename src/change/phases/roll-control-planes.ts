@@ -2,7 +2,7 @@ import { CORDON_MARK, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { findByName } from '../../core/per-object.ts';
-import { LAST_GOOD_MARK, PLACEHOLDER_CONFLIST_PATH } from '../../node/paths.ts';
+import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
 import {
   type ClusterSpec,
   controlPlanes,
@@ -94,7 +94,7 @@ function leftoverSteps(spec: ClusterSpec, observed: Observed, changes: readonly 
     const { name } = machine;
     const about = { lane: SERIAL_LANE, machine: name, why: 'left over from an interrupted run' };
     const node = observed.kube?.nodes.find((candidate) => candidate.name === name);
-    const isHeld = observed.machines[name]?.facts?.files[PLACEHOLDER_CONFLIST_PATH] !== undefined;
+    const isHeld = observed.machines[name]?.facts?.files[HOLD_CONFLIST_PATH] !== undefined;
     const isCordoned =
       !isChanged(name) && !isHeld && node?.cordonedFor === CORDON_MARK && machine.role === 'control-plane';
     const isOut = balancers.some((backends) => /DRAIN|MAINT|no check/.test(backends[name] ?? ''));

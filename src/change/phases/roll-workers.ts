@@ -1,7 +1,7 @@
 import { CORDON_MARK, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
-import { PLACEHOLDER_CONFLIST_PATH } from '../../node/paths.ts';
+import { HOLD_CONFLIST_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
 import { fileGroupInput } from '../files/node-groups.ts';
 import { machineChange } from '../machine/machine-change.ts';
@@ -41,7 +41,7 @@ function stepsOf(spec: ClusterSpec, observed: Observed, machine: MachineSpec, la
   const change = machineChange(input);
   if (change !== undefined) return [rollStep(input, change, lane)];
   // Skip a worker whose pod network migration is unfinished: a later phase completes the migration first.
-  const isHeld = input.facts.files[PLACEHOLDER_CONFLIST_PATH] !== undefined;
+  const isHeld = input.facts.files[HOLD_CONFLIST_PATH] !== undefined;
   if (node.cordonedFor !== CORDON_MARK || isHeld) return [];
   return [
     {

@@ -5,7 +5,7 @@ import { sleep } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { RECORD_NAME } from '../../node/cluster-record.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { BOOTSTRAPPED_MARKER_PATH } from '../../node/paths.ts';
+import { FORMED_PATH } from '../../node/paths.ts';
 import type { Observed } from '../observe/observed.ts';
 import { etcdctl } from './etcdctl.ts';
 import { isMemberAt } from './members.ts';
@@ -27,7 +27,7 @@ export async function detectSplitBrain(
   etcd: ObservedEtcd,
   holders: readonly EtcdDataHolder[],
 ): Promise<ObservedEtcd> {
-  const served = holders.filter(({ facts }) => facts.files[BOOTSTRAPPED_MARKER_PATH] !== undefined);
+  const served = holders.filter(({ facts }) => facts.files[FORMED_PATH] !== undefined);
   if (!isInDoubt(etcd, served)) return etcd;
   const named = served.map(({ machine: { name, address } }) => ({ name, address }));
   const read = async () => findSplitSides(await readSides(ctx, holders), named);
@@ -107,7 +107,7 @@ export function findSplitSides(
 export function splitSides({ etcd, kube, machines }: Partial<Observed>): readonly SplitSide[] | undefined {
   if (etcd === undefined || etcd.split !== undefined) return etcd?.split;
   const all = Object.values(machines ?? {});
-  const hasFormed = all.some(({ facts }) => facts?.files[BOOTSTRAPPED_MARKER_PATH] !== undefined);
+  const hasFormed = all.some(({ facts }) => facts?.files[FORMED_PATH] !== undefined);
   const isEmpty = kube !== undefined && kube.record === undefined && Object.keys(kube.addons).length === 0;
   if (!hasFormed || !isEmpty) return undefined;
   const members = etcd.members.map(({ name, id }) => name || id).sort();

@@ -4,7 +4,7 @@ import { shellJoin, shellQuote } from '../../core/text.ts';
 import { CATALOGUE, pathsOf } from '../../node/catalogue.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
-import { WRITTEN_COPIES_DIR } from '../../node/paths.ts';
+import { WRITTEN_DIR } from '../../node/paths.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { ConfigLine, FstabEntry, Mount, NextBoot } from '../observe/next-boot.ts';
 
@@ -29,9 +29,7 @@ const commentOut = ({ file, number }: ConfigLine) => ['sed', '-i', '--follow-sym
 const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = [] } }) => {
   const changed = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine))
     .flatMap(pathsOf)
-    .filter(
-      (path) => files[WRITTEN_COPIES_DIR + path] && files[WRITTEN_COPIES_DIR + path]?.sha256 !== files[path]?.sha256,
-    );
+    .filter((path) => files[WRITTEN_DIR + path] && files[WRITTEN_DIR + path]?.sha256 !== files[path]?.sha256);
   return [...deletedBinaries, ...changed].map((path) =>
     path in files
       ? { what: `${path} was changed by hand, and the next boot uses it`, fix: 'quorate plan' }

@@ -11,7 +11,7 @@ import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import { withoutForeignFacts } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { API_SERVER_MANIFEST, BOOTSTRAPPED_MARKER_PATH, CLUSTER_PATH, WRITTEN_COPIES_DIR } from '../../node/paths.ts';
+import { API_SERVER_MANIFEST, CLUSTER_PATH, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
@@ -111,7 +111,7 @@ function whyNoServer(machine: ObservedMachine | undefined): string {
   if (facts === undefined) return `the machine is ${state}`;
   const missing = [API_SERVER_MANIFEST, CA_PATH].find((path) => facts.files[path] === undefined);
   if (missing === undefined) return 'not checked';
-  const hasServed = [API_SERVER_MANIFEST, WRITTEN_COPIES_DIR + API_SERVER_MANIFEST, BOOTSTRAPPED_MARKER_PATH].some(
+  const hasServed = [API_SERVER_MANIFEST, WRITTEN_DIR + API_SERVER_MANIFEST, FORMED_PATH].some(
     (path) => facts.files[path],
   );
   return hasServed ? `${missing} is missing` : 'not installed yet';

@@ -22,7 +22,7 @@ export interface ServingFacts {
   /** PEM by target; ports that do not respond are absent. */
   readonly presented: Readonly<Record<string, string>>;
   readonly kubeconfigs: readonly KubeconfigFacts[];
-  /** Running components of READ_AT_START. fresh: started after its file was last written. */
+  /** Running components of NEEDS_RESTART_TO_RELOAD. fresh: started after its file was last written. */
   readonly programs: Readonly<Record<string, 'fresh' | 'stale'>>;
 }
 

@@ -15,7 +15,7 @@ import { type RenderedFile, rootFile, scriptFile, textFile } from '../file.ts';
 import {
   BACKUP_CONFIG_DIR,
   CLUSTER_FILE_PATH,
-  ENCRYPTED_IDENTITY_PATH,
+  LOCKED_IDENTITY_PATH,
   RECIPIENTS_PATH,
   S3_CA_PATH,
   TEXTFILE_METRICS_DIR,
@@ -67,7 +67,7 @@ function recipientsText(recipients: readonly string[]): string {
 
 /** One path per encryption format, so that no label carries a key of the wrong kind. */
 export function encryptedIdentityPath(spec: ClusterSpec): string {
-  return { age: ENCRYPTED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
+  return { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
 }
 
 function backupScript(spec: ClusterSpec): string {

@@ -34,7 +34,7 @@ import {
   sysctlSettings,
 } from '../kernel-settings.ts';
 import { replaceTable } from '../masquerade.ts';
-import { CLUSTER_PATH, LOADED_TABLES_DIR, ORIGINAL_SYSCTLS_PATH, SCRIPTS_DIR } from '../paths.ts';
+import { CLUSTER_PATH, FORMER_SETTINGS_PATH, LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
 
 const FIREWALL_PATH = '/etc/quorate/nftables/firewall.nft';
 /** Pods reach the outside with their node's address. flannel does not masquerade (addons/flannel.ts). */
@@ -198,7 +198,7 @@ Type=oneshot
 RemainAfterExit=yes
 RuntimeDirectory=${basename(LOADED_TABLES_DIR)}
 ExecStartPre=-/lib/systemd/systemd-modules-load
-ExecStartPre=-${PREPARE_KERNEL_PATH} ${ORIGINAL_SYSCTLS_PATH}
+ExecStartPre=-${PREPARE_KERNEL_PATH} ${FORMER_SETTINGS_PATH}
 ExecStartPre=-/lib/systemd/systemd-sysctl ${SYSCTL_PATH}
 ExecStart=/usr/sbin/nft -f ${FIREWALL_PATH}
 ${more.join('')}

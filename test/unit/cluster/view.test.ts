@@ -4,7 +4,7 @@ import { startControlPlane } from '../../../src/change/phases/start-control-plan
 import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
 import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { type ClusterLifecycle, clusterView, type Stage } from '../../../src/cluster/view.ts';
-import { BOOTSTRAPPED_MARKER_PATH } from '../../../src/node/paths.ts';
+import { FORMED_PATH } from '../../../src/node/paths.ts';
 import { controlPlanes } from '../../../src/spec/types.ts';
 import { absentCluster, healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
@@ -48,9 +48,7 @@ function seen(
     observed = withFacts(observed, name, ({ files }) => ({
       hasEtcdData,
       running: isUp ? ['etcd', 'kube-apiserver'] : [],
-      files: formed
-        ? files
-        : Object.fromEntries(Object.entries(files).filter(([path]) => path !== BOOTSTRAPPED_MARKER_PATH)),
+      files: formed ? files : Object.fromEntries(Object.entries(files).filter(([path]) => path !== FORMED_PATH)),
     }));
   }
   if (disk === 'data' || disk === 'empty') return observed;

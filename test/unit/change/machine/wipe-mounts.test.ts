@@ -4,14 +4,14 @@ import { wipeMachine } from '../../../../src/change/machine/wipe-machine.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { deleteCommand } from '../../../../src/node/delete.ts';
-import { BOOTSTRAPPED_MARKER_PATH } from '../../../../src/node/paths.ts';
+import { FORMED_PATH } from '../../../../src/node/paths.ts';
 import { ChrootMachine, canChroot } from '../../../helpers/chroot-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec({ workers: 1 });
 const ORDERS = '/data/orders/orders.db';
 const DATABASE = '/var/lib/etcd/member/snap/db';
-const CLUSTER = ['/etc/quorate/cluster', '/etc/kubernetes/pki/ca.key', BOOTSTRAPPED_MARKER_PATH];
+const CLUSTER = ['/etc/quorate/cluster', '/etc/kubernetes/pki/ca.key', FORMED_PATH];
 const isPossible = canChroot();
 
 let host: ChrootMachine;

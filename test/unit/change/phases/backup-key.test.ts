@@ -9,7 +9,7 @@ import { backupKeySteps } from '../../../../src/change/steps/backup-key.ts';
 import { credentialSteps } from '../../../../src/change/steps/bucket-credentials.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
-import { ENCRYPTED_IDENTITY_PATH, RECIPIENTS_PATH, S3_CREDENTIALS_PATH } from '../../../../src/node/paths.ts';
+import { LOCKED_IDENTITY_PATH, RECIPIENTS_PATH, S3_CREDENTIALS_PATH } from '../../../../src/node/paths.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -60,7 +60,7 @@ describe('recipients', () => {
     ]);
     const newer = withFiles({ cp3: put(RECIPIENTS_PATH, 'ab', healthy.takenAtMs + 1) });
     expect(titles(newer)).toEqual(['write the backup encryption recipients to cp1, cp2']);
-    expect(titles(withFiles({ cp1: put(ENCRYPTED_IDENTITY_PATH, 'cd') }))).toEqual([
+    expect(titles(withFiles({ cp1: put(LOCKED_IDENTITY_PATH, 'cd') }))).toEqual([
       'write the backup encryption recipients to cp2, cp3',
     ]);
   });

@@ -7,7 +7,7 @@ import { type Context, silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
-import { BOOTSTRAPPED_MARKER_PATH, PREPARE_ETCD_PATH } from '../../../../src/node/paths.ts';
+import { FORMED_PATH, PREPARE_ETCD_PATH } from '../../../../src/node/paths.ts';
 import { SHARED_PATHS } from '../../../../src/pki/names.ts';
 import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -174,7 +174,7 @@ describe('the plan', () => {
       const machine = healthy.machines[name] ?? expect.fail('is there');
       const files = Object.fromEntries(
         Object.entries(machine.facts?.files ?? {}).filter(
-          ([path]) => path !== BOOTSTRAPPED_MARKER_PATH && (!SHARED_PATHS.includes(path) || keep.includes(path)),
+          ([path]) => path !== FORMED_PATH && (!SHARED_PATHS.includes(path) || keep.includes(path)),
         ),
       );
       return [

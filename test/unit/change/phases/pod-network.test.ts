@@ -8,7 +8,7 @@ import { CILIUM_NODE_LABEL } from '../../../../src/node/addons/cilium/beside-fla
 import { ciliumConfig } from '../../../../src/node/addons/cilium/config.ts';
 import { addonObjects } from '../../../../src/node/addons/index.ts';
 import { firewallRules } from '../../../../src/node/components/network.ts';
-import { CILIUM_CONFLIST_PATH, PLACEHOLDER_CONFLIST_PATH } from '../../../../src/node/paths.ts';
+import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH } from '../../../../src/node/paths.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../../src/spec/types.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
@@ -62,7 +62,7 @@ describe('from flannel to Cilium', () => {
       'former-objects',
     ]);
     const held = withFacts(halfway('w1', 'w2'), 'w1', ({ files }) => ({
-      files: { ...files, [PLACEHOLDER_CONFLIST_PATH]: FILE },
+      files: { ...files, [HOLD_CONFLIST_PATH]: FILE },
     }));
     expect(changes(cilium, held)[0]).toBe('w1/pod-network');
   });

@@ -5,7 +5,7 @@ import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { registrySteps } from '../../../../src/change/steps/registries.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { WRITTEN_COPIES_DIR } from '../../../../src/node/paths.ts';
+import { WRITTEN_DIR } from '../../../../src/node/paths.ts';
 import type { RegistriesSpec } from '../../../../src/spec/types.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
@@ -42,7 +42,7 @@ it('writes what cluster.yaml names, removes it again, and leaves the files of ot
     await step?.run(silentContext(), { fleet: { machine: () => host.machine } } as never);
     return step?.title;
   };
-  const paths = () => Object.keys(host.files()).filter((path) => !path.startsWith(WRITTEN_COPIES_DIR));
+  const paths = () => Object.keys(host.files()).filter((path) => !path.startsWith(WRITTEN_DIR));
   expect(await apply()).toBeUndefined();
   expect(await apply({ mirrors, credentialsFile: 'c' })).toBe('write registry settings (2 files)');
   expect(paths().sort()).toEqual([...owners, `${HOSTS}/docker.io/hosts.toml`, CREDENTIALS].sort());
