@@ -1,4 +1,5 @@
 // Paths on machines, as in kubeadm where it has one. Certificates are in pki/names.ts.
+// Each export is also a shell variable of the same name in the scripts (script.ts): rename both or neither.
 
 /** systemd units. */
 export const UNITS_DIR = '/etc/systemd/system';
