@@ -1,7 +1,7 @@
 // The result of the model, which is also the output of `quorate assess -o json`.
 // Every string may hold names from the cluster: whoever shows it must escape it.
 
-import type { Kind, Recording } from './recording.ts';
+import type { Kind } from './recording.ts';
 
 /** From best to worst. `unknown` never counts as fine. */
 export const OUTCOMES = ['keeps-serving', 'unknown', 'returns', 'stays-down'] as const;
@@ -27,12 +27,14 @@ export interface Duration {
 
 /** What a failure does to one thing. */
 export interface Impact {
-  /** A Service, a workload that no Service selects, or kind `Cluster` with the name `API`, `Endpoint` or `Nodes`. */
+  /** A Service, a workload that no Service selects, or kind `Cluster` with the name `API`, `Endpoint`, `Nodes` or `Pods`. */
   subject: ObjectName;
   /** Set if the cluster itself needs the subject. */
   role?: 'api' | 'dns' | 'pod-network' | 'webhook';
   /** `keeps-serving` is listed only if replicas do not return, or a drain is blocked. */
   outcome: Outcome;
+  /** For `unknown`: it does stop, and only its return is unknown. This counts as an outage. */
+  stops?: boolean;
   /** For `returns`: how long it is down. */
   seconds?: Duration;
   /** A stable code for the cause, such as `single-replica`, `local-volume` or `no-room`. */
@@ -163,19 +165,7 @@ export interface Loss {
 }
 
 /** What a loss does to one Service. */
-export interface Prediction extends Pick<Impact, 'outcome' | 'seconds' | 'cause' | 'why'> {
+export interface Prediction extends Pick<Impact, 'outcome' | 'stops' | 'seconds' | 'cause' | 'why'> {
   /** If it loses some endpoints: for how long a share of new connections still goes to them. */
   degradedSeconds?: Duration;
-}
-
-/** The entry points, which `model/index.ts` exports. An unknown node, zone or Service is a usage error. */
-export interface Model {
-  /** The loss of each node and each zone, the drain of each node, and a cold start. */
-  assess(recording: Recording, options?: Options): Findings;
-  /** The findings have one scenario. */
-  assessLoss(recording: Recording, loss: Loss, options?: Options): Findings;
-  /** One scenario for each node, in their order. Each node is drained alone. */
-  assessDrains(recording: Recording, nodes: string[], options?: Options): Scenario[];
-  /** For a power cut that lasts. `service` is `namespace/name`. */
-  predictService(recording: Recording, loss: Loss, service: string): Prediction;
 }

@@ -115,6 +115,8 @@ export interface RecordedPod extends Named {
   /** Of the containers, without init containers. */
   images?: string[];
   priority?: number;
+  /** Left out for PreemptLowerPriority. */
+  preemptionPolicy?: string;
   /** Left out for `default-scheduler`. */
   schedulerName?: string;
   hostNetwork?: boolean;
@@ -162,7 +164,7 @@ export interface RecordedService extends Named {
   externalTrafficPolicy?: string;
 }
 
-/** Needed only for Services without a selector, such as `default/kubernetes`. */
+/** Needed only for `default/kubernetes`. */
 export interface RecordedEndpointSlice {
   namespace: string;
   service: string;

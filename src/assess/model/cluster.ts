@@ -1,0 +1,253 @@
+// The recording with its references resolved. Built once, so that a failure costs only as much as the pods that it hits.
+import type { ObjectName } from '../findings.ts';
+import type {
+  Kind,
+  Kinds,
+  Labels,
+  RecordedNode,
+  RecordedPod,
+  RecordedService,
+  RecordedWorkload,
+  Recording,
+  Requirement,
+  Taint,
+} from '../recording.ts';
+import { append, cached, compareText, sum } from './maps.ts';
+import { CORDONED, LabelIndex, labelOf, NAMESPACE_NAME, OLD_ZONE, requirementsOf, ZONE } from './selectors.ts';
+
+export interface Node {
+  readonly name: string;
+  readonly labels: Labels;
+  readonly zone: string | undefined;
+  readonly ready: boolean;
+  readonly taints: readonly Taint[];
+  readonly recorded: RecordedNode;
+  readonly pods: Pod[];
+}
+
+export interface Pod {
+  readonly recorded: RecordedPod;
+  readonly node: Node | undefined;
+  readonly group: Group;
+  /** It is an endpoint of its Services. */
+  readonly serving: boolean;
+}
+
+/** Pods of one workload that the scheduler cannot tell apart. */
+export interface Group {
+  readonly cluster: Cluster;
+  readonly spec: RecordedPod;
+  readonly priority: number;
+  readonly workload: Workload;
+  readonly pods: Pod[];
+  readonly subjects: Subject[];
+}
+
+type Controller = 'replicas' | 'stateful' | 'job' | 'daemon' | 'static' | 'none' | 'other';
+
+export interface Workload {
+  readonly name: ObjectName;
+  readonly controller: Controller;
+  readonly recorded: RecordedWorkload | undefined;
+  readonly accepted: string | undefined;
+  readonly groups: Group[];
+}
+
+/** What can stop: a Service, or a workload that no Service selects. */
+export interface Subject {
+  readonly name: ObjectName;
+  readonly service?: RecordedService;
+  readonly groups: readonly Group[];
+  readonly serving: number;
+  readonly accepted: string | undefined;
+}
+
+export interface Cluster {
+  readonly recording: Recording;
+  /** By name, in the order of the names. */
+  readonly nodes: Map<string, Node>;
+  readonly zones: Map<string, Node[]>;
+  readonly groups: Group[];
+  readonly subjects: Subject[];
+  /** By `namespace/name`. */
+  readonly services: Map<string, Subject>;
+  readonly namespaces: Map<string, Kinds['namespaces']>;
+  /** For `memo`. */
+  readonly memos: Map<unknown, Map<unknown, unknown>>;
+}
+
+export function itemsOf<K extends Kind>({ objects }: Recording, kind: K): Kinds[K][] {
+  const listed = objects[kind];
+  return listed?.seen ? listed.items : [];
+}
+
+/** Without a namespace: whether all of that kind were seen. */
+export function isSeen({ objects }: Recording, kind: Kind, namespace?: string): boolean {
+  const listed = objects[kind];
+  return listed?.seen === true && (listed.namespaces?.includes(namespace ?? '') ?? true);
+}
+
+export function keyOf({ namespace, name }: { namespace?: string; name: string }): string {
+  return namespace === undefined ? name : `${namespace}/${name}`;
+}
+
+/** Computes a value once for each cluster or group. The cluster holds the values: WeakMaps of this size are slow. */
+export function memo<K extends Cluster | { cluster: Cluster }, V>(compute: (key: K) => V): (key: K) => V {
+  return (key) => {
+    const { memos } = 'cluster' in key ? key.cluster : (key as Cluster);
+    const values = cached(memos, compute, () => new Map()) as Map<K, V>;
+    return cached(values, key, () => compute(key));
+  };
+}
+
+export function indexCluster(recording: Recording): Cluster {
+  const cluster: Cluster = {
+    recording,
+    nodes: new Map(),
+    zones: new Map(),
+    groups: [],
+    subjects: [],
+    services: new Map(),
+    namespaces: new Map(itemsOf(recording, 'namespaces').map((namespace) => [namespace.name, namespace])),
+    memos: new Map(),
+  };
+  addNodes(cluster);
+  addPods(cluster);
+  addSubjects(cluster);
+  return cluster;
+}
+
+function addNodes({ recording, nodes, zones }: Cluster): void {
+  // Without the Node objects, pods still say which nodes exist.
+  const named = () => new Set(itemsOf(recording, 'pods').flatMap(({ node }) => node ?? []));
+  const recorded: RecordedNode[] = isSeen(recording, 'nodes')
+    ? [...itemsOf(recording, 'nodes')]
+    : [...named()].map((name) => ({ name, labels: {}, ready: true, allocatable: {}, addresses: [] }));
+  for (const one of recorded.sort((a, b) => compareText(a.name, b.name))) {
+    const { name, labels, ready, taints = [], unschedulable } = one;
+    const zone = labelOf(labels, ZONE) || labelOf(labels, OLD_ZONE) || undefined;
+    const all = unschedulable ? [...taints, CORDONED] : taints;
+    const node = { name, labels, zone, ready, taints: all, recorded: one, pods: [] };
+    nodes.set(name, node);
+    if (zone !== undefined) append(zones, zone, node);
+  }
+}
+
+const CONTROLLERS = new Map<string, Controller>([
+  ['Deployment', 'replicas'],
+  ['ReplicaSet', 'replicas'],
+  ['ReplicationController', 'replicas'],
+  ['StatefulSet', 'stateful'],
+  ['Job', 'job'],
+  ['DaemonSet', 'daemon'],
+  ['Node', 'static'],
+]);
+
+const WORKLOAD_KINDS = {
+  Deployment: 'deployments',
+  ReplicaSet: 'replicaSets',
+  StatefulSet: 'statefulSets',
+  DaemonSet: 'daemonSets',
+} as const;
+
+const recordedWorkloads = memo(({ recording }: Cluster) => {
+  const entries = Object.entries(WORKLOAD_KINDS).flatMap(([kind, list]) =>
+    itemsOf(recording, list).map((workload) => [`${kind}/${keyOf(workload)}`, workload] as const),
+  );
+  return new Map<string, RecordedWorkload>(entries);
+});
+
+function workloadName(cluster: Cluster, { owner, namespace, name, labels }: RecordedPod): ObjectName {
+  if (owner === undefined || owner.kind === 'Node') return { kind: 'Pod', namespace, name };
+  if (owner.kind === 'ReplicaSet') {
+    const set = recordedWorkloads(cluster).get(`ReplicaSet/${namespace}/${owner.name}`);
+    if (set?.owner !== undefined) return { kind: set.owner.kind, namespace, name: set.owner.name };
+    const suffix = `-${labelOf(labels, 'pod-template-hash')}`;
+    if (set === undefined && owner.name.endsWith(suffix))
+      return { kind: 'Deployment', namespace, name: owner.name.slice(0, -suffix.length) };
+  }
+  return { kind: owner.kind, namespace, name: owner.name };
+}
+
+function signature(pod: RecordedPod, { controller }: Workload): string {
+  // Each pod of a DaemonSet has an affinity to its own node, and none is ever placed elsewhere.
+  const nodeAffinity = controller === 'daemon' ? undefined : pod.nodeAffinity;
+  return JSON.stringify([
+    [pod.labels, pod.requests, pod.priority, pod.preemptionPolicy, pod.schedulerName, pod.hostNetwork, pod.hostPorts],
+    [pod.nodeSelector, nodeAffinity, pod.podAffinity, pod.podAntiAffinity, pod.spread, pod.tolerations],
+    [pod.claims, pod.uses, pod.apiHost, pod.accepted],
+  ]);
+}
+
+function addPods(cluster: Cluster): void {
+  const workloads = new Map<string, { workload: Workload; groups: Map<string, Group> }>();
+  for (const recorded of itemsOf(cluster.recording, 'pods')) {
+    const name = workloadName(cluster, recorded);
+    const id = `${name.kind}/${keyOf(name)}`;
+    const { workload, groups } = cached(workloads, id, () => {
+      const controller = recorded.owner === undefined ? 'none' : (CONTROLLERS.get(recorded.owner.kind) ?? 'other');
+      const own = recordedWorkloads(cluster).get(id);
+      const accepted = own?.accepted ?? recorded.accepted ?? cluster.namespaces.get(recorded.namespace)?.accepted;
+      return { workload: { name, controller, recorded: own, accepted, groups: [] }, groups: new Map() };
+    });
+    const group = cached(groups, signature(recorded, workload), () => {
+      const made = { cluster, spec: recorded, priority: recorded.priority ?? 0, workload, pods: [], subjects: [] };
+      workload.groups.push(made);
+      cluster.groups.push(made);
+      return made;
+    });
+    const node = cluster.nodes.get(recorded.node ?? '');
+    const pod = { recorded, node, group, serving: recorded.ready && !recorded.terminating && node?.ready === true };
+    group.pods.push(pod);
+    node?.pods.push(pod);
+  }
+}
+
+function addSubjects(cluster: Cluster): void {
+  const addSubject = (name: ObjectName, groups: readonly Group[], service?: RecordedService): Subject => {
+    const serving = sum(groups.map(({ pods }) => pods.filter((pod) => pod.serving).length));
+    const isAccepted = groups.every(({ workload }) => workload.accepted !== undefined);
+    const accepted = service?.accepted ?? (isAccepted ? groups[0]?.workload.accepted : undefined);
+    const subject = { name, groups, serving, accepted, ...(service && { service }) };
+    for (const group of groups) group.subjects.push(subject);
+    cluster.subjects.push(subject);
+    return subject;
+  };
+  for (const service of itemsOf(cluster.recording, 'services')) {
+    const { namespace, name, selector, type } = service;
+    const requirements = type === 'ExternalName' ? [] : requirementsOf({ matchLabels: selector ?? {} });
+    const groups = requirements.length === 0 ? [] : selectGroups(cluster, namespace, requirements);
+    cluster.services.set(keyOf(service), addSubject({ kind: 'Service', namespace, name }, groups, service));
+  }
+  for (const workload of new Set(cluster.groups.map((group) => group.workload))) {
+    const isSelected = workload.groups.some(({ subjects }) => subjects.length > 0);
+    if (!isSelected && !staysOnNode(workload) && workload.controller !== 'job')
+      addSubject(workload.name, workload.groups);
+  }
+}
+
+export function staysOnNode({ controller }: Workload): boolean {
+  return controller === 'daemon' || controller === 'static';
+}
+
+const groupLabels = ({ spec }: Group): Labels => spec.labels;
+const everyGroup = memo(({ groups }: Cluster) => new LabelIndex(groupLabels, groups));
+const groupsByNamespace = memo(({ groups }: Cluster) => {
+  const lists = new Map<string, Group[]>();
+  for (const group of groups) append(lists, group.spec.namespace, group);
+  return new Map([...lists].map(([namespace, list]) => [namespace, new LabelIndex(groupLabels, list)]));
+});
+
+/** Without a namespace: in all of them. */
+export function selectGroups(cluster: Cluster, namespace: string | undefined, by: readonly Requirement[]): Group[] {
+  return (namespace === undefined ? everyGroup(cluster) : groupsByNamespace(cluster).get(namespace))?.select(by) ?? [];
+}
+
+export function namespaceLabels({ namespaces }: Cluster, name: string): Labels {
+  return { ...namespaces.get(name)?.labels, [NAMESPACE_NAME]: name };
+}
+
+/** A selector of namespaces can be evaluated without their objects only if it asks for names. */
+export function canSelectNamespaces({ recording }: Cluster, requirements: readonly Requirement[]): boolean {
+  return isSeen(recording, 'namespaces') || requirements.every(({ key }) => key === NAMESPACE_NAME);
+}

@@ -1,0 +1,17 @@
+// Nodes that fail or are drained, and which of their pods leave.
+import type { Taint } from '../recording.ts';
+import type { Cluster, Node, Pod } from './cluster.ts';
+import { CORDONED, UNREACHABLE } from './selectors.ts';
+
+export interface Disruption {
+  readonly cluster: Cluster;
+  readonly kind: 'loss' | 'drain';
+  readonly nodes: ReadonlySet<Node>;
+  /** After a drain these are gone. On a lost node they stay Terminating, because no kubelet confirms their end. */
+  readonly evicted: ReadonlySet<Pod>;
+}
+
+/** The taints that the nodes get. */
+export function taintsOf({ kind }: Disruption): readonly Taint[] {
+  return kind === 'drain' ? [CORDONED] : ['NoSchedule', 'NoExecute'].map((effect) => ({ key: UNREACHABLE, effect }));
+}

@@ -1,0 +1,138 @@
+// The failures to simulate, and their results as scenarios.
+import { QuorateError } from '../../core/errors.ts';
+import { didYouMean } from '../../spec/suggest.ts';
+import type { Failure, Impact, Loss, ObjectName, Options, Scenario, Tally } from '../findings.ts';
+import { type Cluster, keyOf } from './cluster.ts';
+import { simulateColdStart } from './cold-start.ts';
+import type { Lost } from './control-plane.ts';
+import { simulateDrain } from './drain.ts';
+import { type Effect, isOutage, severity, worst } from './effects.ts';
+import { type Result, simulateLoss } from './loss.ts';
+import { cached, compareText } from './maps.ts';
+
+export interface Trial {
+  readonly kind: Failure['kind'];
+  readonly loss: Loss;
+}
+
+export interface Simulated extends Trial, Result {}
+
+/** Throws USAGE for a name that the cluster does not have. */
+export function lookUp<T>(known: ReadonlyMap<string, T>, what: string, name: string, list: string): T {
+  const found = known.get(name);
+  if (found !== undefined) return found;
+  const guess = didYouMean(name, [...known.keys()]);
+  throw new QuorateError('USAGE', `the cluster has no ${what} ${name}`, {
+    hint: guess ? `did you mean ${guess}?` : list,
+  });
+}
+
+export function lostIn({ nodes: allNodes, zones: allZones }: Cluster, { nodes = [], zones = [] }: Loss): Lost {
+  const named = nodes.map((name) => lookUp(allNodes, 'node', name, 'kubectl get nodes'));
+  const zoned = zones.flatMap((name) =>
+    lookUp(allZones, 'zone', name, 'kubectl get nodes -L topology.kubernetes.io/zone'),
+  );
+  return { nodes: new Set([...named, ...zoned]), zones };
+}
+
+export function everyTrial({ nodes, zones }: Cluster): Trial[] {
+  const ready = [...nodes.values()].filter((node) => node.ready).map(({ name }) => ({ nodes: [name] }));
+  return [
+    ...ready.map((loss) => ({ kind: 'node' as const, loss })),
+    ...[...zones.keys()].sort().map((name) => ({ kind: 'zone' as const, loss: { zones: [name] } })),
+    ...ready.map((loss) => ({ kind: 'drain' as const, loss })),
+    { kind: 'cold-start', loss: {} },
+  ];
+}
+
+export function isShown({ namespaces }: Options, { namespace }: ObjectName): boolean {
+  return !namespaces?.length || namespace === undefined || namespaces.includes(namespace);
+}
+
+function inOrder(a: Effect, b: Effect): number {
+  const rank = (effect: Effect) =>
+    (effect.accepted === undefined ? 100 : 0) +
+    (isOutage(effect) ? 50 : 0) +
+    4 * severity(effect.outcome) +
+    (effect.blocksDrain ? 2 : 0) +
+    (effect.role ? 1 : 0);
+  return (
+    rank(b) - rank(a) || compareText(keyOf(a.subject), keyOf(b.subject)) || compareText(a.subject.kind, b.subject.kind)
+  );
+}
+
+export function simulate(cluster: Cluster, trial: Trial, options: Options): Simulated {
+  const lost = lostIn(cluster, trial.loss);
+  const [node] = lost.nodes;
+  const run = () => (trial.kind === 'drain' && node ? simulateDrain(cluster, node) : simulateLoss(cluster, lost));
+  const { api, effects } = trial.kind === 'cold-start' ? simulateColdStart(cluster) : run();
+  // A webhook of another namespace shows in the pods that it rejects.
+  const shown = effects.filter(
+    ({ subject, role }) => (role !== undefined && role !== 'webhook') || isShown(options, subject),
+  );
+  return { ...trial, api, effects: shown.sort(inOrder) };
+}
+
+export function counted({ effects }: Result): Effect[] {
+  return effects.filter(({ accepted }) => accepted === undefined);
+}
+
+export function scenarioOf(cluster: Cluster, result: Simulated): Scenario {
+  const { kind, loss, api, effects } = result;
+  const names =
+    kind === 'combination'
+      ? [...lostIn(cluster, loss).nodes].map(({ name }) => name)
+      : [...(loss.nodes ?? loss.zones ?? [])];
+  const impacts = effects.map(
+    ({ remedies, ...impact }): Impact => ({ ...impact, fixes: [...new Set(remedies.map(({ id }) => id))] }),
+  );
+  const outcome = worst(counted(result).map((effect) => effect.outcome));
+  return {
+    kind,
+    names,
+    outcome: kind === 'cold-start' && outcome === 'keeps-serving' ? 'returns' : outcome,
+    api,
+    impacts,
+  };
+}
+
+const KIND_ORDER: readonly Failure['kind'][] = ['combination', 'node', 'zone', 'drain', 'cold-start'];
+
+/** Failures of one kind with equal impacts become one scenario. */
+export function grouped(scenarios: readonly Scenario[]): Scenario[] {
+  const groups = new Map<string, Scenario>();
+  for (const { names, ...scenario } of scenarios) {
+    // Routes follow from the subject.
+    const key = JSON.stringify([
+      scenario.kind,
+      scenario.api,
+      scenario.impacts.map(({ routes: _, ...impact }) => impact),
+    ]);
+    const group = cached(groups, key, () => ({ ...scenario, names: [] }));
+    for (const name of names) group.names.push(name);
+  }
+  const rank = ({ kind, outcome, api, impacts }: Scenario) => {
+    const open = impacts.filter(({ accepted }) => accepted === undefined);
+    const level = Math.max(
+      kind === 'cold-start' && outcome === 'returns' ? 0 : 2 * severity(outcome),
+      open.some(isOutage) ? 4 : 0,
+      open.some((one) => one.blocksDrain) ? 3 : 0,
+    );
+    return [level, Number(api === 'stays-down'), -KIND_ORDER.indexOf(kind), open.filter(isOutage).length];
+  };
+  const ranked = [...groups.values()].map((scenario) => ({ scenario, rank: rank(scenario) }));
+  const compare = (a: number[], b: number[]) =>
+    a.map((value, index) => (b[index] ?? 0) - value).find((one) => one !== 0) ?? 0;
+  return ranked.sort((a, b) => compare(a.rank, b.rank)).map(({ scenario }) => scenario);
+}
+
+export function tally(results: readonly Result[]): Tally {
+  const total = { total: results.length, outages: 0, staysDown: 0, blocked: 0, unknown: 0 };
+  for (const effects of results.map(counted)) {
+    if (effects.some(isOutage)) total.outages++;
+    else if (effects.some(({ blocksDrain }) => blocksDrain)) total.blocked++;
+    else if (effects.some(({ outcome }) => outcome === 'unknown')) total.unknown++;
+    if (effects.some(({ outcome }) => outcome === 'stays-down')) total.staysDown++;
+  }
+  return total;
+}

@@ -1,0 +1,103 @@
+// The model: pure functions from a recorded cluster to what its failures do. See docs/concepts/assessment.md.
+import type { Findings, Loss, Options, Prediction, Scenario } from '../findings.ts';
+import type { Recording } from '../recording.ts';
+import { type Cluster, indexCluster, isSeen } from './cluster.ts';
+import { everyTrial, grouped, isShown, lookUp, lostIn, scenarioOf, simulate, type Trial, tally } from './failures.ts';
+import { fixesFor } from './fixes.ts';
+import { layoutOf } from './layout.ts';
+import { notModelledOf, unknownsOf } from './limits.ts';
+import { simulateLoss } from './loss.ts';
+import { weaknessesOf } from './risks.ts';
+import { detection } from './timing.ts';
+
+function findingsOf(cluster: Cluster, trials: readonly Trial[], options: Options): Findings {
+  const { recordedAt, name } = cluster.recording;
+  const results = trials.map((trial) => simulate(cluster, trial, options));
+  const weaknesses = weaknessesOf(cluster).filter(
+    ({ subject, severity }) => !subject || severity === 'critical' || isShown(options, subject),
+  );
+  const unknowns = unknownsOf(cluster);
+  const ofKind = (...kinds: Trial['kind'][]) => tally(results.filter(({ kind }) => kinds.includes(kind)));
+  const all = tally(results);
+  const isAtRisk = all.outages + all.blocked > 0 || weaknesses.some(({ severity }) => severity === 'critical');
+  const { distribution, location, instances, nodes } = layoutOf(cluster);
+  const names = (list: readonly { name: string }[]) => list.map((one) => one.name);
+  return {
+    version: 1,
+    recordedAt,
+    ...(name !== undefined && { name }),
+    verdict: isAtRisk ? 'at-risk' : all.unknown + unknowns.length > 0 ? 'unknown' : 'survives',
+    losses: ofKind('node', 'zone', 'combination'),
+    drains: ofKind('drain'),
+    controlPlane: {
+      distribution,
+      location,
+      apiServers: names(instances['kube-apiserver']),
+      etcdMembers: names(instances.etcd),
+    },
+    nodes: [...cluster.nodes.values()].map((node) => ({
+      name: node.name,
+      ...(node.zone !== undefined && { zone: node.zone }),
+      ready: node.ready,
+      controlPlane: nodes.has(node),
+      pods: node.pods.length,
+    })),
+    scenarios: grouped(results.map((result) => scenarioOf(cluster, result))),
+    risks: weaknesses.map(({ remedies, ...risk }) => ({ ...risk, fixes: remedies.map(({ id }) => id) })),
+    fixes: fixesFor(cluster, results, weaknesses, options),
+    unknowns,
+    notModelled: notModelledOf(cluster, (object) => isShown(options, object)),
+  };
+}
+
+/** The loss of each node and each zone, the drain of each node, and a cold start. */
+export function assess(recording: Recording, options: Options = {}): Findings {
+  const cluster = indexCluster(recording);
+  return findingsOf(cluster, everyTrial(cluster), options);
+}
+
+/** The findings have one scenario. Throws USAGE for an unknown node or zone. */
+export function assessLoss(recording: Recording, loss: Loss, options: Options = {}): Findings {
+  return findingsOf(indexCluster(recording), [{ kind: 'combination', loss }], options);
+}
+
+/** One scenario for each node, in their order. Each node is drained alone. Throws USAGE for an unknown node. */
+export function assessDrains(recording: Recording, nodes: readonly string[], options: Options = {}): Scenario[] {
+  const cluster = indexCluster(recording);
+  return nodes.map((name) =>
+    scenarioOf(cluster, simulate(cluster, { kind: 'drain', loss: { nodes: [name] } }, options)),
+  );
+}
+
+/** For a power cut that lasts. `service` is `namespace/name`. Throws USAGE for an unknown node, zone or Service. */
+export function predictService(recording: Recording, loss: Loss, service: string): Prediction {
+  const cluster = indexCluster(recording);
+  const lost = lostIn(cluster, loss);
+  const [namespace] = service.split('/');
+  if (!isSeen(recording, 'services', namespace) || !isSeen(recording, 'pods', namespace))
+    return { outcome: 'unknown', cause: 'not-seen', why: 'its Service or its pods were not seen' };
+  const subject = lookUp(cluster.services, 'Service', service, 'kubectl get services --all-namespaces');
+  if (Object.keys(subject.service?.selector ?? {}).length === 0)
+    return { outcome: 'unknown', cause: 'not-modelled', why: 'it has no selector' };
+  if (subject.serving === 0) return { outcome: 'stays-down', cause: 'already-down', why: 'it has no ready pod' };
+  const { bySubject, fates, staleEndpoints } = simulateLoss(cluster, lost);
+  const hit = fates.losses.get(subject) ?? 0;
+  const why =
+    hit === 0 ? 'none of its pods is there' : `${subject.serving - hit} of its ${subject.serving} pods run elsewhere`;
+  const {
+    outcome,
+    stops,
+    seconds,
+    cause,
+    why: reason,
+  } = bySubject.get(subject) ?? { outcome: 'keeps-serving', cause: 'survives', why };
+  const isDegraded = outcome === 'keeps-serving' && hit > 0 && !staleEndpoints;
+  return {
+    outcome,
+    cause,
+    why: reason,
+    ...(stops && { stops }),
+    ...(seconds && { seconds }),
+    ...(isDegraded && { degradedSeconds: detection(cluster, lost.nodes) }),
+  };
+}

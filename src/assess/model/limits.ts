@@ -1,0 +1,187 @@
+// What the model could not see, and what it does not simulate.
+import type { NotModelled, ObjectName, Unknown } from '../findings.ts';
+import type { Kind } from '../recording.ts';
+import { balancesLocally, clientsOf } from './clients.ts';
+import { type Cluster, type Group, isSeen, keyOf, type Subject } from './cluster.ts';
+import { layoutOf } from './layout.ts';
+import { backupSign } from './risks.ts';
+import { gatesOf } from './webhooks.ts';
+
+/** For each kind: its name, and what is not known without it. */
+const NEEDED: Readonly<Record<Kind, readonly [string, string]>> = {
+  nodes: ['Nodes', 'zones, and where pods can be placed'],
+  pods: ['Pods', 'what runs where, and the room on nodes'],
+  namespaces: ['Namespaces', 'which namespaces webhooks and pod affinity select'],
+  deployments: ['Deployments', 'their replica counts, and templates that name a node'],
+  replicaSets: ['ReplicaSets', 'their owners, which are guessed from names'],
+  statefulSets: ['StatefulSets', 'their replica counts and pod management'],
+  daemonSets: ['DaemonSets', 'their annotations'],
+  cronJobs: ['CronJobs', 'whether one makes backups'],
+  services: ['Services', 'which Services stop; workloads stand in for them'],
+  endpointSlices: ['EndpointSlices', 'API servers that are no pods'],
+  ingresses: ['Ingresses', 'which of them stop with a Service'],
+  routes: ['Gateway API routes', 'which of them stop with a Service'],
+  claims: ['PersistentVolumeClaims', 'whether pods with volumes can move'],
+  volumes: ['PersistentVolumes', 'whether pods with volumes can move'],
+  csiDrivers: ['CSIDrivers', 'whether volumes stay attached to a lost node'],
+  budgets: ['PodDisruptionBudgets', 'whether drains end'],
+  webhooks: ['admission webhooks', 'whether one rejects replacements'],
+  configMaps: ['ConfigMaps', 'the address of the API that kubelets and kube-proxy use'],
+};
+
+function unseenKinds({ recording }: Cluster): Unknown[] {
+  return (Object.keys(NEEDED) as Kind[]).flatMap((kind): Unknown[] => {
+    if (isSeen(recording, kind)) return [];
+    const listed = recording.objects[kind];
+    const [name, consequence] = NEEDED[kind];
+    const failed = listed?.seen === false && listed.why === 'failed' && listed.detail ? ` (${listed.detail})` : '';
+    const what = listed?.seen ? `were seen only in ${listed.namespaces?.join(', ')}` : `were not seen${failed}`;
+    const permission = listed?.seen === false && listed.why === 'forbidden' ? listed.detail : undefined;
+    return [
+      {
+        code: 'not-seen',
+        kind,
+        message: `${name} ${what}. Not known: ${consequence}`,
+        ...(permission && { permission }),
+      },
+    ];
+  });
+}
+
+function unseenControlPlane(cluster: Cluster): Unknown[] {
+  const { distribution, location, datastore, instances } = layoutOf(cluster);
+  if (distribution === 'managed') return [];
+  const { evidence } = cluster.recording;
+  const clients = clientsOf(cluster);
+  const hosts = [
+    ...new Set(
+      clients.filter(({ target, kind }) => target.kind === 'unseen' && kind !== 'pods').map(({ host }) => host),
+    ),
+  ];
+  const hasKubelets =
+    clients.some(({ kind }) => kind === 'kubelets') || evidence?.kubeletApiHosts || balancesLocally(cluster);
+  const backup = backupSign(cluster);
+  const all: [unknown, string, string][] = [
+    [
+      location !== 'nodes',
+      'control-plane',
+      'No node runs the control plane, or none was seen. Not known: whether it survives the loss of one of its machines',
+    ],
+    [
+      location === 'nodes' && datastore === 'unknown',
+      'etcd',
+      'The etcd members were not seen. Not known: whether the quorum survives',
+    ],
+    [
+      datastore === 'external',
+      'etcd',
+      'The datastore is outside the cluster. Not known: whether it survives a failure',
+    ],
+    [
+      instances.etcd.some(({ node, zone }) => !node && !zone),
+      'etcd',
+      'Some etcd members are no nodes. Not known: their health and zones',
+    ],
+    [
+      hosts.length > 0,
+      'endpoint',
+      `The API is reached at ${hosts.join(', ')}. Not known: whether that address survives the loss of a machine`,
+    ],
+    [
+      !hasKubelets && instances['kube-apiserver'].length > 1,
+      'endpoint',
+      'Not known: the address at which kubelets reach the API',
+    ],
+    [
+      !instances['kube-controller-manager'].some(({ flags }) => flags),
+      'flags',
+      "The control plane's flags were not seen. Not known: whether they differ. Times assume the defaults",
+    ],
+    [
+      !evidence?.certificates?.some(({ source }) => source === 'machine'),
+      'certificates',
+      'The certificate files were not seen. Not known: when those expire that no API server presents',
+    ],
+    [
+      backup === 'default',
+      'backup',
+      `${distribution} saves snapshots of etcd by default. Not known: whether they succeed and leave the machine`,
+    ],
+    [
+      backup === 'tool',
+      'backup',
+      'A backup tool runs in the cluster. Not known: what it saves, and when it last succeeded',
+    ],
+  ];
+  return all.filter(([applies]) => applies).map(([, code, message]) => ({ code, message }));
+}
+
+export function unknownsOf(cluster: Cluster): Unknown[] {
+  return [...unseenKinds(cluster), ...unseenControlPlane(cluster)];
+}
+
+const ALWAYS: readonly (readonly [string, string])[] = [
+  [
+    'applications',
+    'What applications need of each other, their own quorums and failovers, and the load on the remaining pods',
+  ],
+  ['partial-failures', 'Network partitions, slow machines, and load balancers, storage and DNS outside the cluster'],
+  ['images', 'Image pulls: times assume that a replacement gets its image at once'],
+  ['admission', 'ResourceQuotas, admission policies, limits of attached volumes, and scheduler profiles'],
+  [
+    'node-replacement',
+    'Autoscalers, and controllers that delete a lost Node or its pods: a lost node stays off and registered',
+  ],
+];
+const MAX_EXAMPLES = 10;
+
+export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => boolean): NotModelled[] {
+  const workloads = (test: (group: Group) => unknown) =>
+    cluster.groups.filter(test).map(({ workload }) => workload.name);
+  const services = (test: (service: NonNullable<Subject['service']>) => unknown) =>
+    [...cluster.services.values()].filter(({ service }) => service && test(service)).map(({ name }) => name);
+  const webhooks = gatesOf(cluster).filter(({ webhook }) => !webhook.service || webhook.hasMatchConditions);
+  const found: [string, string, ObjectName[]][] = [
+    [
+      'controllers',
+      'How custom controllers replace their pods',
+      workloads(({ workload }) => workload.controller === 'other'),
+    ],
+    ['jobs', 'Work that Jobs lose', workloads(({ workload }) => workload.controller === 'job')],
+    ['schedulers', 'Other schedulers', workloads(({ spec }) => spec.schedulerName)],
+    [
+      'pod-features',
+      'Resource claims, scheduling gates, pod groups, ephemeral volumes and inline disks',
+      workloads(({ spec }) => spec.uses?.length),
+    ],
+    [
+      'manual-endpoints',
+      'Services without a selector',
+      services(
+        (one) =>
+          !Object.keys(one.selector ?? {}).length && one.type !== 'ExternalName' && keyOf(one) !== 'default/kubernetes',
+      ),
+    ],
+    [
+      'traffic-policy',
+      'The traffic policy Local: a Service counts as serving while any pod is ready',
+      services((one) => [one.internalTrafficPolicy, one.externalTrafficPolicy].includes('Local')),
+    ],
+    [
+      'webhooks',
+      'Match conditions of webhooks, and webhooks that are called by URL',
+      webhooks.map(({ webhook }) => ({ kind: webhook.kind, name: webhook.configuration })),
+    ],
+  ];
+  const managed =
+    layoutOf(cluster).distribution === 'managed'
+      ? [['managed', 'The control plane, which the provider runs'] as const]
+      : [];
+  return [
+    ...found.flatMap(([code, message, names]) => {
+      const examples = [...new Set(names)].filter(isShown).slice(0, MAX_EXAMPLES);
+      return examples.length === 0 ? [] : [{ code, message, examples }];
+    }),
+    ...[...managed, ...ALWAYS].map(([code, message]) => ({ code, message, examples: [] })),
+  ];
+}

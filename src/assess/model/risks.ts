@@ -1,0 +1,233 @@
+// Weaknesses of the control plane that no single simulated failure shows.
+import { count } from '../../core/terminal/format.ts';
+import { HIDDEN_VALUE, type RecordedCronJob } from '../recording.ts';
+import { clientsOf, targetOf } from './clients.ts';
+import { type Cluster, isSeen, itemsOf, keyOf } from './cluster.ts';
+import { ODD_MEMBERS, REPAIR_CONTROL_PLANE, repoint } from './control-plane.ts';
+import type { Remedy, Weakness } from './effects.ts';
+import { COMPONENTS, type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './layout.ts';
+import { deadGates } from './webhooks.ts';
+
+const DAY_MS = 86_400_000;
+const CERTIFICATE_DAYS = { warning: 30, critical: 7 };
+const BACKUP_DAYS = 7;
+
+function warning(code: string, message: string, ...remedies: readonly Remedy[]): Weakness {
+  return { code, severity: 'warning', message, remedies };
+}
+
+const names = (all: readonly { name: string }[]): string => all.map(({ name }) => name).join(', ');
+
+function etcdRisks(cluster: Cluster): Weakness[] {
+  const { instances } = layoutOf(cluster);
+  const { length } = instances.etcd;
+  const even = `etcd has ${length} members, which survive no more failures than ${length - 1} would`;
+  const unhealthy = COMPONENTS.flatMap((component) => {
+    const down = instances[component].filter(({ healthy }) => !healthy);
+    return down.length === 0 ? [] : [`${component} on ${names(down)}`];
+  });
+  const inside = instances.etcd.filter(({ node }) => node !== undefined);
+  const strays =
+    isSeen(cluster.recording, 'nodes') && inside.length > length / 2 ? instances.etcd.filter(({ node }) => !node) : [];
+  return [
+    ...(length > 0 && length % 2 === 0 ? [warning('etcd-even', even, ODD_MEMBERS)] : []),
+    ...(unhealthy.length > 0
+      ? [warning('control-plane-unhealthy', `not healthy: ${unhealthy.join('; ')}`, REPAIR_CONTROL_PLANE)]
+      : []),
+    ...(cluster.recording.evidence?.etcdMembers ? strays : []).map(({ name }) =>
+      warning('etcd-without-node', `etcd member ${name} votes and has no Node`, {
+        id: `member/${name}`,
+        title: `Remove etcd member ${name}, or join its machine`,
+      }),
+    ),
+  ];
+}
+
+function addressRisks(cluster: Cluster): Weakness[] {
+  const risks = clientsOf(cluster)
+    .filter(({ target }) => target.kind === 'outside')
+    .map((client): Weakness => {
+      const who = client.kind === 'kubelets' ? 'kubelets lose' : `${keyOf(client.subject)} loses`;
+      const message = `${who} the API with one machine: ${client.source} has ${client.host}, one of several API servers`;
+      return {
+        code: 'api-address',
+        severity: client.kind === 'pods' ? 'warning' : 'critical',
+        subject: client.subject,
+        message,
+        remedies: [repoint(client)],
+      };
+    });
+  const { apiHost } = cluster.recording;
+  const target = apiHost === undefined ? undefined : targetOf(cluster, apiHost);
+  const isOne = target?.kind === 'outside' || (target?.kind === 'machines' && target.nodes.length === 1);
+  if (!isOne || layoutOf(cluster).instances['kube-apiserver'].length < 2) return risks;
+  const remedy = { id: 'kubeconfig', title: 'Put a load-balanced address of the API into the kubeconfig' };
+  return [
+    ...risks,
+    warning('kubeconfig-address', `the kubeconfig stops working with one machine: its server is ${apiHost}`, remedy),
+  ];
+}
+
+function certificateRisks(cluster: Cluster): Weakness[] {
+  const { evidence, recordedAt } = cluster.recording;
+  const { distribution } = layoutOf(cluster);
+  const commands: Partial<Record<typeof distribution, string[]>> = {
+    quorate: ['quorate', 'certs', 'renew'],
+    kubeadm: ['kubeadm', 'certs', 'renew', 'all'],
+  };
+  const command = commands[distribution];
+  const renew = {
+    id: 'certificates',
+    title: 'Renew the certificates of the control planes',
+    ...(command && { command }),
+  };
+  return (evidence?.certificates ?? []).flatMap(({ name, notAfter, source }): Weakness[] => {
+    const days = (Date.parse(notAfter) - Date.parse(recordedAt)) / DAY_MS;
+    // A provider renews its own, and a short-lived client certificate is no fault of the cluster.
+    if (!(days < CERTIFICATE_DAYS.warning) || (distribution === 'managed' && source !== 'kubeconfig' && days > 0))
+      return [];
+    const when =
+      days < 0 ? 'has expired' : days < 1 ? 'expires within a day' : `expires in ${count(Math.floor(days), 'day')}`;
+    const isCritical = days < CERTIFICATE_DAYS.critical && source !== 'kubeconfig';
+    const remedy = source === 'kubeconfig' ? { id: 'client-certificate', title: 'Get a new kubeconfig' } : renew;
+    return [
+      {
+        ...warning('certificate-expiry', `the certificate of ${name} ${when}`, remedy),
+        ...(isCritical && { severity: 'critical' }),
+      },
+    ];
+  });
+}
+
+/** These name the machine, or record how it joined. */
+const OWN_FLAG = /^(name|advertise-.*|bind-address|etcd-servers|initial-.*|listen-.*)$/;
+/** kubeadm never sets these itself, so it writes them only if kubeadm-config has them. */
+const ADDED_FLAG =
+  /^(encryption-provider-config|audit-.*|oidc-.*|authentication-config|admission-control-config-file)$/;
+
+function differingFlags(component: Component, copies: readonly Instance[]): Weakness[] {
+  const flags = [...new Set(copies.flatMap((copy) => Object.keys(copy.flags ?? {})))].filter(
+    (flag) => !OWN_FLAG.test(flag),
+  );
+  return flags.sort().flatMap((flag): Weakness[] => {
+    const values = copies.map((copy) => copy.flags?.[flag]);
+    if (new Set(values).size < 2) return [];
+    const shown = (value: string | undefined) =>
+      value === undefined ? 'not set' : value === HIDDEN_VALUE ? 'set' : value;
+    const where = [...new Set(values)].map(
+      (value) => `${shown(value)} on ${names(copies.filter((_, index) => values[index] === value))}`,
+    );
+    const remedy = { id: `flags/${component}`, title: `Give ${component} the same flags on every control plane` };
+    // An API server without the keys cannot read what the others write.
+    const severity = flag === 'encryption-provider-config' ? 'critical' : 'warning';
+    return [{ ...warning('flags-differ', `--${flag} of ${component} differs: ${where.join('; ')}`, remedy), severity }];
+  });
+}
+
+function flagRisks(cluster: Cluster): Weakness[] {
+  const { instances, distribution } = layoutOf(cluster);
+  const withFlags = (component: Component) => instances[component].filter(({ flags }) => flags !== undefined);
+  const differing = COMPONENTS.flatMap((component) => differingFlags(component, withFlags(component)));
+  const config = configMap(cluster, KUBEADM_CONFIG);
+  if (config === undefined || distribution === 'quorate') return differing;
+  const running = new Set(withFlags('kube-apiserver').flatMap(({ flags }) => Object.keys(flags ?? {})));
+  const byHand = [...running].filter(
+    (flag) => ADDED_FLAG.test(flag) && config.extraArgs?.['kube-apiserver']?.[flag] === undefined,
+  );
+  if (byHand.length === 0) return differing;
+  const message = `kubeadm-config lacks ${byHand.map((flag) => `--${flag}`).join(', ')} of kube-apiserver: unless a patch adds them, the next upgrade or join drops them`;
+  return [
+    ...differing,
+    warning('flags-by-hand', message, { id: 'kubeadm-config', title: "Add the API server's flags to kubeadm-config" }),
+  ];
+}
+
+/** Snapshots of etcd, or backups of all objects. */
+function isBackup({ name, images }: RecordedCronJob): boolean {
+  return /etcd|velero|talos-backup/.test([name, ...images].join(' ')) && !/defrag|compact/.test(name);
+}
+
+/** `default`: the distribution takes snapshots unless told not to. */
+export function backupSign(cluster: Cluster): 'provider' | 'known' | 'tool' | 'default' | 'unseen' | 'none' {
+  const { recording, groups } = cluster;
+  const { distribution, datastore } = layoutOf(cluster);
+  if (distribution === 'managed') return 'provider';
+  if (
+    recording.evidence?.backup?.scheduled ||
+    itemsOf(recording, 'cronJobs').some((job) => isBackup(job) && !job.suspend)
+  )
+    return 'known';
+  if (
+    groups.some(({ spec }) =>
+      spec.images?.some((image) => /velero|kasten|backup-restore-operator|etcdbrctl/.test(image)),
+    )
+  )
+    return 'tool';
+  if ((distribution === 'k3s' || distribution === 'rke2') && datastore === 'etcd') return 'default';
+  return recording.evidence?.backup || (isSeen(recording, 'cronJobs') && isSeen(recording, 'pods')) ? 'none' : 'unseen';
+}
+
+function backupRisks(cluster: Cluster): Weakness[] {
+  const { recording } = cluster;
+  const sign = backupSign(cluster);
+  if (sign === 'none') {
+    const message = recording.evidence?.backup
+      ? 'no backup is scheduled'
+      : 'no sign of a backup: no CronJob or tool in the cluster saves its state. A timer on a host would not be seen';
+    return [
+      warning('no-backup', message, { id: 'backup', title: 'Back up the datastore on a schedule, to another machine' }),
+    ];
+  }
+  const times = [
+    recording.evidence?.backup?.newest,
+    ...itemsOf(recording, 'cronJobs')
+      .filter(isBackup)
+      .map((job) => job.lastSuccessfulTime),
+  ];
+  const newest = Math.max(...times.flatMap((time) => (time === undefined ? [] : [Date.parse(time)])));
+  const days = Math.floor((Date.parse(recording.recordedAt) - newest) / DAY_MS);
+  if (sign !== 'known' || days <= BACKUP_DAYS) return [];
+  const message = Number.isFinite(days)
+    ? `the newest backup is ${days} days old`
+    : 'backups are scheduled, and none has succeeded';
+  return [warning('old-backup', message, { id: 'backup', title: 'Repair the scheduled backup' })];
+}
+
+function webhookRisks(cluster: Cluster): Weakness[] {
+  return deadGates(cluster).map(({ webhook: { kind, configuration, name, service } }) => ({
+    code: 'webhook-down',
+    severity: 'critical',
+    subject: { kind, name: configuration },
+    message: `webhook ${name} rejects new pods: its Service ${service} has no ready pod`,
+    remedies: [{ id: `dead-webhook/${configuration}`, title: `Repair or delete ${kind} ${configuration}` }],
+  }));
+}
+
+/** What is down already appears in no scenario. */
+function outageRisks({ nodes, subjects }: Cluster): Weakness[] {
+  const down = subjects.filter(
+    ({ serving, groups }) => serving === 0 && groups.some(({ workload }) => workload.controller !== 'job'),
+  );
+  return [
+    ...[...nodes.values()]
+      .filter(({ ready }) => !ready)
+      .map(({ name }) => ({
+        ...warning('node-not-ready', `node ${name} is not ready`),
+        subject: { kind: 'Node', name },
+      })),
+    ...down.map(({ name, accepted }) => ({
+      ...warning('already-down', `${name.kind} ${keyOf(name)} has no ready pod`),
+      subject: name,
+      ...(accepted !== undefined && { accepted }),
+    })),
+  ];
+}
+
+export function weaknessesOf(cluster: Cluster): Weakness[] {
+  const checks = [etcdRisks, addressRisks, certificateRisks, flagRisks, backupRisks, webhookRisks, outageRisks];
+  const all = checks.flatMap((check) => check(cluster));
+  return [
+    ...all.filter(({ severity }) => severity === 'critical'),
+    ...all.filter(({ severity }) => severity !== 'critical'),
+  ];
+}

@@ -1,0 +1,101 @@
+// How long Kubernetes takes to notice a lost node and to evict its pods. The defaults are kube-controller-manager's.
+import { durationMs } from '../../spec/upstream/kinds.ts';
+import type { Duration } from '../findings.ts';
+import { type Cluster, type Group, memo, type Node } from './cluster.ts';
+import { layoutOf } from './layout.ts';
+import { append, cached } from './maps.ts';
+import { labelOf, OLD_REGION, OLD_ZONE, REGION, tolerationFor, UNREACHABLE, ZONE } from './selectors.ts';
+
+/** A kubelet renews its lease this often, so its last heartbeat may be this old when the node fails. */
+const HEARTBEAT_SECONDS = 10;
+/** From a pod's creation to its endpoint, with its image on the node, beyond the delay of its probes. */
+const START_SECONDS = 15;
+/** A longer first start was spent waiting for something else, such as the pod network. */
+const LONGEST_START_SECONDS = 300;
+/** The default `terminationGracePeriodSeconds`. */
+export const TERMINATION: Duration = { min: 0, max: 30 };
+/** Detaching a volume from a healthy node and attaching it to another. */
+export const REATTACH: Duration = { min: 5, max: 60 };
+
+export function plus(...all: readonly Duration[]): Duration {
+  return all.reduce((a, b) => ({ min: a.min + b.min, max: a.max + b.max }));
+}
+
+export function exactly(seconds: number): Duration {
+  return { min: seconds, max: seconds };
+}
+
+const settingsOf = memo((cluster: Cluster) => {
+  const flags = layoutOf(cluster).instances['kube-controller-manager'].find((one) => one.flags)?.flags;
+  const seconds = (flag: string, otherwise: number) => (durationMs(flags?.[flag]) ?? otherwise * 1000) / 1000;
+  const number = (flag: string, otherwise: number) => (Number(flags?.[flag]) >= 0 ? Number(flags?.[flag]) : otherwise);
+  const [anyNode] = cluster.nodes.values();
+  const minor = /^v?1\.(\d+)/.exec(cluster.recording.serverVersion ?? anyNode?.recorded.kubeletVersion ?? '')?.[1];
+  return {
+    grace: seconds('node-monitor-grace-period', Number(minor) < 32 ? 40 : 50),
+    period: seconds('node-monitor-period', 5),
+    election: seconds('leader-elect-lease-duration', 15) + 2 * seconds('leader-elect-retry-period', 2),
+    rate: number('node-eviction-rate', 0.1),
+    secondaryRate: number('secondary-node-eviction-rate', 0.01),
+    largeZone: number('large-cluster-size-threshold', 50),
+    unhealthyShare: number('unhealthy-zone-threshold', 0.55),
+  };
+});
+
+/** Until the nodes are NotReady and their pods leave the endpoints of Services. */
+export function detection(cluster: Cluster, lost: ReadonlySet<Node>): Duration {
+  const { grace, period, election } = settingsOf(cluster);
+  const managers = layoutOf(cluster).instances['kube-controller-manager'];
+  // The leader may be there. Its successor starts the grace period again.
+  const handover = managers.some(({ node }) => node && lost.has(node)) ? election + period : 0;
+  return { min: Math.max(0, grace - HEARTBEAT_SECONDS), max: grace + 2 * period + handover };
+}
+
+/** The node lifecycle controller's zone. Nodes without labels share one. */
+function zoneKey({ labels }: Node): string {
+  const region = labelOf(labels, OLD_REGION) ?? labelOf(labels, REGION) ?? '';
+  return `${region}/${labelOf(labels, OLD_ZONE) ?? labelOf(labels, ZONE) ?? ''}`;
+}
+
+const isCounted = ({ labels }: Node): boolean => labelOf(labels, 'node.kubernetes.io/exclude-disruption') === undefined;
+
+const zoneHealth = memo(({ nodes }: Cluster) => {
+  const zones = new Map<string, { size: number; notReady: number }>();
+  for (const node of [...nodes.values()].filter(isCounted)) {
+    const zone = cached(zones, zoneKey(node), () => ({ size: 0, notReady: 0 }));
+    zone.size++;
+    if (!node.ready) zone.notReady++;
+  }
+  return zones;
+});
+
+/** For each lost node, how long it may wait for its NoExecute taint: taints are rate-limited by zone. Infinity: for ever. */
+export function taintDelays(cluster: Cluster, lost: ReadonlySet<Node>): ReadonlyMap<Node, number> {
+  const { rate, secondaryRate, largeZone, unhealthyShare } = settingsOf(cluster);
+  const byZone = new Map<string, Node[]>();
+  for (const node of lost) append(byZone, zoneKey(node), node);
+  const delays = new Map<Node, number>();
+  for (const [key, nodes] of byZone) {
+    const { size, notReady: before } = zoneHealth(cluster).get(key) ?? { size: 0, notReady: 0 };
+    const notReady = before + nodes.filter((node) => node.ready && isCounted(node)).length;
+    // A zone that is lost completely is evicted at the normal rate.
+    const isPartial = notReady < size && notReady > 2 && notReady / size >= unhealthyShare;
+    const perSecond = isPartial ? (size > largeZone ? secondaryRate : 0) : rate;
+    for (const node of nodes) delays.set(node, perSecond === 0 ? Infinity : (nodes.length - 1) / perSecond);
+  }
+  return delays;
+}
+
+/** How long its pods stay on an unreachable node. Infinity: for ever. */
+export function tolerationSeconds({ spec }: Group): number {
+  const toleration = tolerationFor({ key: UNREACHABLE, effect: 'NoExecute' }, spec.tolerations);
+  return toleration === undefined ? 0 : Math.max(0, toleration.tolerationSeconds ?? Infinity);
+}
+
+export const startOf = memo(({ spec, pods }: Group): Duration => {
+  const delay = spec.probeDelaySeconds ?? 0;
+  const measured = pods
+    .flatMap(({ recorded }) => recorded.startSeconds ?? [])
+    .filter((one) => one <= LONGEST_START_SECONDS);
+  return { min: delay + 1, max: measured.reduce((a, b) => Math.max(a, b), delay + START_SECONDS) };
+});
