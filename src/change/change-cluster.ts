@@ -9,7 +9,7 @@ import { withoutPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
-import { errorData, hasCode, QuorateError } from '../core/errors.ts';
+import { errorData, failureOutcome, QuorateError } from '../core/errors.ts';
 import { withLock } from '../core/lock.ts';
 import { runtimeDir } from '../core/paths.ts';
 import { findByName } from '../core/per-object.ts';
@@ -118,7 +118,7 @@ async function recorded<T>(ctx: Context, spec: ClusterSpec, verb: string, work: 
     ctx.emit('run.finished', { outcome: 'ok', durationMs: Date.now() - start });
     return result;
   } catch (error) {
-    const outcome = hasCode(error, 'ABORTED') ? 'aborted' : 'failed';
+    const outcome = failureOutcome(error);
     ctx.emit('run.finished', { outcome, durationMs: Date.now() - start, error: errorData(error) });
     throw error;
   }

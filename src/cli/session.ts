@@ -1,7 +1,7 @@
 // What a command works with: events, the terminal, questions, and the cluster that it is about.
 import { createJournal } from '../change/engine/journal.ts';
 import type { Context } from '../core/context.ts';
-import { QuorateError } from '../core/errors.ts';
+import { DeadlineError } from '../core/errors.ts';
 import { EventBus } from '../core/events.ts';
 import { proxyPasswords } from '../core/proxy.ts';
 import { Redactor } from '../core/redact.ts';
@@ -61,8 +61,7 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   const warnings = new Set<string>();
   bus.subscribe((event) => void (event.code === 'warning' && warnings.add(redactor.redact(event.data.text))));
   const { timeoutMs } = options;
-  const end = (ms: number) =>
-    controller.abort(new QuorateError('WAIT_TIMED_OUT', inProgress.describe(ms), { data: { isExactTimeout: true } }));
+  const end = (ms: number) => controller.abort(new DeadlineError(inProgress.describe(ms)));
   const deadline = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs, timeoutMs).unref();
   const removeSignals = isInteractive
     ? leaveSignalsToChild()

@@ -22,7 +22,7 @@ export function handleSignals(handlers: SignalHandlers): () => void {
     }
     isStopping = true;
     handlers.say('stopping ... (again to force)');
-    handlers.abort(new QuorateError('ABORTED', `stopped on request (${signal})`));
+    handlers.abort(new QuorateError('ABORTED', `interrupted by ${signal}`));
   };
   for (const signal of SIGNALS) process.on(signal, onSignal);
   return () => {

@@ -33,7 +33,16 @@ export class QuorateError extends Error {
   }
 }
 
+/** `--timeout` has expired. It stops a command as Ctrl-C does, but with the exit code of a timeout. */
+export class DeadlineError extends QuorateError {
+  constructor(message: string) {
+    super('WAIT_TIMED_OUT', message, { data: { isExactTimeout: true } });
+  }
+}
+
+/** A DeadlineError also counts as ABORTED, so that no handler takes it for the failure of a machine. */
 export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): error is QuorateError {
+  if (error instanceof DeadlineError && codes.includes('ABORTED')) return true;
   return error instanceof QuorateError && codes.includes(error.code);
 }
 
@@ -52,4 +61,9 @@ export function messageOf(error: unknown): string {
 export function errorData(thrown: unknown): ErrorData {
   const { code, message, hint, family } = toQuorateError(thrown);
   return { code, message, hint, family };
+}
+
+/** The outcome in events. A run that `--timeout` ended has failed. */
+export function failureOutcome(error: unknown): 'aborted' | 'failed' {
+  return error instanceof QuorateError && error.code === 'ABORTED' ? 'aborted' : 'failed';
 }

@@ -5,7 +5,7 @@ import { type ObservedPart, observe } from '../../cluster/observe/observe.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
-import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
+import { errorData, failureOutcome, messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import type { Phase, Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -78,7 +78,7 @@ async function runPhase(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
     finish('ok');
     return results;
   } catch (error) {
-    finish(hasCode(error, 'ABORTED') ? 'aborted' : 'failed');
+    finish(failureOutcome(error));
     throw error;
   }
 }
@@ -127,7 +127,7 @@ async function runStep<T>(ctx: Context, phase: Phase, step: Step, run: () => Pro
     ctx.emit('step.finished', { ...about, outcome: 'ok', durationMs: Date.now() - start });
     return result;
   } catch (error) {
-    const outcome = hasCode(error, 'ABORTED') ? 'aborted' : 'failed';
+    const outcome = failureOutcome(error);
     ctx.emit('step.finished', { ...about, outcome, durationMs: Date.now() - start, error: errorData(error) });
     throw error;
   }

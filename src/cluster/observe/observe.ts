@@ -261,6 +261,6 @@ function vipHolders(fleet: Fleet, machines: Record<string, ObservedMachine>): st
 
 function asData(thrown: unknown): ErrorData {
   const error = toQuorateError(thrown);
-  if (error.code === 'ABORTED') throw error;
+  if (hasCode(thrown, 'ABORTED')) throw error;
   return { code: error.code, message: error.message, hint: error.hint, family: error.family };
 }

@@ -1,6 +1,6 @@
 // Waiting: what counts as not yet, what ends it, and what is said meanwhile.
 import { describe, expect, it, vi } from 'vitest';
-import { hasCode, QuorateError } from '../../../src/core/errors.ts';
+import { DeadlineError, failureOutcome, hasCode, QuorateError } from '../../../src/core/errors.ts';
 import { abortError, waitFor } from '../../../src/core/wait.ts';
 import { recordingContext } from '../../helpers/context.ts';
 
@@ -82,5 +82,17 @@ describe('abortError', () => {
     await new Promise((resolve) => late.addEventListener('abort', resolve, { once: true }));
     expect(abortError(late).message).toBe('no answer in time');
     expect(abortError(AbortSignal.abort()).message).toBe('stopped on request');
+  });
+});
+
+describe('an expired --timeout', () => {
+  const expired = new DeadlineError('--timeout 1s has expired');
+
+  it('ends a wait at once, and is not taken for a reason to try again', async () => {
+    await expect(waitFor(recordingContext(), OPTIONS, probe(expired))).rejects.toBe(expired);
+  });
+
+  it('keeps the code and the outcome of a timeout', () => {
+    expect([expired.code, failureOutcome(expired)]).toEqual(['WAIT_TIMED_OUT', 'failed']);
   });
 });

@@ -3,7 +3,7 @@ import { Argument, Option } from 'commander';
 import { type DriverOptions, machineNamed, openFleet } from '../../../change/open-cluster.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
-import { hasCode } from '../../../core/errors.ts';
+import { failureOutcome } from '../../../core/errors.ts';
 import type { Emit, EventData } from '../../../core/events.ts';
 import { COMPONENTS, type LogComponent, type LogOptions, reportLog } from '../../../machines/log.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -74,7 +74,7 @@ export async function run(
     await machineLogs({ ...ctx, emit, signal }, spec, machine, wanted);
   } catch (error) {
     if (follow && !stop.signal.aborted) await setTimeout(SIGNAL_MS);
-    if (follow && (stop.signal.aborted || hasCode(error, 'ABORTED'))) return FAMILIES.aborted;
+    if (follow && (stop.signal.aborted || failureOutcome(error) === 'aborted')) return FAMILIES.aborted;
     throw error;
   } finally {
     stop.remove();
