@@ -1,10 +1,11 @@
 // Reports of drills: written when a run ends, computed again from stored histories, and exported to files.
-import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
-import { messageOf, QuorateError } from '../core/errors.ts';
+import { messageOf } from '../core/errors.ts';
 import { isProcessAlive } from '../core/process.ts';
 import { parseJson } from '../core/text.ts';
+import { requireWritable } from '../core/writable.ts';
 import { assembleReport, evaluateRepetitions, type JudgedRun } from './judging/assemble-report.ts';
 import type { DrillReport, DrillRunReport } from './judging/report-model.ts';
 import { type DependencyOptions, type DrillDependencies, drillDependencies } from './parts.ts';
@@ -92,33 +93,7 @@ function wantedFiles(files: ReportFiles) {
 
 /** Called before a drill, which may take hours. Throws USAGE for a file that cannot be written. */
 export async function checkReportFiles(files: ReportFiles): Promise<void> {
-  for (const { option, path } of wantedFiles(files)) {
-    const reason = await whyNotWritable(path);
-    if (reason === undefined) continue;
-    throw new QuorateError('USAGE', `${option}: cannot write ${path || '""'}: ${reason}`, {
-      hint: reason === REASONS.ENOENT ? `create it first: mkdir -p ${dirname(path)}` : 'choose a writable path',
-    });
-  }
-}
-
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'the directory does not exist',
-  ENOTDIR: 'a path component is not a directory',
-  EACCES: 'permission denied',
-  EROFS: 'the filesystem is read-only',
-};
-
-async function whyNotWritable(path: string): Promise<string | undefined> {
-  if (path === '' || path.endsWith('/')) return 'not a file name';
-  try {
-    const there = await stat(path).catch(() => undefined);
-    if (there?.isDirectory()) return 'the path is a directory';
-    if (there === undefined && !(await stat(dirname(path))).isDirectory()) return REASONS.ENOTDIR;
-    await access(there === undefined ? dirname(path) : path, constants.W_OK);
-    return undefined;
-  } catch (error) {
-    return REASONS[(error as NodeJS.ErrnoException).code ?? ''] ?? messageOf(error);
-  }
+  for (const { option, path } of wantedFiles(files)) await requireWritable(option, path);
 }
 
 /** Never throws: the drill is done, so a file that cannot be written is only a warning. */

@@ -1,10 +1,11 @@
 // Drills as JUnit XML: a testsuite for each profile, a testcase for each scenario. There is no one schema; these are
 // the elements that Jenkins, GitLab and GitHub Actions all read.
+
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { CheckResult, Distribution, DrillReport, ScenarioReport } from '../judging/report-model.ts';
 import type { Profile } from '../scenarios/scenario.ts';
 import { formatAmount, formatLimits, formatOptionalAmount, metricName } from './numbers.ts';
 import { countOutcomes } from './summary.ts';
-import { escapeControlCharacters } from './text.ts';
 
 type Values = Readonly<Record<string, string | number | undefined>>;
 

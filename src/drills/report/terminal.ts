@@ -1,4 +1,6 @@
 // The report of drills on a terminal, and a line for each repetition while they run.
+
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -14,7 +16,6 @@ import type {
 } from '../judging/report-model.ts';
 import { formatAmount, formatCount, formatLimits, formatOptionalAmount, formatTimestamp } from './numbers.ts';
 import { busyHostWarning, countOutcomes, type ScenarioOutcome, worstOutage } from './summary.ts';
-import { escapeControlCharacters } from './text.ts';
 
 const INDENT = '     ';
 /** Most records shown for an anomaly; the HTML report shows more. */
