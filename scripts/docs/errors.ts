@@ -8,12 +8,12 @@ const FAMILY_WORDS: Record<keyof typeof FAMILIES, string> = {
   connect: 'a machine or an API server is unreachable',
   command: 'a command on this host or on a machine failed',
   etcd: 'etcd is unhealthy, or its quorum is lost or at risk',
-  kube: 'the Kubernetes API refused something, a condition was not met, or `quorate health` found a problem',
+  kube: 'the Kubernetes API refused something, a condition was not met, or `quorate health` or `quorate assess` found a problem',
   'drill-failed': 'a drill or a rehearsal failed',
   'drill-unknown': 'a drill is inconclusive',
   artifact: 'components or a backup are missing or damaged',
   machine: 'a local machine could not be created, started or stopped',
-  incomplete: 'done, except on unreachable machines; run the same command again when they are back',
+  incomplete: 'done, except on unreachable machines; run the same command again when they are back. For `quorate assess`: something could not be checked',
   aborted: 'stopped by Ctrl-C, by `--timeout`, or because you answered no',
 };
 

@@ -55,6 +55,16 @@ export const ERRORS = {
     meaning: 'the input is not a Terraform output or plan that describes machines',
     hint: 'see docs/guides/terraform.md for the output that quorate reads',
   },
+  KUBECONFIG_INVALID: {
+    family: 'config',
+    meaning: 'the kubeconfig is missing, is invalid, or lacks the context',
+    hint: 'list its contexts: kubectl config get-contexts',
+  },
+  RECORDING_UNREADABLE: {
+    family: 'config',
+    meaning: 'the input of assess --from is neither a recording nor the output of kubectl get',
+    hint: 'see docs/guides/assess.md for the files that quorate reads',
+  },
   FILE_EXISTS: { family: 'config', meaning: 'the file already exists', hint: 'pass --force to replace it' },
   NOT_ROOT: {
     family: 'precondition',
@@ -156,6 +166,11 @@ export const ERRORS = {
     family: 'precondition',
     meaning: "a host lacks packages, and neither that host nor the operator's host can download them",
     hint: 'install the listed packages on the host, or give it access to a package mirror',
+  },
+  API_AUTH_FAILED: {
+    family: 'connect',
+    meaning: "the kubeconfig's credentials are unavailable, are rejected, or may list neither nodes nor pods",
+    hint: 'log in again, and test the credentials: kubectl auth whoami',
   },
   API_UNREACHABLE: {
     family: 'connect',

@@ -1,0 +1,65 @@
+// Records a cluster that has a cluster.yaml, with what its machines say.
+import type { KubeClient } from '../../cluster/kube/client.ts';
+import { connectKube } from '../../cluster/kube/connect.ts';
+import { clusterBackups } from '../../cluster/observe/backup-attempts.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { clusterView } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { BACKUP_TIMER } from '../../node/backup-units.ts';
+import { tryParseCertificate } from '../../pki/inspect.ts';
+import { type ClusterSpec, controlPlanes, loadBalancers } from '../../spec/types.ts';
+import type { Evidence, RecordedCertificate, Recording } from '../recording.ts';
+import { type RecordOptions, recordCluster } from './record.ts';
+
+/**
+ * For `status`, `plan`, the dashboard and drills. Reads the API; all else comes from `observed`, so no command runs on a
+ * machine if `kube` is given. Throws API_UNREACHABLE, KUBE_FAILED.
+ */
+export async function recordOwnCluster(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observed,
+  options: RecordOptions & { readonly kube?: KubeClient } = {},
+): Promise<Recording> {
+  const kube = options.kube ?? (await connectKube(ctx, fleet));
+  const recording = await recordCluster(ctx, async () => kube, options);
+  const { name, endpoint } = fleet.spec;
+  const evidence = { ...recording.evidence, ...evidenceOf(fleet.spec, observed) };
+  // The client may have fallen back to one control plane.
+  return { ...recording, name, apiHost: endpoint.host, evidence };
+}
+
+export function evidenceOf(spec: ClusterSpec, observed: Observed): Evidence {
+  const etcdMembers = clusterView(spec, observed).members.map(({ name, machine, isLearner, isUp }) => ({
+    name,
+    node: machine?.name,
+    zone: machine?.zone,
+    learner: isLearner,
+    healthy: isUp,
+  }));
+  const certificates = Object.values(observed.machines).flatMap(({ name, facts }) =>
+    firstToExpire(name, facts?.certificates ?? {}),
+  );
+  const planes = controlPlanes(spec).flatMap(({ name }) => observed.machines[name]?.facts ?? []);
+  const backup = {
+    scheduled: planes.some(({ units }) => units[BACKUP_TIMER]?.active),
+    newest: clusterBackups(spec, observed.machines, observed.takenAtMs).newest?.takenAt,
+  };
+  const nodes = spec.loadBalancer.type === 'external' ? undefined : loadBalancers(spec).map(({ name }) => name);
+  return {
+    endpoint: { host: spec.endpoint.host, nodes },
+    ...(etcdMembers.length > 0 && { etcdMembers }),
+    ...(certificates.length > 0 && { certificates }),
+    ...(planes.length > 0 && { backup }),
+  };
+}
+
+/** Of a machine's certificates, as PEM by path. They are renewed together, so one speaks for all. */
+export function firstToExpire(node: string, pems: Readonly<Record<string, string>>): RecordedCertificate[] {
+  const all = Object.entries(pems).flatMap(([name, pem]): RecordedCertificate[] => {
+    const notAfter = tryParseCertificate(pem)?.notAfter.toISOString();
+    return notAfter === undefined ? [] : [{ name, node, notAfter, source: 'machine' }];
+  });
+  return all.sort((a, b) => a.notAfter.localeCompare(b.notAfter)).slice(0, 1);
+}

@@ -1,0 +1,47 @@
+// Values that several kinds of objects have.
+import type { V1ObjectMeta } from '@kubernetes/client-node';
+import { bareHost } from '../../cluster/kube/get.ts';
+import { ACCEPT_ANNOTATION, type Named, type Resources } from '../recording.ts';
+
+export function namedBy(metadata: V1ObjectMeta | undefined): Named {
+  const reason = metadata?.annotations?.[ACCEPT_ANNOTATION]?.trim();
+  const isAccepted = reason !== undefined && !/^(false|no)$/i.test(reason);
+  // The schema refuses an object without a name.
+  const { namespace, name } = (metadata ?? {}) as Named;
+  return { namespace, name, accepted: isAccepted ? reason || 'no reason given' : undefined };
+}
+
+export function controllerOf(metadata: V1ObjectMeta | undefined): { kind: string; name: string } | undefined {
+  return metadata?.ownerReferences?.find(({ controller }) => controller);
+}
+
+/** An empty list is left out of the recording. */
+export function some<T>(items: readonly T[] | undefined): T[] | undefined {
+  return items?.length ? [...items] : undefined;
+}
+
+const QUANTITY = /^([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)(?:([KMGTPE])i|([numkMGTPE]))?$/;
+
+/** Rounds up, like the scheduler. Throws an Error for a value that is no Kubernetes quantity. */
+export function resourcesOf(quantities: Readonly<Record<string, string | number>> = {}): Resources {
+  return Object.fromEntries(
+    Object.entries(quantities).map(([name, quantity]) => {
+      const [, digits, binary, decimal = ' '] = QUANTITY.exec(String(quantity)) ?? [];
+      if (digits === undefined) throw new Error(`${name}: "${quantity}" is not a quantity`);
+      const unit = binary ? 1024 ** ('KMGTPE'.indexOf(binary) + 1) : 1000 ** ('num kMGTPE'.indexOf(decimal) - 3);
+      const value = Number(digits) * unit * (name === 'cpu' ? 1000 : 1);
+      // In floating point, 1.1 * 1000 is slightly more than 1100.
+      return [name, Math.ceil(Number(value.toPrecision(15)))];
+    }),
+  );
+}
+
+/** The host of a URL, of host:port or of an address. Credentials, paths and anything that is no host are dropped. */
+export function hostOf(value: unknown): string | undefined {
+  if (typeof value !== 'string') return undefined;
+  const text = value.trim();
+  const authority = /^[\da-f:.]*:[\da-f.]*:[\da-f:.]*$/i.test(text) ? `[${text}]` : text;
+  const url = text.includes('://') ? text : `https://${authority}`;
+  const host = URL.canParse(url) ? bareHost(new URL(url)) : '';
+  return /^[\w.:-]+$/.test(host) ? host : undefined;
+}
