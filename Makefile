@@ -1,7 +1,7 @@
 # `make` lists the targets. Each one installs what it needs.
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
-SUITES = aws contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
+SUITES = aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
 .PHONY: help setup setup-tests up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
@@ -46,6 +46,7 @@ test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debi
 test-browser: ## the dashboard in Chromium, with recorded states
 test-balancers: ## validate the configuration with HAProxy, keepalived and NGINX
 test-aws: ## the Terraform module for AWS, planned and applied without an account
+test-assess: ## quorate assess against a real API server and scheduler, without a cluster
 test-contract: ## machine drivers, host errors, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13
 test-install: ## npm install from a packed file and from git

@@ -65,13 +65,11 @@ function outage(subject: Subject, fates: Fates): Fate & Pick<Impact, 'stops'> {
     return { ...fate, ...(fate.outcome === 'unknown' && { stops: true }), remedies };
   }
   const { serving } = subject;
-  if (serving > 1)
-    return {
-      ...fate,
-      cause: 'all-replicas',
-      why: `${serving === 2 ? 'both' : `all ${serving}`} pods are there`,
-      remedies: spread,
-    };
+  if (serving > 1) {
+    const note = fates.placements.byGroup.get(group)?.placed === 'some' ? `, and ${PARTIAL.why}` : '';
+    const why = `${serving === 2 ? 'both' : `all ${serving}`} pods are there${note}`;
+    return { ...fate, cause: 'all-replicas', why, remedies: spread };
+  }
   const hasMore = subject.groups.length > 1 || group.pods.length > 1;
   return { ...fate, cause: 'single-replica', why: `its only ${hasMore ? 'ready ' : ''}pod is there`, remedies: spread };
 }

@@ -202,7 +202,10 @@ describe('pods that move together', () => {
       .app('web', ['w1', 'w1'], cpu(2000))
       .app('big', ['w2'], filler(1000))
       .app('bigger', ['w3'], filler(4000));
-    expect(web(cluster, 'w1')).toMatchObject({ outcome: 'returns', why: 'both pods are there' });
+    expect(web(cluster, 'w1')).toMatchObject({
+      outcome: 'returns',
+      why: 'both pods are there, and there may be a place for only some of them',
+    });
   });
 
   it('preempt pods of a lower priority, which is named', () => {
