@@ -9,6 +9,7 @@ import certificates from './scripts/lib/certificates.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
 import deleteTrees from './scripts/lib/delete.sh';
 import etcdDisk from './scripts/lib/etcd-disk.sh';
+import etcdSandbox from './scripts/lib/etcd-sandbox.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
 import kernel from './scripts/lib/kernel.sh';
@@ -39,6 +40,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'cluster-paths': clusterPaths,
   delete: deleteTrees,
   'etcd-disk': etcdDisk,
+  'etcd-sandbox': etcdSandbox,
   'flannel-address': flannelAddress,
   foreign,
   kernel,

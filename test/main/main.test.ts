@@ -121,6 +121,14 @@ describe('a cluster of three control planes and two workers', () => {
     }
   });
 
+  it('goes back to a backup while it runs', async () => {
+    await json('etcd', 'snapshot', 'save');
+    await kubectl(['delete', 'secret', 'kept']);
+    await json('restore', 'latest', '--confirm', CLUSTER);
+    await expectHealthy();
+    expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
+  });
+
   it('is gone after down, and a second down has nothing to do', async () => {
     expect(await traces(CLUSTER)).not.toEqual([]);
     await down();

@@ -98,7 +98,7 @@ function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec,
       title: `stop its control plane${hasData ? ', and move its data aside' : ''}`,
       why: 'nothing may serve or vote with the old data',
       run: async (ctx, { fleet }): Promise<Seen> => {
-        const argv = ['sh', '-c', FENCE_SCRIPT, 'fence', runsEtcd(spec, machine) ? 'yes' : 'no'];
+        const argv = ['sh', '-c', FENCE_SCRIPT, 'fence', runsEtcd(spec, machine) ? 'yes' : 'no', name];
         const { stdout } = await fleet.machine(name).exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS });
         return { seenRevision: highestRevision(stdout, source.meta.revision) };
       },

@@ -9,7 +9,7 @@ export function lacksNetwork({ ready, reason }: ObservedNode): boolean {
   return !ready && reason?.includes(NO_NETWORK) === true;
 }
 
-/** True for a node that lacks only what its owner has yet to install. */
+/** True if the node is NotReady only because the user has not installed a pod network yet. */
 export function awaitsNetwork({ networking }: ClusterSpec, node: ObservedNode): boolean {
   return networking.cni === 'none' && lacksNetwork(node);
 }

@@ -10,7 +10,7 @@ export interface Recording {
   readonly activity?: readonly Activity[];
 }
 
-/** A source that its caller controls. */
+/** Recorded cluster states, which the caller steps through. */
 export interface Replay extends ClusterStateSource {
   /** Shows the next picture, and wraps around after the last. */
   next(): void;

@@ -1,10 +1,11 @@
 #!/bin/sh
-# Stops a control plane before a restore. Argument: `yes` when the machine carries etcd. Prints `revision N` of the data
-# that it found (`unreadable` when it cannot tell), and `restored N` of an earlier restore. A restored copy that nothing
-# has written to is removed, all other data is moved aside. The result is stored before anything moves, because a run
-# may be killed here.
+# Stops a control plane before a restore. Arguments: `yes` when the machine runs etcd, and the machine's name. Prints
+# `revision N` of the data that it found (`unreadable` when it cannot tell), and `restored N` of an earlier restore. A
+# restored copy that nothing has written to is removed, all other data is moved aside. The result is stored before
+# anything moves, because a run may be killed here.
 set -u
 . lib/delete.sh
+. lib/etcd-sandbox.sh
 . lib/stand-ins.sh
 
 end_stand_ins >/dev/null 2>&1
@@ -26,6 +27,8 @@ while [ $waited -lt $((30 * TIME_FACTOR)) ]; do
   waited=$((waited + 1))
 done
 [ -z "$left" ] || { echo "still running:$left" >&2; exit 1; }
+# The restored files belong to root until etcd's init container has run.
+stop_etcd_sandbox "$2"
 delete_trees "$ROTATION_DIR" || exit 1
 
 # read_revision: from JSON.

@@ -16,7 +16,7 @@ interface Place {
   /** Keyed by dotted path below the top-level type. */
   readonly owned?: OwnedNames;
   readonly inner?: string;
-  /** Kubernetes writes fields of this type that are not set as null. */
+  /** Kubernetes serialises unset fields of this type as null. */
   readonly hasNulls?: boolean;
 }
 
