@@ -38,6 +38,9 @@ import type { Scenario } from './scenarios/scenario.ts';
 import { faultLine, openFaultJournal, outstandingFaultsError } from './storage/fault-journal.ts';
 import { createRun, historyName, type StoredRepetition, type StoredRun, saveRepetition } from './storage/store.ts';
 import type { DrillTools } from './tools.ts';
+import type { Watch } from './watched/parse.ts';
+import { withTimeToReturn } from './watched/prediction.ts';
+import { awaitResponses, type ResolvedWatch, resolveWatches } from './watched/resolve.ts';
 
 export interface DrillOptions extends DriverOptions, ToolboxOptions, DependencyOptions {
   readonly choice: ScenarioFilter;
@@ -53,6 +56,8 @@ export interface DrillOptions extends DriverOptions, ToolboxOptions, DependencyO
   readonly holdMs?: number;
   /** Lowers the probe rate in every scenario. */
   readonly lightProbes?: boolean;
+  /** The user's applications to probe. */
+  readonly watches?: readonly Watch[];
   /** false: stop after the first repetition that does not pass. */
   readonly keepGoing?: boolean;
   /** Called with the blast radius before any fault is injected. Throws to decline. */
@@ -78,7 +83,11 @@ interface Drill {
   readonly scenarios: Sorted;
   readonly seed: number;
   readonly repeat: number;
+  readonly watches: readonly ResolvedWatch[];
 }
+
+/** A wrong address must not take minutes. */
+const FIRST_RESPONSE_MS = 15_000;
 
 /**
  * Runs drills and judges them; a failed drill is a result, not an error. Always heals, and removes what it put into the
@@ -89,7 +98,7 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
   const parts = drillDependencies(options);
   const { target, holdMs = 0, seed = randomInt(SEED_LIMIT), repeat = 1 } = options;
   const chosen = selectScenarios(parts.scenarios, options.choice).map((scenario) => ({
-    ...withMinFaultDuration(scenario, holdMs),
+    ...withMinFaultDuration(options.watches?.length ? withTimeToReturn(scenario) : scenario, holdMs),
     ...(options.lightProbes === true ? { lightProbes: true } : {}),
   }));
   if (target !== undefined) checkNamedTarget(chosen, spec, target);
@@ -106,11 +115,13 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
     refuseUnhealthy(spec, observed);
     const tools = { ...createToolbox(fleet, options), store };
     const scenarios = await sortByMachines(ctx, { tools, parts, options }, observed, sorted);
+    const watches = options.watches?.length ? await resolveWatches(await tools.kube(ctx), options.watches) : [];
+    await awaitResponses(ctx, fleet, watches, FIRST_RESPONSE_MS);
     await options.confirm(blastRadius(spec, scenarios.runnable, repeat, namedOf(options)), seed);
     return change.alone({ fleet, observed }, async ({ signal }) => {
       const alone = { ...ctx, signal };
       try {
-        return await runRepetitions(alone, { tools, parts, options, scenarios, seed, repeat });
+        return await runRepetitions(alone, { tools, parts, options, scenarios, seed, repeat, watches });
       } finally {
         await cleanUpDrills(alone, fleet, parts);
       }
@@ -255,6 +266,7 @@ async function runOne(
   const repeated = {
     ...{ scenario, repetition, seed, run: run.manifest.id, historyPath: join(run.directory, history) },
     ...(options.target === undefined ? {} : { named: namedOf(options) }),
+    ...(drill.watches.length === 0 ? {} : { watches: drill.watches }),
   };
   const error = await parts.runScenario(ctx, tools, repeated).then(
     () => undefined,

@@ -49,10 +49,11 @@ const LOOK_UPS: Record<NonNullable<Completion['wants']>, LookUp> = {
   namespaces: (words) => accessCandidates('namespaces', words),
   people: (words) => accessCandidates('people', words),
   roles: (words) => accessCandidates('roles', words),
+  services: (words) => accessCandidates('services', words),
 };
 
 /** Asks the cluster, like kubectl. */
-async function accessCandidates(wants: 'namespaces' | 'people' | 'roles', words: readonly string[]) {
+async function accessCandidates(wants: 'namespaces' | 'people' | 'roles' | 'services', words: readonly string[]) {
   const { findSpec } = await import('../cluster-file.ts');
   const { completionCandidates: candidatesOf } = await import('../kubeconfig/candidates.ts');
   return await candidatesOf(wants, (await findSpec(clusterIn(words))).spec, words.at(-1) ?? '');

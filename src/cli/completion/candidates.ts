@@ -16,6 +16,7 @@ const LOOKED_UP = {
   role: 'roles',
   run: 'runs',
   scenario: 'scenarios',
+  service: 'services',
   'drill-run': 'drill-runs',
   version: 'releases',
 } as const;

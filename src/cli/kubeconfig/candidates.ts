@@ -1,4 +1,4 @@
-// What the Tab key offers for `quorate kubeconfig --for`.
+// What the Tab key offers for `quorate kubeconfig --for`, and other names that only the cluster knows.
 import { openFleet } from '../../change/open-cluster.ts';
 import { isSystemName, listAccess, listNamespaces, listRoles } from '../../cluster/kube/access.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
@@ -23,7 +23,17 @@ const QUESTIONS = {
   roles: async (kube: KubeClient) => (await listRoles(kube)).filter((name) => !isSystemName(name)),
   namespaces: listNamespaces,
   people: async (kube: KubeClient) => (await listAccess(kube)).access.flatMap(({ user, id }) => [user, id]),
+  services: listServices,
 };
+
+/** The Services that `drill run --watch` accepts. */
+async function listServices(kube: KubeClient): Promise<string[]> {
+  const core = kube.api(kube.library.CoreV1Api);
+  const { items } = await kube.request('list Services', () => core.listServiceForAllNamespaces());
+  return items
+    .filter(({ spec }) => spec?.clusterIP && spec.clusterIP !== 'None')
+    .map(({ metadata }) => `service/${metadata?.namespace}/${metadata?.name}`);
+}
 
 /** Queries the cluster, unless the typed text is a prefix of a built-in role. */
 export async function completionCandidates(

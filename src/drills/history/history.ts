@@ -2,6 +2,7 @@
 // Every verdict is computed from it, and can be computed again (`quorate drill check`). Times are milliseconds since
 // the start of the history, by the monotonic clock of the recording host.
 import { z } from 'zod';
+import { OUTCOMES } from '../../assess/findings.ts';
 import { QuorateError } from '../../core/errors.ts';
 
 /** Incremented when older releases can no longer read a history. */
@@ -36,6 +37,24 @@ const SERIES = z.object({
 /** One kind of request, repeated all the time. */
 export type SeriesInfo = Of<typeof SERIES>;
 
+const SECONDS = z.object({ min: z.number(), max: z.number() });
+const WATCHED = z.object({
+  series: z.string(),
+  /** The Service that the prediction is about, as `namespace/name`. */
+  service: z.string().exactOptional(),
+  /** A Prediction of the model, made just before the fault. */
+  predicted: z.object({
+    outcome: z.enum(OUTCOMES),
+    cause: z.string(),
+    why: z.string(),
+    stops: z.boolean().exactOptional(),
+    seconds: SECONDS.exactOptional(),
+    degradedSeconds: SECONDS.exactOptional(),
+  }),
+});
+/** An application of --watch. */
+export type WatchedInfo = Of<typeof WATCHED>;
+
 const HEADER = z.object({
   kind: z.literal('header'),
   version: z.literal(HISTORY_VERSION),
@@ -51,6 +70,7 @@ const HEADER = z.object({
   /** What registers held at the start; others did not exist. */
   registers: z.record(z.string(), z.string()),
   series: z.array(SERIES),
+  watched: z.array(WATCHED).exactOptional(),
   /** All machines have the clock of the recording host. */
   sharesClock: z.literal(true).exactOptional(),
 });

@@ -3,6 +3,7 @@ import { checkHistory } from '../checkers/index.ts';
 import { checkRoles } from '../checkers/roles.ts';
 import type { History, OperationRecord, OperationType, SeriesInfo } from '../history/history.ts';
 import type { Expectation, Scenario } from '../scenarios/scenario.ts';
+import { judgeWatched } from '../watched/outcome.ts';
 import { distributionOf, judgeExpectation, measuredValue, nearestRank } from './expectations.ts';
 import { steadyStateTime } from './measure.ts';
 import {
@@ -55,6 +56,7 @@ export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
       return seriesTimeline(info, { operations: operations.get(info.name) ?? [], watch }, history, durationMs);
     }),
     changes: changeMarks(history),
+    ...(history.header.watched && { watched: judgeWatched(history) }),
     cost: costOf(history),
   };
 }

@@ -1,6 +1,7 @@
 // The model behind all reports of drills: terminal, JSON, JUnit, HTML. Times are milliseconds since the start of the
 // history.
-import type { OperationType, SeriesInfo, StateRecord } from '../history/history.ts';
+import type { Outcome } from '../../assess/findings.ts';
+import type { OperationType, SeriesInfo, StateRecord, WatchedInfo } from '../history/history.ts';
 import type { Expectation, Family, LeaderElectedComponent, Profile } from '../scenarios/scenario.ts';
 
 /** unknown: the evidence is insufficient. It never counts as a pass (ADR 0005). */
@@ -120,6 +121,35 @@ export interface SeriesTimeline extends SeriesInfo {
 /** A new value, or the first one of a subject. */
 export type ChangeMark = Pick<StateRecord, 't' | 'what' | 'subject' | 'value'>;
 
+/** What the probes of a watched application saw. */
+export interface MeasuredOutage {
+  /** While the fault lasted. unknown: probes are missing. */
+  readonly outcome: Outcome;
+  /** From the injection to the healing. */
+  readonly faultMs: number;
+  /** The longest outage that began during the fault, to its end. */
+  readonly outageMs: number;
+  /** The longest outage that began after the healing. */
+  readonly laterOutageMs: number;
+  /** It was down when probing ended. */
+  readonly isStillDown: boolean;
+  /** Probes during the fault, and those whose first connection failed. */
+  readonly probes: number;
+  readonly failed: number;
+  /** From the injection to the last of these failures. */
+  readonly lastFailureMs?: number;
+}
+
+/** shorter, longer: it returned as predicted, but not in the predicted time. unknown: one side is missing. */
+export type Comparison = 'as-predicted' | 'shorter' | 'longer' | 'differs' | 'fault-too-short' | 'unknown';
+
+/** An application of --watch. It has no part in any verdict. */
+export interface WatchedResult extends Omit<WatchedInfo, 'series'> {
+  readonly name: string;
+  readonly measured: MeasuredOutage;
+  readonly comparison: Comparison;
+}
+
 /** One repetition, judged. */
 export interface DrillRunReport {
   readonly run: string;
@@ -137,6 +167,7 @@ export interface DrillRunReport {
   readonly expectations: readonly ExpectationResult[];
   readonly series: readonly SeriesTimeline[];
   readonly changes: readonly ChangeMark[];
+  readonly watched?: readonly WatchedResult[];
   /** The cost of probing: mean share of a core, worst timer lag, peak memory. */
   readonly cost: {
     readonly cpu: number;

@@ -9,6 +9,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import type { SeriesInfo } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
+import { type WatchPlan, watchedSeries } from '../watched/probes.ts';
 import {
   API_REGISTERS,
   apiClient,
@@ -53,6 +54,7 @@ export interface ProbeOptions {
   /** Unique for each history of a cluster, so that no value is written twice. */
   readonly prefix: string;
   readonly isLight: boolean;
+  readonly watched?: WatchPlan;
 }
 
 export interface PreparedProbes {
@@ -127,7 +129,7 @@ type Parts = ReturnType<typeof makeParts>;
 function makeParts(
   ctx: Context,
   fleet: Fleet,
-  { prefix, isLight }: ProbeOptions,
+  { prefix, isLight, watched }: ProbeOptions,
   { api, etcd, place, guarded }: Access,
 ) {
   const { spec } = fleet;
@@ -146,7 +148,7 @@ function makeParts(
     client: apiClient(api, host, port, 'reused'),
     next: () => ledger.next(),
   };
-  const series = [
+  const own = [
     ...apiSeries(spec, api, prefix),
     additions,
     ...serverSeries(spec, api),
@@ -154,6 +156,7 @@ function makeParts(
     ...workloadSeries(ctx, fleet, place),
     ...(guarded === undefined ? [] : policySeries(spec, guarded)),
   ].map((one) => (isLight ? reduceRate(one) : one));
+  const series = [...own, ...(watched === undefined ? [] : watchedSeries(ctx, fleet, watched))];
   const watch: SeriesInfo = {
     name: WATCH_SERIES,
     title: 'watch of registers and sets through the VIP',

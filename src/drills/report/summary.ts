@@ -48,10 +48,12 @@ export interface WorstOutage {
 
 /**
  * The longest outage of any repetition; undefined if nothing was sent. Requests to one machine count only if there
- * are no others: the outage of a killed API server is the fault itself.
+ * are no others: the outage of a killed API server is the fault itself. Watched applications are reported apart.
  */
 export function worstOutage(runs: readonly DrillRunReport[]): WorstOutage | undefined {
-  const all = runs.flatMap((run) => run.series.map((series) => ({ run, series })));
+  const all = runs
+    .flatMap((run) => run.series.map((series) => ({ run, series })))
+    .filter(({ run, series }) => !run.watched?.some(({ name }) => name === series.name));
   const balanced = all.filter(({ series }) => series.machine === undefined);
   let found: WorstOutage | undefined;
   for (const { run, series } of balanced.length > 0 ? balanced : all) {

@@ -14,6 +14,7 @@ import type {
   MeasuredValue,
   ScenarioReport,
 } from '../judging/report-model.ts';
+import { type WatchedRow, watchedNotes, watchedRows } from '../watched/words.ts';
 import { formatAmount, formatCount, formatLimits, formatOptionalAmount, formatTimestamp } from './numbers.ts';
 import { busyHostWarning, countOutcomes, type ScenarioOutcome, worstOutage } from './summary.ts';
 
@@ -31,6 +32,7 @@ export function renderDrillReport(unsafe: DrillReport, theme: Theme): string {
     scenarioLine(scenario, theme),
     ...rows.splice(0, scenario.spreads.length),
     ...evidence(scenario, theme),
+    ...watchedTable(scenario, theme),
   ]);
   return [
     ...heading(report, theme),
@@ -133,6 +135,28 @@ function evidence({ runs, checks }: ScenarioReport, theme: Theme): string[] {
     ),
   ];
   return lines.filter((line) => line !== '').map((line) => `${INDENT}${line}`);
+}
+
+function watchedTable({ runs }: ScenarioReport, theme: Theme): string[] {
+  const rows = watchedRows(runs);
+  if (rows.length === 0) return [];
+  const { style } = theme;
+  const number: Column<WatchedRow> = { header: '#', value: ({ repetition }) => String(repetition), align: 'right' };
+  const columns: Column<WatchedRow>[] = [
+    { header: 'WATCHED', value: ({ name }) => name },
+    ...(runs.length > 1 ? [number] : []),
+    { header: 'PREDICTED', value: ({ predicted }) => predicted },
+    { header: 'MEASURED', value: ({ measured }) => measured },
+    {
+      header: 'RESULT',
+      value: ({ result }) => result,
+      paint: (text, { comparison }) => (comparison === 'as-predicted' ? text : style.yellow(text)),
+    },
+  ];
+  // Reasons are too long for a column.
+  const reasons = rows.flatMap(({ name, predicted, why }) => (predicted.startsWith('keeps') ? [] : `${name}: ${why}`));
+  const notes = [...new Set(reasons), ...watchedNotes(runs)].map((line) => `${INDENT}${style.dim(line)}`);
+  return ['', renderTable(columns, rows, theme, INDENT), ...notes];
 }
 
 function failedCheck({ check, verdict, detail, anomaly }: CheckResult, theme: Theme): string[] {

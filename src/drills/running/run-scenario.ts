@@ -1,6 +1,7 @@
 // One repetition of a scenario, from a healthy cluster to a healthy cluster. What happens is written to a history, and
 // judged later.
 import { createHash } from 'node:crypto';
+import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
 import { awaitHealthy } from '../../cluster/health/await-healthy.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -10,7 +11,7 @@ import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import type { ActiveFault, Fault } from '../faults/fault.ts';
 import { faultNamed } from '../faults/index.ts';
-import { type FaultRecord, HISTORY_VERSION } from '../history/history.ts';
+import { type FaultRecord, HISTORY_VERSION, type WatchedInfo } from '../history/history.ts';
 import { createRecorder, type FileRecorder } from '../history/recorder.ts';
 import { sharesClock } from '../planning/select.ts';
 import { chooseAllTargets, createRandom, type RoleHolders, roleHolders } from '../planning/targets.ts';
@@ -20,7 +21,10 @@ import type { RunningProbes } from '../probes/probes.ts';
 import { prepareWorkload } from '../probes/workload.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import type { OutstandingFault } from '../storage/fault-journal.ts';
+import { recordingPathOf, writeDurably } from '../storage/store.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
+import { predictWatched } from '../watched/prediction.ts';
+import { awaitResponses, probingNode, type ResolvedWatch } from '../watched/resolve.ts';
 import { colocateLeaders } from './gather-roles.ts';
 import { healFault, healOutstanding } from './healing.ts';
 import { reportProgress } from './progress.ts';
@@ -43,10 +47,13 @@ export interface Repetition {
   readonly historyPath: string;
   /** The value of --target. */
   readonly named?: readonly string[];
+  readonly watches?: readonly ResolvedWatch[];
 }
 
 /** Between two repetitions the cluster may need this long to settle. */
 const STEADY_DEADLINE_MS = 60_000;
+/** After an earlier repetition, the user's applications may take longer to start than the cluster. */
+const WATCHED_DEADLINE_MS = 300_000;
 /** A machine heals itself this long after quorate should have healed it, including delays before the injection. */
 const WATCHDOG_GRACE_SECONDS = 60 + (STEADY_DEADLINE_MS + STEADY_STATE_DEADLINE_MS) / 1000;
 
@@ -63,10 +70,11 @@ interface PlannedFault {
  * does not recover.
  */
 export async function runScenario(ctx: Context, tools: DrillTools, repetition: Repetition): Promise<void> {
-  const roles = roleHolders(tools.fleet.spec, await requireSteady(ctx, tools));
+  await awaitResponses(ctx, tools.fleet, repetition.watches ?? [], WATCHED_DEADLINE_MS);
+  const observed = await requireSteady(ctx, tools);
   await prepareWorkload(ctx, tools);
   if (tools.fleet.spec.networking.cni === 'cilium') await removePolicyTestPod(await tools.kube(ctx));
-  const [result] = await Promise.allSettled([breakAndRecord(ctx, tools, repetition, roles)]);
+  const [result] = await Promise.allSettled([breakAndRecord(ctx, tools, repetition, observed)]);
   const { failures } = await healOutstanding(ctx, tools);
   // An unhealed fault matters more than the error that ended the repetition.
   if (failures.length > 0) throw failures[0];
@@ -77,22 +85,39 @@ async function breakAndRecord(
   ctx: Context,
   tools: DrillTools,
   repetition: Repetition,
-  before: RoleHolders,
+  observed: Observed,
 ): Promise<void> {
   const { scenario, run } = repetition;
-  let roles = before;
+  let roles = roleHolders(tools.fleet.spec, observed);
   if (scenario.prepare === 'gather-roles') {
     roles = await colocateLeaders(ctx, tools, run, roles);
     // Former leaders were killed and have to restart.
     await requireSteady(ctx, tools);
   }
   const planned = await planFaults(tools, repetition, roles);
+  const watched = await predict(ctx, tools, repetition, planned, observed);
   for (const { fault, active, entry } of planned) {
     await tools.store.add(entry);
     await fault.prepare?.(ctx, tools, active);
   }
   if (planned.some(({ fault }) => fault.isPreparationFelt)) await requireSteady(ctx, tools);
-  await record(ctx, tools, repetition, planned);
+  await record(ctx, tools, repetition, planned, watched);
+}
+
+async function predict(
+  ctx: Context,
+  { fleet, kube }: DrillTools,
+  { watches = [], historyPath }: Repetition,
+  planned: readonly PlannedFault[],
+  observed: Observed,
+): Promise<WatchedInfo[] | undefined> {
+  if (watches.length === 0) return undefined;
+  const hits = planned.map(({ call, entry }) => ({ call, targets: entry.targets }));
+  return predictWatched(fleet.spec, watches, hits, async () => {
+    const recording = await recordOwnCluster(ctx, fleet, observed, { kube: await kube(ctx) });
+    await writeDurably(recordingPathOf(historyPath), `${JSON.stringify(recording)}\n`);
+    return recording;
+  });
 }
 
 /** Throws DRILL_NOT_STEADY with the conditions that failed. */
@@ -139,13 +164,19 @@ interface Recording {
 async function record(
   ctx: Context,
   tools: DrillTools,
-  { scenario, run, repetition, seed, historyPath }: Repetition,
+  { scenario, run, repetition, seed, historyPath, watches = [] }: Repetition,
   planned: readonly PlannedFault[],
+  watched: readonly WatchedInfo[] | undefined,
 ): Promise<void> {
   const { spec } = tools.fleet;
   // Part of object names, so it is short and never reused.
   const prefix = createHash('sha256').update(`${run} ${scenario.name} ${repetition}`).digest('hex').slice(0, 12);
-  const probes = await startProbeProcess(ctx, spec, { prefix, isLight: scenario.lightProbes === true });
+  const targets = planned.flatMap(({ entry }) => entry.targets);
+  const probes = await startProbeProcess(ctx, spec, {
+    prefix,
+    isLight: scenario.lightProbes === true,
+    ...(watched && { watched: { watches, node: probingNode(spec, targets) } }),
+  });
   const recorder = createRecorder(historyPath);
   const live = createLiveHistory(recorder);
   const endReports = reportProgress(ctx, recorder, { scenario: scenario.name, repetition });
@@ -161,6 +192,7 @@ async function record(
     originMs: recorder.origin.epochMs,
     registers: probes.registers,
     series: probes.series,
+    ...(watched && { watched }),
     ...(sharesClock(spec) ? { sharesClock: true } : {}),
   });
   let probing: RunningProbes | undefined;

@@ -6,6 +6,7 @@ import { sortRecords } from '../history/read-history.ts';
 import type { FileRecorder } from '../history/recorder.ts';
 import { measure } from '../judging/measure.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
+import { isWatchedPending } from '../watched/outcome.ts';
 
 /** A history while it is written. */
 export interface LiveHistory {
@@ -83,7 +84,7 @@ export async function awaitMeasurements(
     });
   while (live.now() < end) {
     const history = live.history();
-    if (metrics.every((metric) => measure(history, metric) !== undefined)) return;
+    if (metrics.every((metric) => measure(history, metric) !== undefined) && !isWatchedPending(history)) return;
     await sleep(500, ctx);
   }
 }

@@ -76,6 +76,9 @@ export const clusterDrillsDir = (cluster: string) => join(drillsDir(), cluster);
 /** `api-server-kill-3.ndjson` */
 export const historyName = (scenario: string, repetition: number) => `${scenario}-${repetition}.ndjson`;
 
+/** The cluster before the fault, for `quorate assess --from`: `worker-power-off-1.cluster.json`. */
+export const recordingPathOf = (historyPath: string): string => historyPath.replace(/(\.ndjson)?$/, '.cluster.json');
+
 /** Replaces a file, mode 0600. It survives a power cut once this returns. */
 export async function writeDurably(path: string, text: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });

@@ -6,6 +6,7 @@ import { SEED_LIMIT } from '../../../drills/planning/select.ts';
 import { renderDrillReport, renderRunLine } from '../../../drills/report/terminal.ts';
 import { checkReportFiles, exportReport } from '../../../drills/reports.ts';
 import { type DrillOptions, type DrillResult, runDrills } from '../../../drills/run.ts';
+import { parseWatch, type Watch } from '../../../drills/watched/parse.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';
 import {
@@ -28,6 +29,10 @@ export const command: CommandDefinition = {
     ['quorate drill run --all --exclude soak-idle --yes', 'unattended, without the half-hour scenario'],
     ['quorate drill run --suite ci --junit drills.xml -y', 'what CI runs'],
     ['quorate drill run etcd-follower-kill --target cp2 --seed 7', 'a fixed target and reproducible choices'],
+    [
+      'quorate drill run worker-power-off --watch service/shop/web',
+      'the predicted and the measured outage of a Service',
+    ],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[scenarios...]', 'names, as shown by quorate drill list')],
@@ -46,6 +51,10 @@ export const command: CommandDefinition = {
       '--hold <duration>',
       'let faults last at least this long, for example until alerts fire (docs/reference/alerts.md)',
     ).argParser(parseDuration),
+    new Option(
+      '--watch <service>',
+      'also probe service/NAMESPACE/NAME[:PORT] or an HTTP URL, and compare its outage with the prediction; can be repeated',
+    ).argParser(parseWatch),
     new Option('--light-probes', 'probe less often, for a busy host; may miss short outages'),
     new Option('--no-keep-going', 'stop after the first repetition that does not pass'),
     ...REPORT_FILE_OPTIONS,
@@ -72,6 +81,7 @@ interface Flags extends ReportFileFlags, DrillFilterFlags {
   readonly target?: string;
   readonly beyondTolerance?: boolean;
   readonly hold?: number;
+  readonly watch?: readonly Watch[];
   readonly lightProbes?: boolean;
   readonly keepGoing: boolean;
 }
@@ -102,7 +112,7 @@ export async function run(
 }
 
 function wishesOf(names: readonly string[], options: Flags): Omit<DrillOptions, 'confirm'> {
-  const { family = [], suite = [], all = false, exclude = [], seed, target, hold } = options;
+  const { family = [], suite = [], all = false, exclude = [], seed, target, hold, watch } = options;
   const { repeat, keepGoing, beyondTolerance = false, lightProbes = false } = options;
   return {
     choice: { names, families: family, suites: suite, all, exclude },
@@ -110,6 +120,7 @@ function wishesOf(names: readonly string[], options: Flags): Omit<DrillOptions, 
     ...(seed === undefined ? {} : { seed }),
     ...(target === undefined ? {} : { target }),
     ...(hold === undefined ? {} : { holdMs: hold }),
+    ...(watch === undefined ? {} : { watches: watch }),
   };
 }
 

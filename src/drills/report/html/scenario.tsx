@@ -4,6 +4,7 @@ import { count } from '../../../core/terminal/format.ts';
 import { measuredValue } from '../../judging/expectations.ts';
 import type { CheckResult, Distribution, DrillRunReport, ScenarioReport } from '../../judging/report-model.ts';
 import { FAMILIES } from '../../scenarios/families.ts';
+import { watchedNotes, watchedRows } from '../../watched/words.ts';
 import { formatAmount, formatCount, formatLimits, formatOptionalAmount } from '../numbers.ts';
 import {
   busyHostWarning,
@@ -98,6 +99,7 @@ function OnProfile({ report }: { readonly report: ScenarioReport }) {
               <Expected key={spread.expectation.title} spread={spread} runs={runs} />
             ))}
           </Table>
+          <Watched report={report} />
           <Timeline
             run={run}
             title={runs.length === 1 ? 'The repetition' : `The worst of ${runs.length} repetitions`}
@@ -111,6 +113,31 @@ function OnProfile({ report }: { readonly report: ScenarioReport }) {
           <SeriesTable run={run} />
         </>
       )}
+    </>
+  );
+}
+
+function Watched({ report: { runs, profile } }: { readonly report: ScenarioReport }) {
+  const rows = watchedRows(runs);
+  if (rows.length === 0) return null;
+  const columns = ['Watched', '#Repetition', 'Predicted', 'Measured', 'Result', 'Reason for the prediction'];
+  return (
+    <>
+      <Table title={`Watched applications, ${profile}`} columns={columns}>
+        {rows.map(({ name, repetition, predicted, measured, comparison, result, why }) => (
+          <tr key={`${name} ${repetition}`}>
+            <th scope="row">
+              <code>{name}</code>
+            </th>
+            <NumberCell>{repetition}</NumberCell>
+            <td>{predicted}</td>
+            <td>{measured}</td>
+            <td>{comparison === 'as-predicted' ? result : <b>{result}</b>}</td>
+            <td>{why}</td>
+          </tr>
+        ))}
+      </Table>
+      <p class="note">Note: {watchedNotes(runs).join('; ')}.</p>
     </>
   );
 }
