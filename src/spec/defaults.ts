@@ -10,6 +10,9 @@ export const DEFAULTS = {
   snapshotDirectory: '/var/lib/quorate/backups',
   s3Region: 'us-east-1',
   cilium: { routing: 'tunnel', kubeProxyReplacement: false, hubble: true },
+  ciliumClusterName: 'default',
+  /** Enough for two health checks 10 s apart, and their timeout. */
+  detectionSeconds: 30,
   sshUser: 'root',
   sshPort: 22,
 } as const;

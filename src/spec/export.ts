@@ -26,6 +26,7 @@ export function clusterFileText(spec: ClusterSpec): string {
         type: spec.loadBalancer.type,
         virtualIP: name && vip,
         preferLocal: spec.loadBalancer.preferLocal,
+        detectionSeconds: spec.loadBalancer.detectionSeconds,
       },
       etcd: {
         topology: spec.etcd.topology,

@@ -5,7 +5,7 @@ import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS } from './defaults.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
-import type { ClusterSpec, DriverKind, Endpoint, MachineSpec } from './types.ts';
+import type { CiliumSettings, ClusterSpec, DriverKind, Endpoint, MachineSpec } from './types.ts';
 import { withVPrefix } from './versions.ts';
 
 /** Fills in everything that can be derived. Only for files without problems. */
@@ -27,11 +27,15 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       certSANs: endpoint.name === undefined ? spec.certSANs : [...new Set([...spec.certSANs, endpoint.name])],
       networking: {
         ...spec.networking,
-        cilium: spec.networking.cni === 'cilium' ? { ...DEFAULTS.cilium, ...spec.networking.cilium } : undefined,
+        cilium: spec.networking.cni === 'cilium' ? resolveCilium(spec.networking.cilium) : undefined,
         apiServiceIP: (services && nthAddress(services, 1)) ?? '',
         dnsServiceIP: (services && nthAddress(services, 10)) ?? '',
       },
-      loadBalancer: { type: spec.loadBalancer.type, preferLocal: spec.loadBalancer.preferLocal || undefined },
+      loadBalancer: {
+        type: spec.loadBalancer.type,
+        preferLocal: spec.loadBalancer.preferLocal || undefined,
+        detectionSeconds: spec.loadBalancer.detectionSeconds,
+      },
       etcd: { ...spec.etcd, extraArgs: stringifyArgs(spec.etcd.extraArgs) },
       cloud: spec.cloud,
       failover: spec.failover,
@@ -53,6 +57,12 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
           : undefined,
     }),
   );
+}
+
+/** Cilium splits lists at spaces. */
+function resolveCilium({ extraConfig, ...settings }: ClusterFile['spec']['networking']['cilium'] = {}): CiliumSettings {
+  const entries = Object.entries(extraConfig ?? {}).map(([key, value]) => [key, [value].flat().join(' ')]);
+  return { ...DEFAULTS.cilium, ...settings, extraConfig: extraConfig && Object.fromEntries(entries) };
 }
 
 function resolveEndpoint(text: string, virtualIP: string | undefined): Endpoint {

@@ -1,7 +1,9 @@
 // The shape of cluster.yaml. Descriptions, examples and patterns also go to the JSON Schema and the reference page.
 // Rules that need more than one value (overlaps, counts, duplicates) are in checks/.
+
 import * as z from 'zod';
 import { MAX_TIME_FACTOR } from '../core/time-factor.ts';
+import { MIN_SHUTDOWN_DELAY_SECONDS } from './balancer-timing.ts';
 import { IPV4_PATTERN } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
 import { cilium } from './schema/cilium.ts';
@@ -79,6 +81,13 @@ const loadBalancer = z.strictObject({
     'With type external: control planes use their own API server while it is ready, and your load balancer otherwise. For ' +
       'load balancers that cannot send a client back to itself, such as one of AWS that keeps client addresses.',
     true,
+  ),
+  detectionSeconds: fieldDocs(
+    z.int().min(MIN_SHUTDOWN_DELAY_SECONDS).max(900).optional(),
+    'With type external: how long your load balancer needs to notice that an API server is no longer ready, or ready again. ' +
+      'An API server that stops keeps serving for this long, and changes wait as long before the next control plane. ' +
+      `Default: ${DEFAULTS.detectionSeconds}.`,
+    60,
   ),
 });
 

@@ -63,6 +63,10 @@ export interface CiliumSettings {
   /** Without kube-proxy. */
   readonly kubeProxyReplacement: boolean;
   readonly hubble: boolean;
+  readonly clusterName?: string;
+  readonly clusterID?: number;
+  /** More keys of cilium-config, as the ConfigMap has them. */
+  readonly extraConfig?: Readonly<Record<string, string>>;
   /** UDP port of Cilium's tunnels after a migration from flannel, from the cluster record. Absent: VXLAN_PORT. */
   readonly tunnelPort?: number;
 }
@@ -178,6 +182,8 @@ export interface ClusterSpec extends ComponentSettings {
     readonly type: 'haproxy' | 'nginx' | 'external';
     /** Control planes prefer their own API server to an external load balancer. */
     readonly preferLocal?: boolean;
+    /** Absent: the default. Read it through balancer-timing.ts. */
+    readonly detectionSeconds?: number;
   };
   readonly etcd: {
     readonly topology: 'stacked' | 'external';

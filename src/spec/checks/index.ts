@@ -1,6 +1,7 @@
 import type { Finding } from '../problem.ts';
 import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
+import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
 import { checkDrivers, checkLabelsAndTaints, checkResources } from './machines.ts';
@@ -21,6 +22,7 @@ const CHECKS: readonly Check[] = [
   checkServiceSubnet,
   checkPodSubnet,
   checkPodNetwork,
+  checkCilium,
   checkSnapshots,
   checkRecipients,
   checkControlPlaneCount,

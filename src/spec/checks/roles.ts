@@ -1,6 +1,10 @@
 // The number of machines in each role, and their zones.
+
 import { count as counted } from '../../core/terminal/format.ts';
+import { SHUTDOWN_DELAY_FLAG } from '../balancer-timing.ts';
+import { DEFAULTS } from '../defaults.ts';
 import { type Finding, invalid, warning } from '../problem.ts';
+import { durationMs } from '../upstream/kinds.ts';
 import { failureTolerance, MAX_VOTERS, quorum } from '../voters.ts';
 import { type CheckedMachine, groupBy, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
 
@@ -122,6 +126,7 @@ export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
       "loadBalancer.preferLocal has no effect: quorate's own load balancers send every client to any API server";
     yield invalid(PREFER_LOCAL_FIELD, message, 'remove it, or write: type: external', { at: 'key' });
   }
+  yield* checkDetection(view);
   const balancers = view.machines.filter(({ role }) => role === 'loadbalancer');
   const [first] = balancers;
   if (first === undefined) return;
@@ -136,6 +141,23 @@ export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
   } else {
     yield* checkBalancerZones(balancers, view);
   }
+}
+
+function* checkDetection(view: SpecView): Iterable<Finding> {
+  const written = view.spec.loadBalancer?.detectionSeconds;
+  if (!isExternalLoadBalancer(view)) {
+    if (typeof written !== 'number') return;
+    const message = 'loadBalancer.detectionSeconds has no effect: quorate sets the timing of its own load balancers';
+    const path = ['spec', 'loadBalancer', 'detectionSeconds'];
+    yield invalid(path, message, 'remove it, or write: type: external', { at: 'key' });
+    return;
+  }
+  const needed = written ?? DEFAULTS.detectionSeconds;
+  const delay = view.spec.apiServer?.extraArgs?.[SHUTDOWN_DELAY_FLAG];
+  if ((durationMs(delay) ?? Number.POSITIVE_INFINITY) >= needed * 1000) return;
+  const message = `with ${SHUTDOWN_DELAY_FLAG} ${delay}, API servers stop before the load balancer has noticed, which may take ${needed} s`;
+  const fix = 'remove the flag; loadBalancer.detectionSeconds sets it';
+  yield warning(['spec', 'apiServer', 'extraArgs', SHUTDOWN_DELAY_FLAG], message, fix);
 }
 
 function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }: SpecView): Iterable<Finding> {

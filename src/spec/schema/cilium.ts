@@ -1,6 +1,6 @@
 // spec.networking.cilium
 import * as z from 'zod';
-import { fieldDocs } from './field.ts';
+import { fieldDocs, patternString } from './field.ts';
 
 export const cilium = z.strictObject({
   routing: fieldDocs(
@@ -18,5 +18,24 @@ export const cilium = z.strictObject({
     z.boolean().optional(),
     'Records connections for `quorate hubble`, the dashboard and the metrics. Default: true.',
     true,
+  ),
+  clusterName: fieldDocs(
+    patternString(
+      /^[a-z0-9]([-a-z0-9]{0,30}[a-z0-9])?$/,
+      'is not a valid name: lower-case letters, digits and -, at most 32 characters',
+    ).optional(),
+    "Cilium's name for the cluster. After a change, restart all workloads. Default: default.",
+    'east',
+  ),
+  clusterID: fieldDocs(
+    z.int().min(0).max(511).optional(),
+    "Cilium's ID for the cluster, 1 to 255. It needs a clusterName. After a change, restart all workloads. Default: 0, no ID.",
+    7,
+  ),
+  extraConfig: fieldDocs(
+    z.record(z.string(), z.unknown()).optional(),
+    'More keys of the ConfigMap cilium-config, for agents and the operator. A change restarts the agents one node at a ' +
+      'time. See docs/guides/cilium-features.md.',
+    { 'tofqdns-min-ttl': 300 },
   ),
 });

@@ -1,6 +1,8 @@
 // Adds Kubernetes' flags, gates and fields to the JSON Schema of cluster.yaml, for completion in editors. Covers all
 // minor versions, because the schema does not know the cluster's version, and omits what quorate sets itself.
+import { OWNED_CILIUM_KEYS } from '../checks/cilium-keys.ts';
 import { OWNED_FIELDS, OWNED_FLAGS } from '../checks/components/owned.ts';
+import { CILIUM_UPSTREAM } from './cilium.ts';
 import { UPSTREAM } from './table.ts';
 
 type Schema = Readonly<Record<string, unknown>>;
@@ -49,6 +51,10 @@ function definitions(): Readonly<Record<string, Schema>> {
         OWNED_FLAGS[component],
       ),
     ),
+    cilium: objectOf(
+      mapValues(CILIUM_UPSTREAM.settings, () => ({})),
+      OWNED_CILIUM_KEYS,
+    ),
     featureGates: objectOf(mapValues(UPSTREAM.gates.kubernetes, () => ({ type: 'boolean' }))),
   };
 }
@@ -66,6 +72,7 @@ const PLACES: Readonly<Record<string, string>> = {
   'scheduler.extraArgs': 'kube-scheduler',
   'scheduler.configuration': 'KubeSchedulerConfiguration',
   'etcd.extraArgs': 'etcd',
+  'networking.cilium.extraConfig': 'cilium',
   'machines[].kubelet': 'KubeletConfiguration',
 };
 

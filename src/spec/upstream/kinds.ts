@@ -59,6 +59,12 @@ const KINDS: Readonly<Record<string, Kind>> = {
     repair: (text) => (/^-?[0-9]+(?:\.0+)?$/.test(text) ? Number.parseInt(text, 10) : undefined),
     example: 10,
   },
+  uint: {
+    what: 'a whole number, 0 or more',
+    pattern: /^[0-9]+$/,
+    accepts: (value) => Number.isInteger(value) && Number(value) >= 0,
+    example: 10,
+  },
   float: {
     what: 'a number',
     pattern: /^-?[0-9]+(?:\.[0-9]+)?(?:e-?[0-9]+)?$/i,

@@ -139,3 +139,26 @@ describe('control planes that prefer their own API server', () => {
     expect(parseSpec(clusterFileText(spec)).spec).toEqual(spec);
   });
 });
+
+describe('the time that a load balancer needs to notice a change', () => {
+  const external = (detectionSeconds?: unknown) => ({ loadBalancer: { type: 'external', detectionSeconds } });
+  const delay = (value: string) => ({ apiServer: { extraArgs: { 'shutdown-delay-duration': value } } });
+
+  it('is a number of seconds, for external load balancers only', () => {
+    expect(check(external(60))).toBe('');
+    for (const wrong of [4, 901, 7.5, '60s']) expect(check(external(wrong))).toMatch(/^invalid: .*detectionSeconds/);
+    expect(check({ loadBalancer: { detectionSeconds: 60 } })).toMatch(/^invalid: .*detectionSeconds has no effect/);
+  });
+
+  it('is compared with a delay in extraArgs', () => {
+    expect(check({ ...external(), ...delay('10s') })).toMatch(/^warning: with shutdown-delay-duration 10s, .* 30 s$/);
+    expect([check({ ...external(), ...delay('70s') }), check({ ...external(10), ...delay('10s') })]).toEqual(['', '']);
+    expect(check(delay('2s'))).toBe('');
+  });
+
+  it('survives the export of cluster.yaml', () => {
+    const text = renderClusterYaml({ loadBalancer: 'external' });
+    const { spec } = parseSpec(text.replace('type: external', 'type: external\n    detectionSeconds: 60'));
+    expect(parseSpec(clusterFileText(spec)).spec.loadBalancer).toEqual({ type: 'external', detectionSeconds: 60 });
+  });
+});

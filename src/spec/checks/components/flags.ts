@@ -79,7 +79,7 @@ function fixOf({ component, minor, args }: FlagSet, name: string, value: unknown
   return meant === undefined ? `remove it; see ${component} --help` : `did you mean ${meant}?`;
 }
 
-function* checkArgument(component: string, value: unknown, name: string, path: SpecPath): Iterable<Finding> {
+export function* checkArgument(component: string, value: unknown, name: string, path: SpecPath): Iterable<Finding> {
   const isList = name === 'list' || name === 'any';
   if (isMap(value)) {
     const text = Object.entries(value).map(

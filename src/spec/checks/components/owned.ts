@@ -10,7 +10,7 @@ export interface OwnedSetting {
 
 export type OwnedNames = Readonly<Record<string, OwnedSetting>>;
 
-function own(names: string, why: string, instead?: string): OwnedNames {
+export function own(names: string, why: string, instead?: string): OwnedNames {
   const owned = instead === undefined ? { why } : { why, instead };
   return Object.fromEntries(names.split(' ').map((name) => [name, owned]));
 }
