@@ -55,7 +55,8 @@ async function checkMachines(
   if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [] };
   const fleet = openFleet(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: DISK_MS });
-  const observed = await observe(ctx, fleet, { parts: [], inspections });
+  // The cluster's record has Cilium's tunnel port.
+  const observed = await observe(ctx, fleet, { parts: spec.networking.cni === 'cilium' ? ['kube'] : [], inspections });
   const answers = answerResults(spec, observed);
   const seen = reachableMachines({ spec, observed });
   if (seen.length === 0) return { checks: answers };

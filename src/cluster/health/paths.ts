@@ -1,8 +1,8 @@
 // Whether nodes reach each other. Skipped unless the cluster was inspected (inspectCluster).
 import { count } from '../../core/terminal/format.ts';
 import { podNetworkOf } from '../../node/cni.ts';
-import { VXLAN_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { withPreviousNetwork } from '../observe/former-network.ts';
 import { type ProbedConnection, readyNodes } from '../observe/network.ts';
 import { abbreviateNames, type Condition, expectNoProblems, skipIfUnchecked, skipped, unchecked } from './condition.ts';
 
@@ -71,7 +71,7 @@ export function diagnoseConnectivity(
   const known = unanswered.find(({ cause }) => cause !== undefined && cause !== 'blocked');
   const { cause = 'blocked', at = machine } = known ?? {};
   const { cni, cilium } = spec.networking;
-  const { agent } = podNetworkOf(spec);
+  const { agent, tunnelPorts } = podNetworkOf(spec);
   const pods = `-n ${agent?.pods.namespace} -l ${agent?.pods.labelSelector} --field-selector spec.nodeName=${at}`;
   switch (cause) {
     case 'agent':
@@ -95,9 +95,9 @@ export function diagnoseConnectivity(
     case 'blocked':
       return {
         why:
-          cilium?.routing === 'native'
+          cilium?.routing === 'native' || cni === 'none'
             ? "the machines' network does not route pod traffic"
-            : `UDP port ${VXLAN_PORT} is blocked`,
+            : `UDP port ${tunnelPorts(spec).join(' or ')} is blocked`,
         does:
           other === undefined
             ? 'shows the firewall of the machine; the runbook has the ports that have to be open'
@@ -129,7 +129,7 @@ function reached(
       if (dialled.length === 0) return skipped('there is no connection to check');
       const problems = isolatedMachines(inspection.network).flatMap((found) => {
         const unanswered = found.unanswered.filter(isMeant);
-        return unanswered.length === 0 ? [] : [say({ ...found, unanswered }, spec)];
+        return unanswered.length === 0 ? [] : [say({ ...found, unanswered }, withPreviousNetwork(spec, observed))];
       });
       const ready = new Set(readyNodes(spec, observed));
       const others = spec.machines.flatMap((machine) => (isNode(machine) && !ready.has(machine) ? machine.name : []));

@@ -13,6 +13,7 @@ import { describeLabelTaintDrift, labelTaintDrift } from '../kube/nodes.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import type { KubeState } from '../kube/types.ts';
 import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.ts';
+import { withPreviousNetwork } from '../observe/former-network.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { ProbedConnection } from '../observe/network.ts';
 import type { Observed } from '../observe/observed.ts';
@@ -117,10 +118,10 @@ export const refusedPods: Rule = (_spec, { inspection }) => {
 };
 
 /** Nodes behind a firewall, or whose pod network is broken. Their kubelets still report that all is well. */
-export const isolatedNodes: Rule = (spec, { inspection }) =>
-  isolatedMachines(inspection?.network ?? []).map((found) => {
+export const isolatedNodes: Rule = (spec, observed) =>
+  isolatedMachines(observed.inspection?.network ?? []).map((found) => {
     const { machine, other, unanswered } = found;
-    const { does, command } = diagnoseConnectivity(spec, found);
+    const { does, command } = diagnoseConnectivity(withPreviousNetwork(spec, observed), found);
     return {
       id: 'node-cut-off',
       title:

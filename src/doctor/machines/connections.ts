@@ -1,4 +1,5 @@
 // Connections between machines: which ones to try, and which were answered.
+import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import type { InspectionRequest } from '../../cluster/observe/inspect-host.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { kernelModules } from '../../node/kernel-settings.ts';
@@ -15,7 +16,7 @@ import {
   KUBELET_PORT,
   NODE_EXPORTER_PORT,
   SCHEDULER_PORT,
-  VXLAN_PORT,
+  SECOND_VXLAN_PORT,
 } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { egressTargets } from './outside.ts';
@@ -23,6 +24,18 @@ import { type MachineCheckInput, reachableMachines } from './types.ts';
 
 /** Limit per machine, which can open only a few hundred files. */
 const MAX_TARGETS = 200;
+
+/** Only the cluster knows which of its two ports Cilium uses, so machines are asked for both. */
+function udpPorts(spec: ClusterSpec): readonly string[] {
+  const second = spec.networking.cni === 'cilium' ? [SECOND_VXLAN_PORT] : [];
+  return [...new Set([...podNetworkOf(spec).tunnelPorts(spec), ...second])].map((port) => `${port}/udp`);
+}
+
+/** False for the tunnel port that this cluster does not use. */
+export function isPortUsed({ spec, observed }: MachineCheckInput, port: string): boolean {
+  const found = withPreviousNetwork(spec, observed);
+  return !port.endsWith('/udp') || podNetworkOf(found).tunnelPorts(found).includes(Number.parseInt(port, 10));
+}
 
 /** Ports of the cluster on a machine: `6443/tcp`. */
 function neededPorts(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
@@ -37,7 +50,7 @@ function neededPorts(spec: ClusterSpec, machine: MachineSpec): readonly string[]
     ...(isBalancer ? [spec.endpoint.port] : []),
     ...(spec.monitoring.enabled ? [NODE_EXPORTER_PORT, ...(isBalancer ? [HAPROXY_METRICS_PORT] : [])] : []),
   ];
-  return [...new Set(tcp)].map((port) => `${port}/tcp`).concat(isNode(machine) ? [`${VXLAN_PORT}/udp`] : []);
+  return [...new Set(tcp)].map((port) => `${port}/tcp`).concat(isNode(machine) ? udpPorts(spec) : []);
 }
 
 /** What to inspect on each machine, by machine name. The checks later ignore irrelevant results. */

@@ -1,8 +1,9 @@
 // DNS servers, ports and firewalls of machines.
+
 import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
 import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT } from '../../spec/ports.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
-import { attemptsByMachine } from './connections.ts';
+import { attemptsByMachine, isPortUsed } from './connections.ts';
 import {
   type MachineCheck,
   type MachineCheckInput,
@@ -45,13 +46,15 @@ export const portsCheck: MachineCheck = {
   find: (question) =>
     reachableMachines(question).flatMap(({ machine: { name }, facts, inspection, isNew }) =>
       // Only new machines: joined machines use these ports themselves, and `machine-foreign` reports other clusters.
-      Object.entries((isNew && !facts.foreign && inspection?.listeners) || {}).map(([port, owner]) => ({
-        machine: name,
-        // Without these ports, the cluster only lacks metrics.
-        state: METRICS_PORTS.includes(port) ? ('warning' as const) : ('failed' as const),
-        what: `already uses port ${port}${owner === '' ? '' : ` for ${owner}`}`,
-        fix: `on ${name}, find and stop the program: ss -lnp 'sport = :${port.split('/')[0]}'`,
-      })),
+      Object.entries((isNew && !facts.foreign && inspection?.listeners) || {})
+        .filter(([port]) => isPortUsed(question, port))
+        .map(([port, owner]) => ({
+          machine: name,
+          // Without these ports, the cluster only lacks metrics.
+          state: METRICS_PORTS.includes(port) ? ('warning' as const) : ('failed' as const),
+          what: `already uses port ${port}${owner === '' ? '' : ` for ${owner}`}`,
+          fix: `on ${name}, find and stop the program: ss -lnp 'sport = :${port.split('/')[0]}'`,
+        })),
     ),
 };
 

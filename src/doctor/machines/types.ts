@@ -4,7 +4,7 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
 export interface MachineCheckInput {
   readonly spec: ClusterSpec;
-  readonly observed: Pick<Observed, 'machines' | 'wipeForeign'>;
+  readonly observed: Pick<Observed, 'machines' | 'wipeForeign' | 'kube'>;
 }
 
 export interface MachineProblem {
