@@ -1,7 +1,9 @@
 // The cluster's record of its machines and versions. It shows which machines, labels and taints were dropped from
 // cluster.yaml, and which version a rollback returns to.
+
 import { z } from 'zod';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
+import { MAX_CLUSTERS_KEY } from '../spec/upstream/cilium.ts';
 import { isOlder } from '../spec/versions.ts';
 import { configMap } from './addons/rbac.ts';
 import type { KubeObject } from './object.ts';
@@ -36,7 +38,14 @@ const record = z.object({
   cni: z.string().optional(),
   /** Cilium settings that must not change: agents with different values cannot reach each other. */
   cilium: z
-    .object({ routing: z.string(), kubeProxyReplacement: z.boolean(), tunnelPort: z.number().optional() })
+    .object({
+      routing: z.string(),
+      kubeProxyReplacement: z.boolean(),
+      tunnelPort: z.number().optional(),
+      clusterName: z.string().optional(),
+      clusterID: z.number().optional(),
+      maxConnectedClusters: z.string().optional(),
+    })
     .optional(),
   machines: z.array(machine),
 });
@@ -111,8 +120,9 @@ function finishedNetwork(
   }
   if (cni === 'flannel') return {};
   if (cni === 'none' || cilium === undefined) return { cni };
-  const { hubble: _changes, ...lasting } = cilium;
-  return { cni, cilium: lasting };
+  const { hubble: _changes, extraConfig, ...lasting } = cilium;
+  const maxConnectedClusters = extraConfig?.[MAX_CLUSTERS_KEY];
+  return { cni, cilium: { ...lasting, ...(maxConnectedClusters === undefined ? {} : { maxConnectedClusters }) } };
 }
 
 /**

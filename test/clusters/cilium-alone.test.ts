@@ -1,3 +1,9 @@
 import { describeCilium } from '../support/cilium.ts';
 
-describeCilium('Cilium without kube-proxy, by routes', { kubeProxyReplacement: true, routing: 'native' });
+describeCilium('Cilium without kube-proxy, by routes', {
+  kubeProxyReplacement: true,
+  routing: 'native',
+  clusterName: 'east',
+  clusterID: 7,
+  extraConfig: { 'tofqdns-min-ttl': 300 },
+});

@@ -1,6 +1,8 @@
 // A cluster with Cilium, as users see it: Services, names, node ports, and policies that allow and block in both
 // directions, also while the agents restart.
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ClusterInput } from '../../src/spec/schema.ts';
 import { ADDRESSES, mustRun } from './cli.ts';
 import { expectHealthy } from './health.ts';
 import { AGNHOST } from './image.ts';
@@ -14,8 +16,9 @@ const HOST_PORT = 8099;
 /** A connection that is blocked gets no answer at all. */
 const REQUEST_TIMEOUT = '5s';
 
-/** `settings`: spec.networking.cilium. */
-export function describeCilium(title: string, settings: { readonly kubeProxyReplacement?: boolean; routing?: string }) {
+type Settings = NonNullable<NonNullable<ClusterInput['spec']['networking']>['cilium']>;
+
+export function describeCilium(title: string, settings: Settings) {
   describe(title, () => {
     let file = '';
     beforeAll(async () => {
@@ -72,7 +75,43 @@ export function describeCilium(title: string, settings: { readonly kubeProxyRepl
       expect([...answers]).toEqual(['TIMEOUT']);
       expect(await connect('friend', server)).toBe('connected');
     });
+
+    if (settings.extraConfig !== undefined) itPassesSettings(() => file, settings);
   });
+}
+
+function itPassesSettings(file: () => string, { clusterName, clusterID, extraConfig }: Settings): void {
+  const KEY = 'tofqdns-min-ttl';
+
+  it('gives every running agent the name, the ID and further settings', async () => {
+    expect(await valuesInAgents('cluster-name')).toEqual([clusterName]);
+    expect(await valuesInAgents('cluster-id')).toEqual([String(clusterID)]);
+    expect(await valuesInAgents(KEY)).toEqual([String(extraConfig?.[KEY])]);
+  });
+
+  it('shows flows with the name of the cluster', async () => {
+    const { stdout } = await mustRun(['-f', file(), 'hubble', 'observe', '--last', '5', '-o', 'json']);
+    expect(stdout).toContain(`"node_name":"${clusterName}/`);
+  });
+
+  it('has changed a setting in every agent when `up` returns', async () => {
+    const path = ['spec', 'networking', 'cilium', 'extraConfig', KEY];
+    const changed = await variant((document) => document.setIn(path, 600), file());
+    await mustRun(['up', '--yes', '-f', changed]);
+    expect(await valuesInAgents(KEY)).toEqual(['600']);
+    expect((await mustRun(['plan', '-f', changed])).stdout).toContain('nothing to change');
+  });
+}
+
+/** The distinct values that the agents' processes report, whatever the ConfigMap says. */
+async function valuesInAgents(key: string): Promise<readonly string[]> {
+  const pods = (await kubectl(['get', 'pods', '-n', 'kube-system', '-l', 'k8s-app=cilium', '-o', 'name'])).trim();
+  const values = new Set<string>();
+  for (const pod of pods.split('\n')) {
+    const ask = ['exec', '-n', 'kube-system', pod, '-c', 'cilium-agent', '--', 'cilium-dbg', 'config', 'get', key];
+    values.add((await kubectl(ask)).trim());
+  }
+  return [...values];
 }
 
 /** A pod that connects to others, and that others connect to. */

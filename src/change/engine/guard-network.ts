@@ -1,9 +1,11 @@
 // Which pod network changes a running cluster cannot make, and why.
+
 import { lacksNetwork } from '../../cluster/kube/without-network.ts';
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { ClusterRecord } from '../../node/cluster-record.ts';
 import type { ClusterSpec, Networking } from '../../spec/types.ts';
+import { MAX_CLUSTERS, MAX_CLUSTERS_KEY } from '../../spec/upstream/cilium.ts';
 import type { FieldChange } from './guard.ts';
 
 const FIELD = 'spec.networking';
@@ -61,26 +63,26 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChan
 /** Settings that all agents must share. */
 function settingChanges({ cilium }: Networking, { cilium: built }: ClusterRecord): FieldChange[] {
   if (cilium === undefined || built === undefined) return [];
-  return [
-    ...(cilium.routing === built.routing
-      ? []
-      : [
-          {
-            field: `${FIELD}.cilium.routing`,
-            was: built.routing,
-            is: cilium.routing,
-            why: 'during the change, pods on different nodes could not reach each other',
-          },
-        ]),
-    ...(cilium.kubeProxyReplacement === built.kubeProxyReplacement
-      ? []
-      : [
-          {
-            field: `${FIELD}.cilium.kubeProxyReplacement`,
-            was: String(built.kubeProxyReplacement),
-            is: String(cilium.kubeProxyReplacement),
-            why: 'during the change, Services would fail on some nodes',
-          },
-        ]),
+  const [usual] = MAX_CLUSTERS;
+  const settings: readonly FieldChange[] = [
+    {
+      field: `${FIELD}.cilium.routing`,
+      was: built.routing,
+      is: cilium.routing,
+      why: 'during the change, pods on different nodes could not reach each other',
+    },
+    {
+      field: `${FIELD}.cilium.kubeProxyReplacement`,
+      was: String(built.kubeProxyReplacement),
+      is: String(cilium.kubeProxyReplacement),
+      why: 'during the change, Services would fail on some nodes',
+    },
+    {
+      field: `${FIELD}.cilium.extraConfig.${MAX_CLUSTERS_KEY}`,
+      was: built.maxConnectedClusters ?? usual,
+      is: cilium.extraConfig?.[MAX_CLUSTERS_KEY] ?? usual,
+      why: 'Cilium could break connections and enforce the wrong network policies',
+    },
   ];
+  return settings.filter(({ was, is }) => was !== is);
 }

@@ -21,6 +21,7 @@ import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { SERVING_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { alertmanagerConfigSteps, expectedConfig, MONITORING_LANE } from './alertmanager-config.ts';
+import { ciliumRolloutSteps } from './cilium-rollout.ts';
 
 /** Parallel requests. More would only queue in a new API server. */
 const CONCURRENCY = 6;
@@ -41,6 +42,7 @@ export function objectSteps(spec: ClusterSpec, observed: Observed): { first: Ste
         id: 'network-objects',
         lane: 'network',
       }),
+      ...ciliumRolloutSteps(spec, observed, 'network'),
       ...applySteps(observed, [...dns, ...access], { id: 'cluster-objects', lane: 'cluster' }),
       ...alertmanagerConfigSteps(spec, observed),
       ...applySteps(observed, monitoring, { id: 'monitoring-objects', lane: MONITORING_LANE }),

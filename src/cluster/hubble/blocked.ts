@@ -2,7 +2,7 @@
 
 import type { BlockedConnection, FlowSide } from './blocked-text.ts';
 import { totalBlocked } from './blocked-text.ts';
-import { type FlowEndpoint, type FlowPolicy, type FlowRecord, parseRecord } from './flow.ts';
+import { type FlowEndpoint, type FlowPolicy, type FlowRecord, parseRecord, withoutCluster } from './flow.ts';
 import type { IsolatingPolicy } from './isolation.ts';
 
 /**
@@ -66,7 +66,7 @@ export class BlockedConnections {
     const atMs = Date.parse(time);
     const minute = Math.floor(atMs / MINUTE_MS);
     row.minutes.set(minute, (row.minutes.get(minute) ?? 0) + 1);
-    row.nodes.add(node);
+    row.nodes.add(withoutCluster(node));
     row.lastMs = Math.max(row.lastMs, atMs);
     this.#rows.delete(key);
     this.#rows.set(key, row);

@@ -76,7 +76,7 @@ export function parseFlow(line: string): Flow | undefined {
   const isPacket = seen !== undefined && ip !== undefined && l4 !== undefined;
   return {
     line,
-    node,
+    node: withoutCluster(node),
     time,
     atMs: Date.parse(time),
     order: orderOf(time),
@@ -96,4 +96,9 @@ export function parseRecord(line: string): FlowRecord | undefined {
 function orderOf(time: string): string {
   const [, seconds = '', fraction = ''] = /^([^.Z]+)(?:\.(\d+))?Z$/.exec(time) ?? [undefined, time];
   return `${seconds}.${fraction.padEnd(9, '0')}`;
+}
+
+/** With a clusterName, Cilium calls a node `east/w1`. */
+export function withoutCluster(node: string): string {
+  return node.slice(node.indexOf('/') + 1);
 }

@@ -2,6 +2,7 @@
 
 import { renderScript } from '../../node/script.ts';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
+import { withoutCluster } from '../hubble/flow.ts';
 import type { KubeClient } from '../kube/client.ts';
 import type { TunnelCheckFactory, TunnelRecords } from './tunnels.ts';
 
@@ -42,7 +43,7 @@ export async function ciliumChecks(kube: KubeClient): Promise<TunnelCheckFactory
           const about = { from, to, what: 'tunnel' } as const;
           return hasAnswered ? { ...about, answer: 'reached' } : { ...about, answer: 'silent', cause: 'blocked' };
         }),
-      suspects: (records) => records.flatMap(([kind, name = '']) => (kind === 'suspect' ? [name] : [])),
+      suspects: (records) => records.flatMap(([kind, name = '']) => (kind === 'suspect' ? [withoutCluster(name)] : [])),
     };
   };
 }

@@ -1,4 +1,5 @@
 // The settings of Cilium's agent and operator: one file for each key, which they read when they start.
+import { DEFAULTS } from '../../../spec/defaults.ts';
 import {
   CILIUM_AGENT_METRICS_PORT,
   CILIUM_HEALTH_PORT,
@@ -27,7 +28,8 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
   const { podSubnet, cilium } = spec.networking;
   if (cilium === undefined) throw new RangeError('the cluster has another pod network');
   return {
-    'cluster-name': 'default',
+    'cluster-name': cilium.clusterName ?? DEFAULTS.ciliumClusterName,
+    ...(cilium.clusterID ? { 'cluster-id': String(cilium.clusterID) } : {}),
     // The controller manager gives each node its addresses, as with every other pod network.
     ipam: 'kubernetes',
     'k8s-require-ipv4-pod-cidr': 'true',
@@ -66,6 +68,7 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     'set-cilium-is-up-condition': 'false',
     ...hubble(cilium),
     ...metrics(spec, cilium),
+    ...cilium.extraConfig,
     ...migrationSettings(spec),
   };
 }

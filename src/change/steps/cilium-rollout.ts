@@ -1,0 +1,78 @@
+// Cilium reads its settings only at startup, so a change is done when every agent has restarted.
+import { addonDigest, addonKey } from '../../cluster/kube/addons.ts';
+import { rolloutProblem, type Workload } from '../../cluster/kube/ca-bundle.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { waitFor } from '../../core/wait.ts';
+import { CONFIG_NAME } from '../../node/addons/cilium/config.ts';
+import { ciliumObjects } from '../../node/addons/cilium/index.ts';
+import { DEFAULTS } from '../../spec/defaults.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { Step, StepDetail } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
+
+const AGENTS: Workload = { kind: 'DaemonSet', namespace: 'kube-system', name: 'cilium' };
+const OPERATOR: Workload = { kind: 'Deployment', namespace: 'kube-system', name: 'cilium-operator' };
+/** For each pod. An agent compiles its BPF programs when it starts. */
+const POD_DEADLINE_MS = 300_000;
+
+/** At most one step, to follow the one that applies Cilium's objects. A migration restarts agents by itself. */
+export function ciliumRolloutSteps(spec: ClusterSpec, { kube }: Observed, lane: string): Step[] {
+  if (spec.networking.cni !== 'cilium' || spec.networking.former !== undefined || kube === undefined) return [];
+  const config = ciliumObjects(spec).find(({ metadata }) => metadata.name === CONFIG_NAME);
+  const applied = config && kube.addons[addonKey(config)];
+  if (config === undefined || applied === undefined || applied === addonDigest(config)) return [];
+  const down = kube.nodes.filter(({ ready }) => !ready).map(({ name }) => name);
+  const stalled = `Cilium's agents get their new settings only once every node is Ready; not Ready: ${down.join(', ')}`;
+  return [
+    {
+      id: 'cilium-rollout',
+      lane,
+      title: "wait until Cilium's agents have restarted, one node at a time",
+      why: 'their settings change',
+      explain: async () => [...explainIdentity(spec, kube.record), ...(down.length > 0 ? [{ warning: stalled }] : [])],
+      // The agent of a lost node counts as the one that may be unavailable.
+      run: async (ctx, tools) => (down.length > 0 ? ctx.emit('warning', { text: stalled }) : awaitRollout(ctx, tools)),
+    },
+  ];
+}
+
+type Identity = { readonly clusterName?: string; readonly clusterID?: number } | undefined;
+
+function explainIdentity(
+  { networking }: ClusterSpec,
+  record: { readonly cilium?: Identity } | undefined,
+): StepDetail[] {
+  const textOf = ({ clusterName = DEFAULTS.ciliumClusterName, clusterID = 0 }: Identity = {}) =>
+    `${clusterName} (ID ${clusterID})`;
+  const [was, is] = [textOf(record?.cilium), textOf(networking.cilium)];
+  if (record === undefined || was === is) return [];
+  const warning =
+    `Cilium's cluster changes from ${was} to ${is}, and with it the identity of every pod: network policies can ` +
+    'block allowed connections until you have restarted all workloads';
+  return [{ warning }];
+}
+
+/** The deadline starts again whenever the rollout advances, because its length depends on the number of nodes. */
+async function awaitRollout(ctx: Context, tools: Toolbox): Promise<void> {
+  for (const workload of [AGENTS, OPERATOR]) {
+    const condition = `${workload.name} runs with the new settings`;
+    const seen = new Set<string | undefined>();
+    while (!seen.has(undefined)) {
+      const known = seen.size;
+      await waitFor(ctx, { condition, deadlineMs: POD_DEADLINE_MS, intervalMs: 2_000 }, async () => {
+        const problem = await rolloutProblem(await tools.kube(ctx), workload);
+        return seen.add(problem).size > known || (problem ?? true);
+      }).catch(withHint);
+    }
+  }
+}
+
+function withHint(error: unknown): never {
+  if (!hasCode(error, 'WAIT_TIMED_OUT')) throw error;
+  throw new QuorateError('WAIT_TIMED_OUT', messageOf(error), {
+    cause: error,
+    hint: 'Cilium may reject a setting; read why: quorate kubectl -n kube-system logs -l k8s-app=cilium --tail 5 --prefix',
+  });
+}
