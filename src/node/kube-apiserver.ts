@@ -2,6 +2,7 @@ import { dirname } from 'node:path/posix';
 import { imageReference } from '../artifacts/catalog.ts';
 import { caBundleDigest } from '../pki/inspect.ts';
 import { certificatePath, ENCRYPTION_CONFIG_PATH, keyPath, PKI_DIR, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
+import { MIN_SHUTDOWN_DELAY_SECONDS, SHUTDOWN_DELAY_FLAG, shutdownDelaySeconds } from '../spec/balancer-timing.ts';
 import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
 import { admissionConfig, auditPolicy, configuredPlugins } from './api-server-config.ts';
@@ -22,15 +23,12 @@ import { listFlagValues, mergeFlagValues, withExtraArgs } from './settings.ts';
 import { type Flags, type HostMount, hostMounts, SYSTEM_CA_MOUNTS, staticPod } from './static-pod.ts';
 
 /**
- * After SIGTERM, `/readyz` fails at once, and the server goes on serving for this long. HAProxy needs 1.5 s to notice
- * (failover.ts), kube-proxies about 2 s more.
- */
-const SHUTDOWN_DELAY = '5s';
-/**
- * After the delay, watches are closed gradually so that clients move to another API server. Otherwise they keep the
- * server running until the kubelet kills it after 30 s.
+ * After the shutdown delay, watches end one after another, and clients move to the next API server. Without it they
+ * keep the server running until the kubelet kills it.
  */
 const WATCH_GRACE = '5s';
+/** Kubernetes' default for pods. */
+const POD_GRACE_SECONDS = 30;
 /** Share of requests that ask an HTTP/2 client to reconnect, so that clients spread over the API servers. */
 const GOAWAY_CHANCE = '0.001';
 
@@ -48,7 +46,10 @@ export function apiServerExtraMounts({ apiServer }: ClusterSpec): readonly HostM
 
 export function apiServerPod(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): KubeObject {
   const target = { host: machine.address, scheme: 'HTTPS' } as const;
+  const longer = shutdownDelaySeconds(spec) - MIN_SHUTDOWN_DELAY_SECONDS;
   return staticPod({
+    // A longer delay takes no time from open requests.
+    ...(longer > 0 ? { graceSeconds: POD_GRACE_SECONDS + longer } : {}),
     timeFactor: spec.timeFactor,
     component: 'kube-apiserver',
     annotations: {
@@ -169,7 +170,7 @@ function ownExtraFlags(spec: ClusterSpec): Flags {
     ...(spec.security?.longLivedTokens === false ? { 'service-account-extend-token-expiration': 'false' } : {}),
     'tls-cipher-suites': CIPHER_FLAG,
     'tls-min-version': 'VersionTLS12',
-    'shutdown-delay-duration': SHUTDOWN_DELAY,
+    [SHUTDOWN_DELAY_FLAG]: `${shutdownDelaySeconds(spec)}s`,
     'shutdown-watch-termination-grace-period': WATCH_GRACE,
     // With a single API server, clients have nowhere else to go.
     ...(controlPlanes(spec).length > 1 ? { 'goaway-chance': GOAWAY_CHANCE } : {}),

@@ -55,6 +55,8 @@ interface StaticPodOptions {
   readonly startup: ProbeTarget;
   /** How long a start may take before the kubelet retries. Default: four minutes. */
   readonly startupSeconds?: number;
+  /** Time between SIGTERM and SIGKILL. Default: Kubernetes' 30 s. */
+  readonly graceSeconds?: number;
   readonly liveness: ProbeTarget;
   readonly readiness?: ProbeTarget;
   readonly requests: { readonly cpu: string; readonly memory: string };
@@ -109,6 +111,7 @@ function podSpec(options: StaticPodOptions): Record<string, unknown> {
     priority: 2_000_001_000,
     priorityClassName: 'system-node-critical',
     securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
+    ...(options.graceSeconds === undefined ? {} : { terminationGracePeriodSeconds: options.graceSeconds }),
     volumes: mounts
       .filter(({ name }, index) => mounts.findIndex((mount) => mount.name === name) === index)
       .map(({ name, path, type }) => ({ name, hostPath: { path, ...(type === undefined ? {} : { type }) } })),

@@ -1,4 +1,5 @@
 // Changes the components of a running machine in a safe order.
+
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
@@ -18,12 +19,10 @@ import type { FileGroupInput } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { letFinish } from './external-balancer.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { findPids, isRunning } from './processes.ts';
-
-/** An API server that stops serves for 5 s more, and gives open requests up to 60 s. */
-const STOP_DEADLINE_MS = 90_000;
+import { findPids, isRunning, runningApiServer, stopDeadlineMs } from './processes.ts';
 
 /** Applies a change. The caller rolls back on failure. */
 export async function applyChange(
@@ -34,10 +33,12 @@ export async function applyChange(
   staleState: readonly string[] = [],
 ): Promise<void> {
   const remote = tools.fleet.machine(input.machine.name);
+  // An interrupted run may have left it in its shutdown delay.
+  if (input.machine.role === 'control-plane') await letFinish(ctx, tools, remote, false);
   await installBinaries(ctx, tools, input.machine.name, input.facts, binaries);
   for (const { component, work } of parts) {
     if (component === etcdService) await handOverLeadership(ctx, remote);
-    if (component === staticPods) await changeStaticPods(ctx, remote, input, work);
+    if (component === staticPods) await changeStaticPods(ctx, tools, input, work);
     else if (component === kubelet && staleState.length > 0) {
       await removeKubeletState(ctx, remote, staleState);
       await applyFileGroupDiff(ctx, remote, withRestart(work, kubelet.units ?? []));
@@ -51,12 +52,13 @@ export async function applyChange(
  */
 async function changeStaticPods(
   ctx: Context,
-  remote: Machine,
+  tools: Toolbox,
   input: FileGroupInput,
   work: FileGroupDiff,
 ): Promise<void> {
+  const remote = tools.fleet.machine(input.machine.name);
   const etcd = work.changed.find(({ path }) => path === ETCD_MANIFEST);
-  if (etcd === undefined || (await isSamePod(ctx, remote, etcd))) return applyFileGroupDiff(ctx, remote, work);
+  if (etcd === undefined || (await isSamePod(ctx, remote, etcd))) return replacePods(ctx, tools, remote, work);
   const changed = new Set(work.changed.map(({ path }) => path));
   const rest = filesOf(staticPods, input).filter(
     ({ path }) => path === API_SERVER_MANIFEST || (path !== ETCD_MANIFEST && changed.has(path)),
@@ -69,6 +71,13 @@ async function changeStaticPods(
   await awaitStopped(ctx, remote, 'kube-apiserver');
   await replaceMember(ctx, remote, etcd);
   await writeManagedFiles(ctx, remote, rest);
+}
+
+async function replacePods(ctx: Context, tools: Toolbox, remote: Machine, work: FileGroupDiff): Promise<void> {
+  const api = work.changed.find(({ path }) => path === API_SERVER_MANIFEST);
+  const isReplaced = api !== undefined && !(await isSamePod(ctx, remote, api));
+  await applyFileGroupDiff(ctx, remote, work);
+  if (isReplaced) await letFinish(ctx, tools, remote, true);
 }
 
 /** True when only mode or formatting differ. The kubelet then replaces nothing. */
@@ -99,7 +108,8 @@ async function replaceMember(ctx: Context, remote: Machine, manifest: RenderedFi
 
 export async function awaitStopped(ctx: Context, remote: Machine, program: string): Promise<void> {
   const condition = `${program} on ${remote.name} has stopped`;
-  await waitFor(ctx, { condition, deadlineMs: STOP_DEADLINE_MS, intervalMs: 500 }, async () =>
+  const server = program === 'kube-apiserver' ? await runningApiServer(ctx, remote) : undefined;
+  await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(server), intervalMs: 500 }, async () =>
     (await findPids(ctx, remote, program)) === '' ? true : 'still finishing its requests',
   );
 }
@@ -107,7 +117,7 @@ export async function awaitStopped(ctx: Context, remote: Machine, program: strin
 /** Kills a component that has no clients. The kubelet may restart it once before noticing that the manifest is gone. */
 export async function killProgram(ctx: Context, remote: Machine, program: string): Promise<void> {
   const condition = `${program} on ${remote.name} is gone`;
-  await waitFor(ctx, { condition, deadlineMs: STOP_DEADLINE_MS, intervalMs: 200 }, async () => {
+  await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(), intervalMs: 200 }, async () => {
     await remote.exec(ctx, ['pkill', '-KILL', '-x', program.slice(0, 15)], { allowFailure: true });
     return (await findPids(ctx, remote, program)) === '' ? true : 'the process is still running';
   });

@@ -1,10 +1,12 @@
 // Drains an API server in HAProxy before it stops, so that open connections can finish. NGINX has no such command.
+
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { renderScript } from '../../node/script.ts';
 import tellHaproxy from '../../node/scripts/tell-haproxy.sh';
 import { loadBalancers } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { thenAwaitBalancer } from './external-balancer.ts';
 
 /**
  * Without its health check, HAProxy does not mark the server as down when it shuts down, which would cut its open
@@ -13,6 +15,7 @@ import type { Toolbox } from '../toolbox.ts';
 const OUT = ['set server % state drain', 'disable health %'];
 const IN = ['enable health %', 'set server % state ready'];
 
+/** If `work` restarts the API server, this returns once load balancers use it again. */
 export async function withoutBalancerTraffic<T>(
   ctx: Context,
   tools: Toolbox,
@@ -21,7 +24,7 @@ export async function withoutBalancerTraffic<T>(
 ): Promise<T> {
   await tellBalancers(ctx, tools, machine, OUT);
   try {
-    return await work();
+    return await thenAwaitBalancer(ctx, tools.fleet, machine, work);
   } finally {
     if (!ctx.signal.aborted) await returnToBalancers(ctx, tools, machine);
   }

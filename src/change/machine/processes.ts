@@ -1,6 +1,9 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
+import script from '../../node/scripts/running-api-server.sh';
+import { SHUTDOWN_DELAY_FLAG } from '../../spec/balancer-timing.ts';
+import { durationMs } from '../../spec/upstream/kinds.ts';
 
 /** Process ids separated by spaces, or an empty string. Names are cut at 15 characters (proc(5), comm). */
 export async function findPids(ctx: Context, host: Machine, program: string): Promise<string> {
@@ -15,4 +18,24 @@ export async function findPids(ctx: Context, host: Machine, program: string): Pr
 
 export async function isRunning(ctx: Context, host: Machine, program: string): Promise<boolean> {
   return (await findPids(ctx, host, program)) !== '';
+}
+
+export interface RunningApiServer {
+  readonly pid: string;
+  /** How long it keeps serving after SIGTERM. A newer manifest does not change that. */
+  readonly delaySeconds: number;
+}
+
+export async function runningApiServer(ctx: Context, host: Machine): Promise<RunningApiServer | undefined> {
+  const { stdout } = await host.exec(ctx, ['sh', '-c', script, 'running-api-server', SHUTDOWN_DELAY_FLAG]);
+  const [, pid, delay] = /^(\d+) (\S*)$/m.exec(stdout) ?? [];
+  return pid === undefined ? undefined : { pid, delaySeconds: Math.ceil((durationMs(delay) ?? 0) / 1000) };
+}
+
+/** After its delay, an API server gives open requests up to 60 s. */
+const STOP_DEADLINE_MS = 90_000;
+
+/** How long a program may take to stop. `server`: for an API server. */
+export function stopDeadlineMs(server?: RunningApiServer): number {
+  return STOP_DEADLINE_MS + (server?.delaySeconds ?? 0) * 1000;
 }

@@ -14,6 +14,7 @@ import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { awaitStopped, handOverLeadership, killProgram } from './apply-change.ts';
 import { withoutBalancerTraffic } from './balancer-rotation.ts';
+import { explainEarlyStop, isShuttingDown } from './external-balancer.ts';
 import { awaitHealthyEtcd, removeEtcdMember } from './healthy-member.ts';
 import { explainDrain } from './moving-pods.ts';
 import { wipeMachine } from './wipe-machine.ts';
@@ -61,7 +62,13 @@ export function retireSteps(spec: ClusterSpec, observed: Observed, machine: Mach
           }),
         ]
       : []),
-    ...(isPlane ? [step('stop-api', 'stop its API server gracefully', (c, t) => stopApi(c, t, name))] : []),
+    ...(isPlane
+      ? [
+          step('stop-api', 'stop its API server gracefully', (c, t) => stopApi(c, t, name), {
+            explain: (c, t) => explainEarlyStop(c, t.fleet, name),
+          }),
+        ]
+      : []),
     ...(member ? [leave] : []),
     ...(node
       ? [step('node', 'remove its node from Kubernetes', async (c, t) => deleteNode(await t.kube(c), name))]
@@ -127,7 +134,8 @@ export async function stopApi(ctx: Context, tools: Toolbox, name: string): Promi
 async function isServing(ctx: Context, tools: Toolbox, address: string): Promise<boolean> {
   for (let attempt = 1; attempt <= SERVING_CHECKS; attempt++) {
     if (attempt > 1) await sleep(CLOSING_MS, ctx);
-    if ((await tools.probe(ctx, address)).ready) return true;
+    const probe = await tools.probe(ctx, address);
+    if (probe.ready || isShuttingDown(probe)) return true;
   }
   return false;
 }

@@ -1,4 +1,5 @@
 // Changes one running machine: drains it, changes it, waits until it works, and rolls back if it does not.
+
 import { componentVersions } from '../../artifacts/catalog.ts';
 import { uncordonNode } from '../../cluster/kube/cordon.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
@@ -7,7 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { staticPodDigests } from '../../node/components/static-pods.ts';
-import { ADMISSION_CONFIG_PATH } from '../../node/paths.ts';
+import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, parseVersion } from '../../spec/versions.ts';
 import { explainFiles } from '../files/changed-lines.ts';
@@ -20,6 +21,7 @@ import { withoutBalancerTraffic } from './balancer-rotation.ts';
 import { cordonAndDrain, cordonOf } from './drain-node.ts';
 import { hasEtcdVersionSkew, prepareEtcdVersion } from './etcd-version.ts';
 import { explainFailure } from './explain-failure.ts';
+import { explainEarlyStop } from './external-balancer.ts';
 import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from './kubelet-state.ts';
 import { type MachineChange, requiresDrain, stopsControlPlane } from './machine-change.ts';
 import { explainDrain } from './moving-pods.ts';
@@ -31,6 +33,7 @@ export function rollStep(input: FileGroupInput, change: MachineChange, lane: str
   const { spec, machine } = input;
   const disruption = disruptionOf(spec, machine, change);
   const files = change.parts.flatMap(({ work }) => work.changed);
+  const restartsApiServer = files.some(({ path }) => path === API_SERVER_MANIFEST || path === ETCD_MANIFEST);
   return {
     id: `${machine.name}/roll`,
     lane,
@@ -43,6 +46,7 @@ export function rollStep(input: FileGroupInput, change: MachineChange, lane: str
     explain: async (ctx, tools) => [
       ...(await explainFiles(ctx, tools.fleet.machine(machine.name), input.facts, files)),
       ...(await explainPods(ctx, tools, input, change)),
+      ...(restartsApiServer ? await explainEarlyStop(ctx, tools.fleet, machine.name) : []),
       ...(files.some(({ path }) => path === ADMISSION_CONFIG_PATH) ? await explainRefusals(ctx, tools, spec) : []),
     ],
     run: (ctx, tools) => rollMachine(ctx, tools, input, change),

@@ -1,4 +1,5 @@
 // Saves a machine's previous state on the machine until the change proves healthy, so a later run can roll back.
+
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
@@ -10,6 +11,7 @@ import keep from '../../node/scripts/keep-last-good.sh';
 import restore from '../../node/scripts/restore-last-good.sh';
 import { writtenCopyPath } from '../files/written.ts';
 import type { HealthyState } from './await-node.ts';
+import { runningApiServer } from './processes.ts';
 
 const WRITTEN = ROLLING_UPDATE_COMPONENTS.flatMap(pathsOf);
 const KEEP_SCRIPT = renderScript(keep, {
@@ -35,7 +37,9 @@ export async function saveRollbackState(
 
 /** Restores the saved files and restarts their units. Throws COMMAND_FAILED if nothing was saved. */
 export async function restoreRollbackState(ctx: Context, machine: Machine): Promise<void> {
-  await machine.exec(ctx, ['sh', '-c', RESTORE_SCRIPT, 'restore'], { timeoutMs: 180_000 });
+  const { delaySeconds = 0 } = (await runningApiServer(ctx, machine)) ?? {};
+  const argv = ['sh', '-c', RESTORE_SCRIPT, 'restore', String(delaySeconds)];
+  await machine.exec(ctx, argv, { timeoutMs: 180_000 + delaySeconds * 1000 });
 }
 
 export async function discardRollbackState(ctx: Context, machine: Machine): Promise<void> {

@@ -14,6 +14,7 @@ import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/typ
 import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { waitUntilHealthy } from '../machine/await-node.ts';
+import { balancerWaitSteps } from '../machine/external-balancer.ts';
 import { allowFirstStart, initialClusterValue } from '../machine/first-start.ts';
 import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
 import { startMemberAlone } from '../machine/start-member.ts';
@@ -37,6 +38,7 @@ export const joinControlPlanes: Phase = {
     return [
       ...members.flatMap((machine) => memberSteps(spec, observed, machine)),
       ...planes.flatMap((machine) => planeSteps(spec, observed, machine)),
+      ...balancerWaitSteps(spec, observed, planes),
     ];
   },
 };

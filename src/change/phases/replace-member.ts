@@ -5,6 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { explainEarlyStop } from '../machine/external-balancer.ts';
 import { findHealthyVoter } from '../machine/healthy-member.ts';
 import { leaveEtcd, stopApi } from '../machine/retire-steps.ts';
 import { stopEtcdMember } from '../machine/stop-member.ts';
@@ -39,6 +40,7 @@ function steps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Ste
             ...about,
             id: `${name}/stop-api`,
             title: 'stop its API server, after clients have moved away',
+            explain: (ctx, { fleet }) => explainEarlyStop(ctx, fleet, name),
             run: (ctx, tools) => stopApi(ctx, tools, name),
           } satisfies Step,
         ]

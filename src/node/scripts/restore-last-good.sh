@@ -1,6 +1,6 @@
 #!/bin/sh
 # Restores what was kept, and removes what came with the change. Running programs are unlinked, because they cannot be
-# overwritten ("text file busy").
+# overwritten ("text file busy"). Argument: the shutdown delay of the running API server, in seconds.
 set -eu
 dir=$LAST_GOOD_DIR
 [ -e "$LAST_GOOD_MARK" ] || { echo "there is no saved state to roll back to" >&2; exit 1; }
@@ -15,7 +15,7 @@ is_changed() {
 on_host() { "$@" --ns 1 --nslist net >/dev/null; }
 stop_program() {
   on_host pkill -TERM -x "$1" || return 0
-  for _ in $(seq $((15 * TIME_FACTOR))); do
+  for _ in $(seq $(($2 + 15 * TIME_FACTOR))); do
     on_host pgrep -x "$1" || return 0
     sleep 1
   done
@@ -28,8 +28,8 @@ if is_kept etc/systemd/system/kubelet.service; then
   systemctl stop kubelet.service
 fi
 # A new kubelet removes old pods only once its API server responds, but that API server needs their ports.
-if is_changed etcd || is_changed kube-apiserver; then stop_program kube-apiserver; fi
-if is_changed etcd; then stop_program etcd; fi
+if is_changed etcd || is_changed kube-apiserver; then stop_program kube-apiserver "$1"; fi
+if is_changed etcd; then stop_program etcd 0; fi
 
 came='' units=''
 # shellcheck disable=SC2013 # paths without spaces

@@ -1,6 +1,8 @@
 // What `quorate machine start`, `stop` and `kill` share.
+
 import { type ChangeSettings, changeCluster } from '../../../change/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
+import { leaveBalancer } from '../../../change/machine/external-balancer.ts';
 import { type DriverOptions, machineNamed, openFleet } from '../../../change/open-cluster.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
@@ -45,8 +47,10 @@ export function powerMachines(
   return changeCluster(ctx, spec, settings, async () => {
     if (verb !== 'start' && machines.some(({ role }) => role !== 'worker')) {
       ctx.emit('note', { text: 'checking whether etcd keeps its quorum' });
-      const risk = quorumRiskOfStopping(spec, await observe(ctx, fleet), taken);
+      const observed = await observe(ctx, fleet);
+      const risk = quorumRiskOfStopping(spec, observed, taken);
       if (risk !== undefined) await options.confirm(risk);
+      if (verb === 'stop') await leaveBalancer(ctx, fleet, observed, taken);
     }
     if (verb === 'start') await provider.prepareHost(ctx, spec);
     // All at once, so that a failure leaves none of the others half started.

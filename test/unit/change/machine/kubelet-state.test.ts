@@ -80,7 +80,7 @@ describe('cpuManagerPolicy: static for a running node', () => {
     await expect(step.run(ctx, tools)).rejects.toMatchObject({ code: 'ROLLED_BACK' });
     await api.close();
     const marks =
-      /^cordon|^w1: systemctl stop|^w1: rm -f .*_state$|^w1: write|(?<= )(?:units|restore)(?= (?:no|yes) |$)/;
+      /^cordon|^w1: systemctl stop|^w1: rm -f .*_state$|^w1: write|(?<= )(?:units|restore)(?= (?:no|yes) | 0$)/;
     const removal = ['w1: systemctl stop', `w1: rm -f -- ${CPU}`];
     expect(log.flatMap((line) => marks.exec(line)?.[0] ?? [])).toEqual([
       ...['cordon', ...removal, 'w1: write', 'units'],

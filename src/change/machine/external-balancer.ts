@@ -1,0 +1,127 @@
+// quorate cannot tell an external load balancer anything. It learns from /readyz, and needs time for that.
+import type { ApiProbe } from '../../cluster/kube/probe.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode } from '../../core/errors.ts';
+import { sleep, waitFor } from '../../core/wait.ts';
+import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
+import {
+  externalDetectionSeconds,
+  MIN_SHUTDOWN_DELAY_SECONDS,
+  shutdownDelaySeconds,
+} from '../../spec/balancer-timing.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { SERIAL_LANE, type Step, type StepDetail } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { runningApiServer, stopDeadlineMs } from './processes.ts';
+
+/** Control planes that are about to leave still have clients. */
+function detectionSecondsOf({ spec, leaving }: Fleet): number | undefined {
+  return externalDetectionSeconds(withLeavingMachines(spec, leaving));
+}
+
+/** Waits until the load balancer has had the time to notice API servers that have just become ready. */
+async function awaitBalancer(ctx: Context, fleet: Fleet, machines: readonly string[]): Promise<void> {
+  const seconds = detectionSecondsOf(fleet);
+  if (seconds === undefined) return;
+  const text = `${machines.join(', ')}: waiting ${seconds} s for the load balancer (loadBalancer.detectionSeconds)`;
+  ctx.emit('note', { text });
+  await sleep(seconds * 1000, ctx);
+}
+
+/** At most one step, to follow those that start these control planes: others may restart or leave next. */
+export function balancerWaitSteps(spec: ClusterSpec, { leaving }: Observed, started: readonly MachineSpec[]): Step[] {
+  const names = started.map(({ name }) => name);
+  if (names.length === 0 || externalDetectionSeconds(withLeavingMachines(spec, leaving)) === undefined) return [];
+  return [
+    {
+      id: 'load-balancer-wait',
+      lane: SERIAL_LANE,
+      title: `wait for the load balancer to notice ${names.join(', ')}`,
+      why: 'an external load balancer needs several health checks',
+      run: (ctx, { fleet }) => awaitBalancer(ctx, fleet, names),
+    },
+  ];
+}
+
+/** Runs `work`. If it leaves a new API server behind, waits for the load balancer before the next one may stop. */
+export async function thenAwaitBalancer<T>(
+  ctx: Context,
+  fleet: Fleet,
+  machine: string,
+  work: () => Promise<T>,
+): Promise<T> {
+  if (detectionSecondsOf(fleet) === undefined) return work();
+  const remote = fleet.machine(machine);
+  const before = await runningApiServer(ctx, remote);
+  const result = await work();
+  const after = await runningApiServer(ctx, remote);
+  if (after !== undefined && after.pid !== before?.pid) await awaitBalancer(ctx, fleet, [machine]);
+  return result;
+}
+
+/**
+ * Lets an API server that is being replaced serve to its end: a kubelet that restarts meanwhile would kill it after one
+ * second (kubelet_pods.go, HandlePodCleanups). `isReplaced`: its manifest has just changed.
+ */
+export async function letFinish(ctx: Context, tools: Toolbox, remote: Machine, isReplaced: boolean): Promise<void> {
+  const { fleet } = tools;
+  if (detectionSecondsOf(fleet) === undefined && shutdownDelaySeconds(fleet.spec) <= MIN_SHUTDOWN_DELAY_SECONDS) return;
+  const old = await runningApiServer(ctx, remote);
+  if (old === undefined || !(isReplaced || isShuttingDown(await tools.probe(ctx, remote.address)))) return;
+  const condition = `the old API server of ${remote.name} has stopped`;
+  try {
+    await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(old), intervalMs: 500 }, async () =>
+      (await runningApiServer(ctx, remote))?.pid === old.pid ? `it serves for ${old.delaySeconds} s first` : true,
+    );
+  } catch (error) {
+    if (ctx.signal.aborted || !hasCode(error, 'WAIT_TIMED_OUT')) throw error;
+    // The rest of the change may repair the kubelet, and the health check follows.
+    ctx.emit('warning', { text: `the kubelet of ${remote.name} has not stopped the old API server` });
+  }
+}
+
+/** True for an API server that is not ready only because it is about to stop. It still serves. */
+export function isShuttingDown({ detail }: ApiProbe): boolean {
+  return detail === 'not ready: shutdown';
+}
+
+/**
+ * For machines that are about to shut down, which gives pods only seconds and stops etcd with them. The manifests stay
+ * for the next boot.
+ */
+export async function leaveBalancer(
+  ctx: Context,
+  fleet: Fleet,
+  { apiServers }: Pick<Observed, 'apiServers'>,
+  machines: readonly string[],
+): Promise<void> {
+  const ready = apiServers.filter((server) => server.ready).map(({ machine }) => machine);
+  const going = ready.filter((name) => machines.includes(name));
+  // Without another API server, clients gain nothing.
+  if (detectionSecondsOf(fleet) === undefined || going.length === ready.length) return;
+  await Promise.all(going.map((name) => terminate(ctx, fleet.machine(name))));
+}
+
+async function terminate(ctx: Context, remote: Machine): Promise<void> {
+  const server = await runningApiServer(ctx, remote);
+  if (server === undefined) return;
+  await remote.exec(ctx, ['sh', '-c', 'kill -TERM "$1"', 'kill', server.pid], { allowFailure: true });
+  ctx.emit('note', { text: `${remote.name}: its API server serves for another ${server.delaySeconds} s` });
+  await sleep(server.delaySeconds * 1000, ctx);
+}
+
+/** For plans: a running API server keeps the delay that it was started with. */
+export async function explainEarlyStop(ctx: Context, fleet: Fleet, machine: string): Promise<readonly StepDetail[]> {
+  const needed = detectionSecondsOf(fleet);
+  const server = needed === undefined ? undefined : await runningApiServer(ctx, fleet.machine(machine));
+  if (needed === undefined || server === undefined || server.delaySeconds >= needed) return [];
+  return [
+    {
+      warning:
+        `the running API server of ${machine} stops ${server.delaySeconds} s after it reports not ready, and the load ` +
+        `balancer may need ${needed} s to notice: new connections can fail in between`,
+    },
+  ];
+}

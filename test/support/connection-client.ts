@@ -1,0 +1,34 @@
+// A client that never retries and keeps no connection, so it sees every one that a load balancer sends to a closed port.
+import https from 'node:https';
+
+export interface Connections {
+  readonly opened: number;
+  /** Connections that ended without a response, by error code. */
+  readonly failed: Readonly<Record<string, number>>;
+}
+
+const PER_SECOND = 20;
+
+/** Opens 20 connections a second to `host:port` until `stop`, which waits for the last of them. */
+export function startConnecting(endpoint: string): { stop(): Promise<Connections> } {
+  const attempts: Promise<string | undefined>[] = [];
+  const timer = setInterval(() => attempts.push(connect(endpoint)), 1000 / PER_SECOND);
+  return {
+    stop: async () => {
+      clearInterval(timer);
+      const failed: Record<string, number> = {};
+      for (const code of await Promise.all(attempts)) if (code !== undefined) failed[code] = (failed[code] ?? 0) + 1;
+      return { opened: attempts.length, failed };
+    },
+  };
+}
+
+/** The error code, or undefined for any response. There is no timeout, so a slow host fails nothing. */
+export function connect(endpoint: string): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const request = https.get(`https://${endpoint}/livez`, { agent: false, rejectUnauthorized: false }, (response) => {
+      response.on('close', () => resolve(response.complete ? undefined : 'TRUNCATED')).resume();
+    });
+    request.on('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
+  });
+}
