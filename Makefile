@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
-.PHONY: help setup setup-tests up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth drills docs lock record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -78,6 +78,9 @@ bench-network: setup ## flannel and Cilium: throughput, latency, memory, time to
 
 bench-growth: node_modules/.ready ## speed and memory of quorate with 10, 100 and 500 machines
 	@node scripts/run-ts.mjs scripts/bench-growth.ts $(ARGS)
+
+bench-assess: node_modules/.ready ## CPU time and memory of the model of quorate assess with 500 and 5000 nodes
+	@node scripts/run-ts.mjs scripts/bench-assess.ts $(ARGS)
 
 docs: node_modules/.ready ## generate docs/reference and the JSON Schema
 	@node scripts/generate-schema.mjs

@@ -37,7 +37,7 @@ export interface Impact {
   stops?: boolean;
   /** For `returns`: how long it is down. */
   seconds?: Duration;
-  /** A stable code for the cause, such as `single-replica`, `local-volume` or `no-room`. */
+  /** A stable code for the cause, such as `single-replica`, `local-volume` or `insufficient-resources`. */
   cause: string;
   /** A clause without a full stop, such as `both pods are there`. It never names the lost node. */
   why: string;
@@ -154,7 +154,7 @@ export interface Findings {
 }
 
 export interface Options {
-  /** Reports only these namespaces, and what the whole cluster needs. All pods still take room. */
+  /** Reports only these namespaces, and what the whole cluster needs. All pods still count for scheduling. */
   namespaces?: string[];
 }
 

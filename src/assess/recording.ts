@@ -1,9 +1,9 @@
-// A recorded cluster: all that the model may know. It holds no Secret, no environment value and no free annotation.
+// A recorded cluster: the model's only input. It holds no Secrets, environment values or arbitrary annotations.
 // Nested fields keep the names of the Kubernetes API. A field that has its default value may be left out.
 
 export const RECORDING_VERSION = 1;
 
-/** On a workload, pod, Service or Namespace: its outages are accepted. The value says why. */
+/** On a workload, pod, Service or Namespace: marks its outages as accepted. The value is the reason. */
 export const ACCEPT_ANNOTATION = 'quorate/accept-outage';
 
 export type Labels = Record<string, string>;
@@ -64,9 +64,9 @@ export interface RecordedNode {
   ready: boolean;
   unschedulable?: boolean;
   taints?: Taint[];
-  /** With `pods`. */
+  /** `status.allocatable`, including the pod limit `pods`. */
   allocatable: Resources;
-  /** Of every type: IP addresses and host names. */
+  /** `status.addresses`: IP addresses and host names. */
   addresses: string[];
   kubeletVersion?: string;
   osImage?: string;
@@ -110,9 +110,9 @@ export interface RecordedPod extends Named {
   terminating?: boolean;
   /** The direct controller, such as a ReplicaSet. `Node` for the mirror of a static pod. */
   owner?: { kind: string; name: string };
-  /** As the scheduler counts them: with init containers, sidecars, pod-level resources and overhead. */
+  /** Effective requests, including init containers, sidecars, pod-level resources and overhead. */
   requests?: Resources;
-  /** Of the containers, without init containers. */
+  /** The images of the containers, without init containers. */
   images?: string[];
   priority?: number;
   /** Left out for PreemptLowerPriority. */
@@ -122,7 +122,7 @@ export interface RecordedPod extends Named {
   hostNetwork?: boolean;
   hostPorts?: HostPort[];
   nodeSelector?: Labels;
-  /** These three hold only what is required during scheduling. */
+  /** The three affinity fields hold only the `requiredDuringSchedulingIgnoredDuringExecution` terms. */
   nodeAffinity?: NodeSelectorTerm[];
   podAffinity?: PodAffinityTerm[];
   podAntiAffinity?: PodAffinityTerm[];
@@ -130,7 +130,7 @@ export interface RecordedPod extends Named {
   tolerations?: Toleration[];
   /** Names of PersistentVolumeClaims, without those of ephemeral volumes. */
   claims?: string[];
-  /** What else decides placement. The model names these and does not simulate them. */
+  /** Features that affect scheduling. The model names them and does not simulate them. */
   uses?: ('resourceClaims' | 'schedulingGates' | 'ephemeralVolume' | 'inlineDisk' | 'podGroup')[];
   /** Seconds from its start to the condition Ready. Left out if a container has restarted. */
   startSeconds?: number;
@@ -227,7 +227,7 @@ export interface RecordedCronJob extends Named {
   lastSuccessfulTime?: string;
 }
 
-/** What the known ConfigMaps say. One that does not exist is left out. */
+/** Values extracted from a well-known ConfigMap. A ConfigMap that does not exist is left out. */
 export interface RecordedConfigMap extends Named {
   /** The host of the API server that it names: from kubeadm-config, cluster-info, kube-proxy, cilium-config… */
   apiHost?: string;
@@ -269,12 +269,12 @@ export interface RecordedCertificate {
   source: 'handshake' | 'machine' | 'kubeconfig';
 }
 
-/** What is known from outside the API's objects. A missing field is unknown. */
+/** Facts from outside the API's objects. A missing field is unknown. */
 export interface Evidence {
   certificates?: RecordedCertificate[];
-  /** The real members. `node` is the machine's name, even if it has no Node. */
+  /** etcd's member list. `node` is the machine's name, even if the machine has no Node. */
   etcdMembers?: { name: string; node?: string; zone?: string; learner?: boolean; healthy?: boolean }[];
-  /** From cluster.yaml. `nodes` can hold the virtual IP; it is left out for an external load balancer. */
+  /** From cluster.yaml. `nodes` are the candidates for the virtual IP; an external load balancer has none. */
   endpoint?: { host: string; nodes?: string[]; failoverSeconds?: number };
   /** By node: the host in its kubelet's kubeconfig. */
   kubeletApiHosts?: Record<string, string>;
@@ -306,7 +306,7 @@ const SECRET_FLAG = /token$|password|secret$/;
 const KEPT_FLAGS =
   /^(name|initial-cluster|etcd-servers|advertise-address|authorization-mode|(en|dis)able-admission-plugins|feature-gates|runtime-config|service-cluster-ip-range|cluster-cidr|service-account-issuer|api-audiences|tls-min-version|controllers|oidc-(issuer-url|username-claim|groups-claim))$/;
 
-/** What a recording may hold of a flag's value. Others are hidden, not hashed: a short secret can be guessed from its hash. */
+/** The recorded form of a flag's value. Other values are hidden, because a hash would reveal a short secret. */
 export function flagValue(flag: string, value: string): string {
   if (SECRET_FLAG.test(flag)) return HIDDEN_VALUE;
   if (PLAIN_VALUE.test(value)) return value;

@@ -210,7 +210,7 @@ it('the scheduler places every pod of which the model says that it returns', asy
   // It starts last, so that its caches hold every taint and deletion.
   await plane.startScheduler();
   await settle(slots, outcomes);
-  console.log(report(outcomes));
+  process.stdout.write(`${report(outcomes)}\n`);
   expect(outcomes.filter(isBroken).map(({ what, verdict }) => `${what}: ${verdict}`)).toEqual([]);
   // A model that never commits itself would pass the line above.
   const returned = outcomes.filter((one) => placed(one) > 0);

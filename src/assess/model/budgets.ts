@@ -22,7 +22,7 @@ function budgetOf(recorded: RecordedBudget, groups: readonly Group[]): Budget {
   const workloads = [...new Set(groups.map(({ workload }) => workload))];
   const expected = sum(workloads.filter(({ controller }) => controller !== 'none').map(replicasOf));
   if (typeof minAvailable === 'number') return { recorded, expected, healthy, desired: minAvailable };
-  // The other forms need the scale of each controller. Without one, or without any form, no eviction is allowed.
+  // maxUnavailable and percentages need each controller's scale subresource. Without it, no eviction is allowed.
   const isUnscalable = workloads.some(({ controller }) => controller === 'daemon' || controller === 'job');
   const limit = maxUnavailable ?? minAvailable;
   if (limit === undefined || isUnscalable) return { recorded, expected, healthy, desired: Infinity };

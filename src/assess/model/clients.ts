@@ -1,4 +1,4 @@
-// The addresses at which kubelets, kube-proxy and other pods reach the API, and the machines that those depend on.
+// The addresses at which kubelets, kube-proxy and other pods reach the API, and the machines behind those addresses.
 import type { Impact, ObjectName } from '../findings.ts';
 import { type Cluster, type Group, memo, type Node, type Workload } from './cluster.ts';
 import {
@@ -20,7 +20,7 @@ import { labelOf } from './selectors.ts';
 export type Target =
   | { readonly kind: 'local' | 'unseen' }
   | { readonly kind: 'machines' | 'virtual-ip'; readonly nodes: readonly Node[] }
-  /** One of several API servers, on a machine that is no node. */
+  /** One of several API servers, on a machine that is not a node. */
   | { readonly kind: 'outside' };
 
 export interface Client {
@@ -29,7 +29,7 @@ export interface Client {
   readonly workload?: Workload;
   readonly host: string;
   readonly target: Target;
-  /** Where the address is written. */
+  /** The file, ConfigMap or variable that holds the address. */
   readonly source: string;
 }
 
@@ -71,7 +71,7 @@ export function targetOf(cluster: Cluster, host: string): Target {
   const { endpoint } = cluster.recording.evidence ?? {};
   if (endpoint?.nodes?.length && canonical(endpoint.host) === canonical(host)) {
     const nodes = endpoint.nodes.flatMap((name) => cluster.nodes.get(name) ?? []);
-    // A load balancer that is no node outlives every simulated failure.
+    // No simulated failure affects a load balancer that is not a node.
     return nodes.length < endpoint.nodes.length ? { kind: 'local' } : { kind: 'virtual-ip', nodes };
   }
   const addresses = nodeAt(cluster, host) ? [canonical(host)] : addressesOf(cluster, host);
@@ -97,7 +97,7 @@ function isOwnAddress(cluster: Cluster, { name, recorded }: Node, address: strin
   );
 }
 
-/** Whether kubelets reach the API through a load balancer on their own machine, whatever the endpoint is. */
+/** Whether kubelets reach the API through a node-local load balancer. */
 export function balancesLocally(cluster: Cluster): boolean {
   const isProxy = (name: string) => /^(nginx-proxy|haproxy|nllb)$/.test(name);
   const { distribution, nodes } = layoutOf(cluster);

@@ -1,4 +1,4 @@
-// The recording with its references resolved. Built once, so that a failure costs only as much as the pods that it hits.
+// The recording with its references resolved, so that simulating a failure visits only the affected pods.
 import type { ObjectName } from '../findings.ts';
 import type {
   Kind,
@@ -23,17 +23,19 @@ export interface Node {
   readonly taints: readonly Taint[];
   readonly recorded: RecordedNode;
   readonly pods: Pod[];
+  /** The cache of `freeResources`. */
+  readonly free: Map<number, ReadonlyMap<string, number>>;
 }
 
 export interface Pod {
   readonly recorded: RecordedPod;
   readonly node: Node | undefined;
   readonly group: Group;
-  /** It is an endpoint of its Services. */
+  /** The pod is a ready endpoint of its Services. */
   readonly serving: boolean;
 }
 
-/** Pods of one workload that the scheduler cannot tell apart. */
+/** Pods of one workload that are identical for scheduling. */
 export interface Group {
   readonly cluster: Cluster;
   readonly spec: RecordedPod;
@@ -41,6 +43,7 @@ export interface Group {
   readonly workload: Workload;
   readonly pods: Pod[];
   readonly subjects: Subject[];
+  readonly memos: unknown[];
 }
 
 type Controller = 'replicas' | 'stateful' | 'job' | 'daemon' | 'static' | 'none' | 'other';
@@ -64,7 +67,7 @@ export interface Subject {
 
 export interface Cluster {
   readonly recording: Recording;
-  /** By name, in the order of the names. */
+  /** By name, sorted. */
   readonly nodes: Map<string, Node>;
   readonly zones: Map<string, Node[]>;
   readonly groups: Group[];
@@ -72,8 +75,7 @@ export interface Cluster {
   /** By `namespace/name`. */
   readonly services: Map<string, Subject>;
   readonly namespaces: Map<string, Kinds['namespaces']>;
-  /** For `memo`. */
-  readonly memos: Map<unknown, Map<unknown, unknown>>;
+  readonly memos: unknown[];
 }
 
 export function itemsOf<K extends Kind>({ objects }: Recording, kind: K): Kinds[K][] {
@@ -81,7 +83,7 @@ export function itemsOf<K extends Kind>({ objects }: Recording, kind: K): Kinds[
   return listed?.seen ? listed.items : [];
 }
 
-/** Without a namespace: whether all of that kind were seen. */
+/** Without a namespace: whether the kind was listed in all namespaces. */
 export function isSeen({ objects }: Recording, kind: Kind, namespace?: string): boolean {
   const listed = objects[kind];
   return listed?.seen === true && (listed.namespaces?.includes(namespace ?? '') ?? true);
@@ -91,12 +93,16 @@ export function keyOf({ namespace, name }: { namespace?: string; name: string })
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-/** Computes a value once for each cluster or group. The cluster holds the values: WeakMaps of this size are slow. */
-export function memo<K extends Cluster | { cluster: Cluster }, V>(compute: (key: K) => V): (key: K) => V {
+let memoCount = 0;
+
+/** Like `perObject`, but the cluster or group holds the value: a lookup in a WeakMap takes several times as long. */
+export function memo<K extends { readonly memos: unknown[] }, V extends NonNullable<unknown>>(
+  compute: (key: K) => V,
+): (key: K) => V {
+  const slot = memoCount++;
   return (key) => {
-    const { memos } = 'cluster' in key ? key.cluster : (key as Cluster);
-    const values = cached(memos, compute, () => new Map()) as Map<K, V>;
-    return cached(values, key, () => compute(key));
+    key.memos[slot] ??= compute(key);
+    return key.memos[slot] as V;
   };
 }
 
@@ -109,7 +115,7 @@ export function indexCluster(recording: Recording): Cluster {
     subjects: [],
     services: new Map(),
     namespaces: new Map(itemsOf(recording, 'namespaces').map((namespace) => [namespace.name, namespace])),
-    memos: new Map(),
+    memos: [],
   };
   addNodes(cluster);
   addPods(cluster);
@@ -118,7 +124,7 @@ export function indexCluster(recording: Recording): Cluster {
 }
 
 function addNodes({ recording, nodes, zones }: Cluster): void {
-  // Without the Node objects, pods still say which nodes exist.
+  // If Nodes were not seen, their names come from the pods.
   const named = () => new Set(itemsOf(recording, 'pods').flatMap(({ node }) => node ?? []));
   const recorded: RecordedNode[] = isSeen(recording, 'nodes')
     ? [...itemsOf(recording, 'nodes')]
@@ -127,7 +133,7 @@ function addNodes({ recording, nodes, zones }: Cluster): void {
     const { name, labels, ready, taints = [], unschedulable } = one;
     const zone = labelOf(labels, ZONE) || labelOf(labels, OLD_ZONE) || undefined;
     const all = unschedulable ? [...taints, CORDONED] : taints;
-    const node = { name, labels, zone, ready, taints: all, recorded: one, pods: [] };
+    const node = { name, labels, zone, ready, taints: all, recorded: one, pods: [], free: new Map() };
     nodes.set(name, node);
     if (zone !== undefined) append(zones, zone, node);
   }
@@ -170,7 +176,7 @@ function workloadName(cluster: Cluster, { owner, namespace, name, labels }: Reco
 }
 
 function signature(pod: RecordedPod, { controller }: Workload): string {
-  // Each pod of a DaemonSet has an affinity to its own node, and none is ever placed elsewhere.
+  // Each DaemonSet pod has an affinity to its own node, and is never rescheduled.
   const nodeAffinity = controller === 'daemon' ? undefined : pod.nodeAffinity;
   return JSON.stringify([
     [pod.labels, pod.requests, pod.priority, pod.preemptionPolicy, pod.schedulerName, pod.hostNetwork, pod.hostPorts],
@@ -191,7 +197,15 @@ function addPods(cluster: Cluster): void {
       return { workload: { name, controller, recorded: own, accepted, groups: [] }, groups: new Map() };
     });
     const group = cached(groups, signature(recorded, workload), () => {
-      const made = { cluster, spec: recorded, priority: recorded.priority ?? 0, workload, pods: [], subjects: [] };
+      const made = {
+        cluster,
+        spec: recorded,
+        priority: recorded.priority ?? 0,
+        workload,
+        pods: [],
+        subjects: [],
+        memos: [],
+      };
       workload.groups.push(made);
       cluster.groups.push(made);
       return made;
@@ -238,7 +252,7 @@ const groupsByNamespace = memo(({ groups }: Cluster) => {
   return new Map([...lists].map(([namespace, list]) => [namespace, new LabelIndex(groupLabels, list)]));
 });
 
-/** Without a namespace: in all of them. */
+/** Without a namespace, it searches all namespaces. */
 export function selectGroups(cluster: Cluster, namespace: string | undefined, by: readonly Requirement[]): Group[] {
   return (namespace === undefined ? everyGroup(cluster) : groupsByNamespace(cluster).get(namespace))?.select(by) ?? [];
 }
@@ -247,7 +261,7 @@ export function namespaceLabels({ namespaces }: Cluster, name: string): Labels {
   return { ...namespaces.get(name)?.labels, [NAMESPACE_NAME]: name };
 }
 
-/** A selector of namespaces can be evaluated without their objects only if it asks for names. */
+/** If Namespaces were not seen, only a selector on their names can be evaluated. */
 export function canSelectNamespaces({ recording }: Cluster, requirements: readonly Requirement[]): boolean {
   return isSeen(recording, 'namespaces') || requirements.every(({ key }) => key === NAMESPACE_NAME);
 }

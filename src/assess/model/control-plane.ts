@@ -2,7 +2,7 @@
 import type { ObjectName, Outcome } from '../findings.ts';
 import { type Client, clientsOf, roleOf } from './clients.ts';
 import { type Cluster, keyOf, memo, type Node } from './cluster.ts';
-import { type Effect, type Fate, type Remedy, staysDown, unknown } from './effects.ts';
+import { type Effect, type Forecast, type Remedy, staysDown, unknown } from './effects.ts';
 import { hostsIn, type Instance, isLoopback, layoutOf, nodeAt } from './layout.ts';
 import { append } from './maps.ts';
 
@@ -10,16 +10,16 @@ export const API: ObjectName = { kind: 'Cluster', name: 'API' };
 
 export interface Lost {
   readonly nodes: ReadonlySet<Node>;
-  /** Machines that are no nodes fail with their zone. */
+  /** Control plane machines that are not nodes fail with their zone. */
   readonly zones: readonly string[];
 }
 
 export interface ControlPlaneState {
   readonly api: Outcome;
   readonly effects: readonly Effect[];
-  /** Set if no lost pod is replaced, or if that is in doubt. */
-  readonly frozen?: Fate;
-  /** Lost pods stay in the routes of Services. */
+  /** Set if lost pods are not replaced, or may not be. */
+  readonly noReplacement?: Forecast;
+  /** kube-proxy keeps sending connections to the lost pods. */
   readonly staleEndpoints?: boolean;
 }
 
@@ -39,7 +39,7 @@ function remedyFor(all: readonly Instance[], hit: number): Remedy {
   return all.length >= 3 && hit > 1 ? THREE_ZONES : THREE_CONTROL_PLANES;
 }
 
-function apiFate(cluster: Cluster, lost: Lost): Fate | undefined {
+function apiOutage(cluster: Cluster, lost: Lost): Forecast | undefined {
   const { instances, datastore, location, distribution, nodes } = layoutOf(cluster);
   if (distribution === 'managed') return undefined;
   if (location === 'unknown') return unknown('not-seen', 'the control plane was not seen');
@@ -79,7 +79,7 @@ function apiFate(cluster: Cluster, lost: Lost): Fate | undefined {
   return undefined;
 }
 
-function controllerFate(cluster: Cluster, lost: Lost): Fate | undefined {
+function controllerOutage(cluster: Cluster, lost: Lost): Forecast | undefined {
   for (const component of ['kube-controller-manager', 'kube-scheduler'] as const) {
     const all = layoutOf(cluster).instances[component];
     if (all.length > 0 && !all.some(({ node, healthy }) => healthy && !(node && lost.nodes.has(node))))
@@ -105,45 +105,46 @@ function cutOff(cluster: Cluster, { nodes }: Lost): Client[] {
 function clientEffect(client: Client): Effect {
   const { kind, subject, host, source, target, workload } = client;
   const who = kind === 'kubelets' ? 'kubelets lose' : 'it loses';
-  const fate =
+  const forecast =
     target.kind === 'virtual-ip'
       ? staysDown('virtual-ip', `${who} the API: no other machine can hold the virtual IP ${host}`, BALANCER)
       : staysDown('api-address', `${who} the API: ${source} has the address ${host} of that machine`, repoint(client));
   return {
     subject,
     ...roleOf(client),
-    ...fate,
+    ...forecast,
     ...(workload?.accepted !== undefined && { accepted: workload.accepted }),
   };
 }
 
-const FROZEN_BY_CLIENT = [
+const WITHOUT_CLIENT = [
   ['kubelets', staysDown('api-address', 'kubelets that lose the API start no replacement')],
   ['kube-proxy', staysDown('api-address', 'kube-proxy loses the API, and never learns of a replacement')],
   ['pod-network', unknown('api-address', 'the pod network loses the API, and may not connect a replacement')],
 ] as const;
 
 export function controlPlaneAfter(cluster: Cluster, lost: Lost): ControlPlaneState {
-  const api = apiFate(cluster, lost);
+  const api = apiOutage(cluster, lost);
   if (api?.outcome === 'stays-down') {
-    const frozen = staysDown('api-down', 'nothing replaces pods while the API is down', ...api.remedies);
-    return { api: api.outcome, effects: [{ subject: API, role: 'api', ...api }], frozen, staleEndpoints: true };
+    const noReplacement = staysDown('api-down', 'nothing replaces pods while the API is down', ...api.remedies);
+    return { api: api.outcome, effects: [{ subject: API, role: 'api', ...api }], noReplacement, staleEndpoints: true };
   }
   const clients = cutOff(cluster, lost);
   const effects = [...(api ? [{ subject: API, role: 'api' as const, ...api }] : []), ...clients.map(clientEffect)];
-  const state = { api: api?.outcome ?? 'keeps-serving', effects };
-  const controllers = controllerFate(cluster, lost);
+  const staleEndpoints = clients.some(({ kind }) => kind === 'kube-proxy');
+  const state = { api: api?.outcome ?? 'keeps-serving', effects, staleEndpoints };
+  const controllers = controllerOutage(cluster, lost);
   if (controllers !== undefined) {
     effects.push({ subject: { kind: 'Cluster', name: 'Pods' }, role: 'api', ...controllers });
-    return { ...state, frozen: controllers };
+    return { ...state, noReplacement: controllers };
   }
-  for (const [kind, fate] of FROZEN_BY_CLIENT) {
+  for (const [kind, forecast] of WITHOUT_CLIENT) {
     const remedies = clients
       .filter((client) => client.kind === kind)
       .flatMap((client) => clientEffect(client).remedies);
-    if (remedies.length > 0) return { ...state, frozen: { ...fate, remedies }, staleEndpoints: kind === 'kube-proxy' };
+    if (remedies.length > 0) return { ...state, noReplacement: { ...forecast, remedies } };
   }
   return api
-    ? { ...state, frozen: unknown(api.cause, 'it returns only if the API survives, which is not known') }
+    ? { ...state, noReplacement: unknown(api.cause, 'it returns only if the API survives, which is not known') }
     : state;
 }

@@ -1,4 +1,4 @@
-// Nodes that fail or are drained, and which of their pods leave.
+// Nodes that fail or are drained, and the pods that are evicted from them.
 import type { Taint } from '../recording.ts';
 import type { Cluster, Node, Pod } from './cluster.ts';
 import { CORDONED, UNREACHABLE } from './selectors.ts';
@@ -7,7 +7,7 @@ export interface Disruption {
   readonly cluster: Cluster;
   readonly kind: 'loss' | 'drain';
   readonly nodes: ReadonlySet<Node>;
-  /** After a drain these are gone. On a lost node they stay Terminating, because no kubelet confirms their end. */
+  /** A drain deletes these pods. On a lost node they stay Terminating, because no kubelet confirms the deletion. */
   readonly evicted: ReadonlySet<Pod>;
 }
 

@@ -1,24 +1,24 @@
 // A drain, as `kubectl drain --ignore-daemonsets --delete-emptydir-data` does it.
 import { type Budget, budgetsOf, refuses } from './budgets.ts';
 import { type Cluster, type Group, isSeen, keyOf, type Node, type Pod, type Subject, staysOnNode } from './cluster.ts';
-import { type Effect, type Fate, unknown } from './effects.ts';
-import { Fates } from './fates.ts';
+import { type Effect, type Forecast, unknown } from './effects.ts';
+import { Forecasts } from './forecasts.ts';
 import { type Result, unseenPods } from './loss.ts';
 import { append, sum } from './maps.ts';
 import { advice, allowOneEviction, nameOf, replicate } from './remedies.ts';
 import { preemptionEffects, subjectEffects } from './subjects.ts';
 
-function blocks({ workload }: Group, fate: Omit<Fate, 'outcome'>, accepted = workload.accepted): Effect {
+function blocks({ workload }: Group, forecast: Omit<Forecast, 'outcome'>, accepted = workload.accepted): Effect {
   return {
     subject: workload.name,
     outcome: 'keeps-serving',
     blocksDrain: true,
-    ...fate,
+    ...forecast,
     ...(accepted !== undefined && { accepted }),
   };
 }
 
-/** Why the pod cannot be evicted, whatever happens to the others. */
+/** Why the pod can never be evicted: it has no controller, or its PodDisruptionBudget refuses. */
 function refusal(pod: Pod): Effect | undefined {
   const { group } = pod;
   const { workload } = group;
@@ -42,27 +42,31 @@ function refusal(pod: Pod): Effect | undefined {
   const { recorded, healthy, desired, expected } = budget;
   const figures =
     desired === Infinity ? '' : `: it needs ${desired} ready, and there ${healthy === 1 ? 'is' : 'are'} ${healthy}`;
+  const secondReplica = expected < 2 ? replicate(group).filter(({ edit }) => edit) : [];
   const remedies =
     healthy < expected && desired < expected
       ? [advice('unready', workload, `Repair the pods of ${nameOf(workload)} that are not ready`)]
-      : [allowOneEviction(recorded), ...(expected < 2 ? replicate(group) : [])];
+      : [
+          ...(recorded.minAvailable === 1 && secondReplica.length > 0 ? [] : [allowOneEviction(recorded)]),
+          ...secondReplica,
+        ];
   const why = `PodDisruptionBudget ${recorded.name} allows no eviction${figures}`;
   return blocks(group, { cause: 'budget', why, remedies }, recorded.accepted ?? workload.accepted);
 }
 
-/** A budget lets the next pod go only when a replacement is ready. The drain ends if enough of them return. */
-function stall({ recorded, healthy, desired }: Budget, pods: readonly Pod[], fates: Fates): Effect | undefined {
+/** A budget allows the next eviction only when a replacement is ready, so the drain needs enough replacements. */
+function stall({ recorded, healthy, desired }: Budget, pods: readonly Pod[], forecasts: Forecasts): Effect | undefined {
   const allowed = healthy - desired;
   if (pods.length <= allowed) return undefined;
   const groups = [...new Set(pods.map(({ group }) => group))];
-  const podsOf = (some: readonly Group[]) => sum(some.map((group) => fates.stopped.get(group)?.length ?? 0));
-  const stuck = groups.filter((group) => fates.of(group).outcome === 'stays-down');
+  const podsOf = (some: readonly Group[]) => sum(some.map((group) => forecasts.stopped.get(group)?.length ?? 0));
+  const stuck = groups.filter((group) => forecasts.of(group).outcome === 'stays-down');
   const unsure = groups.filter(
-    (group) => fates.of(group).outcome !== 'returns' || fates.placements.byGroup.get(group)?.placed !== 'all',
+    (group) => forecasts.of(group).outcome !== 'returns' || forecasts.placements.byGroup.get(group)?.placed !== 'all',
   );
   const [group] = podsOf(stuck) > allowed ? stuck : unsure;
   if (group === undefined || podsOf(unsure) < allowed) return undefined;
-  const { outcome, why, remedies } = fates.of(group);
+  const { outcome, why, remedies } = forecasts.of(group);
   const waits = `PodDisruptionBudget ${recorded.name} waits for a replacement`;
   const effect = blocks(
     group,
@@ -89,16 +93,16 @@ export function simulateDrain(cluster: Cluster, node: Node): Result {
   const budgeted = new Map<Budget, Pod[]>();
   for (const pod of stopped)
     for (const budget of pod.serving ? budgetsOf(pod.group) : []) append(budgeted, budget, pod);
-  // Its pods cannot all be gone at once if they are more than their budget allows.
-  const isPaced = (subject: Subject) =>
+  // A subject keeps a pod if it has more pods on the node than their budget allows to be evicted at once.
+  const isLimitedByBudget = (subject: Subject) =>
     [...budgeted].some(
       ([{ healthy, desired }, pods]) =>
         pods.filter(({ group }) => group.subjects.includes(subject)).length > healthy - desired &&
         healthy <= subject.serving,
     );
-  const fates = new Fates(
+  const forecasts = new Forecasts(
     { cluster, kind: 'drain', nodes: new Set([node]), evicted: new Set(stopped) },
-    { stopped, isPaced },
+    { stopped, isLimitedByBudget },
   );
   const unseen = stopped.some(({ recorded }) => !isSeen(cluster.recording, 'budgets', recorded.namespace))
     ? [
@@ -110,9 +114,9 @@ export function simulateDrain(cluster: Cluster, node: Node): Result {
     : [];
   const effects = [
     ...refusals.values(),
-    ...[...budgeted].flatMap(([budget, pods]) => stall(budget, pods, fates) ?? []),
-    ...subjectEffects(cluster, fates).values(),
-    ...preemptionEffects(fates),
+    ...[...budgeted].flatMap(([budget, pods]) => stall(budget, pods, forecasts) ?? []),
+    ...subjectEffects(cluster, forecasts).values(),
+    ...preemptionEffects(forecasts),
     ...unseen,
     ...unseenPods(cluster),
   ];

@@ -1,10 +1,10 @@
-// The model's own form of its results: fixes are objects here, and IDs in the findings.
+// The model's internal result types. They refer to fixes as objects; the findings refer to them by ID.
 import type { Fix, Impact, Outcome, Risk } from '../findings.ts';
 import { OUTCOMES } from '../findings.ts';
 import type { RecordedBudget, RecordedPod, RecordedWebhook } from '../recording.ts';
 import type { Workload } from './cluster.ts';
 
-/** A patch in the terms of the recording, so that it can be simulated. */
+/** A patch as a change to the recording, so that the model can simulate it. */
 export type Edit =
   | { readonly workload: Workload; readonly pod: Partial<RecordedPod>; readonly spreadOver?: string }
   | { readonly budget: RecordedBudget; readonly to: RecordedBudget }
@@ -18,12 +18,12 @@ export interface Effect extends Omit<Impact, 'fixes'> {
   readonly remedies: readonly Remedy[];
 }
 
-export interface Weakness extends Omit<Risk, 'fixes'> {
+export interface RiskDraft extends Omit<Risk, 'fixes'> {
   readonly remedies: readonly Remedy[];
 }
 
-/** What becomes of the pods of one group that a failure hits. */
-export type Fate = Pick<Effect, 'outcome' | 'seconds' | 'cause' | 'why' | 'remedies'>;
+/** Whether and when the lost pods of one group return. */
+export type Forecast = Pick<Effect, 'outcome' | 'seconds' | 'cause' | 'why' | 'remedies'>;
 
 export function severity(outcome: Outcome): number {
   return OUTCOMES.indexOf(outcome);
@@ -33,11 +33,11 @@ export function worst(outcomes: readonly Outcome[]): Outcome {
   return outcomes.reduce((a, b) => (severity(b) > severity(a) ? b : a), 'keeps-serving');
 }
 
-export function staysDown(cause: string, why: string, ...remedies: readonly Remedy[]): Fate {
+export function staysDown(cause: string, why: string, ...remedies: readonly Remedy[]): Forecast {
   return { outcome: 'stays-down', cause, why, remedies };
 }
 
-export function unknown(cause: string, why: string, ...remedies: readonly Remedy[]): Fate {
+export function unknown(cause: string, why: string, ...remedies: readonly Remedy[]): Forecast {
   return { outcome: 'unknown', cause, why, remedies };
 }
 

@@ -2,7 +2,7 @@
 import { QuorateError } from '../../core/errors.ts';
 import { didYouMean } from '../../spec/suggest.ts';
 import type { Failure, Impact, Loss, ObjectName, Options, Scenario, Tally } from '../findings.ts';
-import { type Cluster, keyOf } from './cluster.ts';
+import { type Cluster, isSeen, keyOf } from './cluster.ts';
 import { simulateColdStart } from './cold-start.ts';
 import type { Lost } from './control-plane.ts';
 import { simulateDrain } from './drain.ts';
@@ -10,12 +10,12 @@ import { type Effect, isOutage, severity, worst } from './effects.ts';
 import { type Result, simulateLoss } from './loss.ts';
 import { cached, compareText } from './maps.ts';
 
-export interface Trial {
+export interface Simulation {
   readonly kind: Failure['kind'];
   readonly loss: Loss;
 }
 
-export interface Simulated extends Trial, Result {}
+export interface Simulated extends Simulation, Result {}
 
 /** Throws USAGE for a name that the cluster does not have. */
 export function lookUp<T>(known: ReadonlyMap<string, T>, what: string, name: string, list: string): T {
@@ -35,7 +35,15 @@ export function lostIn({ nodes: allNodes, zones: allZones }: Cluster, { nodes = 
   return { nodes: new Set([...named, ...zoned]), zones };
 }
 
-export function everyTrial({ nodes, zones }: Cluster): Trial[] {
+/** A misspelt namespace would look as if nothing in it could fail. */
+export function requireNamespaces(cluster: Cluster, { namespaces = [] }: Options): void {
+  if (namespaces.length === 0 || !isSeen(cluster.recording, 'namespaces')) return;
+  const names = [...cluster.namespaces.keys(), ...cluster.groups.map(({ spec }) => spec.namespace)];
+  const known = new Map(names.map((name) => [name, name]));
+  for (const name of namespaces) lookUp(known, 'namespace', name, 'kubectl get namespaces');
+}
+
+export function everyFailure({ nodes, zones }: Cluster): Simulation[] {
   const ready = [...nodes.values()].filter((node) => node.ready).map(({ name }) => ({ nodes: [name] }));
   return [
     ...ready.map((loss) => ({ kind: 'node' as const, loss })),
@@ -61,16 +69,16 @@ function inOrder(a: Effect, b: Effect): number {
   );
 }
 
-export function simulate(cluster: Cluster, trial: Trial, options: Options): Simulated {
-  const lost = lostIn(cluster, trial.loss);
+export function simulate(cluster: Cluster, simulation: Simulation, options: Options): Simulated {
+  const lost = lostIn(cluster, simulation.loss);
   const [node] = lost.nodes;
-  const run = () => (trial.kind === 'drain' && node ? simulateDrain(cluster, node) : simulateLoss(cluster, lost));
-  const { api, effects } = trial.kind === 'cold-start' ? simulateColdStart(cluster) : run();
-  // A webhook of another namespace shows in the pods that it rejects.
+  const run = () => (simulation.kind === 'drain' && node ? simulateDrain(cluster, node) : simulateLoss(cluster, lost));
+  const { api, effects } = simulation.kind === 'cold-start' ? simulateColdStart(cluster) : run();
+  // A webhook in another namespace appears as the cause for the pods that it rejects.
   const shown = effects.filter(
     ({ subject, role }) => (role !== undefined && role !== 'webhook') || isShown(options, subject),
   );
-  return { ...trial, api, effects: shown.sort(inOrder) };
+  return { ...simulation, api, effects: shown.sort(inOrder) };
 }
 
 export function counted({ effects }: Result): Effect[] {
@@ -102,7 +110,7 @@ const KIND_ORDER: readonly Failure['kind'][] = ['combination', 'node', 'zone', '
 export function grouped(scenarios: readonly Scenario[]): Scenario[] {
   const groups = new Map<string, Scenario>();
   for (const { names, ...scenario } of scenarios) {
-    // Routes follow from the subject.
+    // Routes are left out of the key: the subject determines them.
     const key = JSON.stringify([
       scenario.kind,
       scenario.api,

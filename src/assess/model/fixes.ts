@@ -1,21 +1,21 @@
-// Ranks the fixes, and checks the best patches: they are applied to a copy of the recording, which then fails again.
+// Ranks the fixes, and checks the best patches by simulating the failures again on a patched copy of the recording.
 import type { Fix, Options } from '../findings.ts';
 import type { Kind, Kinds, RecordedPod, Recording } from '../recording.ts';
 import { type Cluster, type Group, indexCluster, itemsOf, keyOf, type Node, type Workload } from './cluster.ts';
-import { type Edit, type Effect, isOutage, type Remedy, type Weakness } from './effects.ts';
-import { counted, type Simulated, simulate, type Trial } from './failures.ts';
+import { type Edit, type Effect, isOutage, type Remedy, type RiskDraft } from './effects.ts';
+import { counted, type Simulated, type Simulation, simulate } from './failures.ts';
 import { add, cached, compareText } from './maps.ts';
-import { domainOf, fits, NO_PREEMPTION, plainShape, poolOf, roomOn } from './pools.ts';
+import { domainOf, fits, freeResources, NO_PREEMPTION, plainShape, poolOf } from './pools.ts';
 import { replicasOf } from './remedies.ts';
 import { Rules } from './rules.ts';
 
-/** A check needs a second index of the cluster, so the best fixes share one. */
+/** Checking needs a second index of the cluster, so only the best fixes are checked, all at once. */
 const CHECKED_FIXES = 20;
 const CHECKED_FAILURES = 8;
 
 interface Ranked {
   readonly remedy: Remedy;
-  /** What it helps against, by failure. */
+  /** The impacts that the fix addresses, by failure. */
   readonly against: Map<Simulated, Effect[]>;
   score: number;
 }
@@ -33,7 +33,7 @@ function weightOf(effect: Effect): number {
   return (effect.outcome === 'stays-down' ? 3 : 1) * breadth;
 }
 
-function rank(results: readonly Simulated[], weaknesses: readonly Weakness[]): Ranked[] {
+function rank(results: readonly Simulated[], risks: readonly RiskDraft[]): Ranked[] {
   const all = new Map<string, Ranked>();
   const entry = (remedy: Remedy) => cached(all, remedy.id, () => ({ remedy, against: new Map(), score: 0 }));
   for (const result of results) {
@@ -45,7 +45,7 @@ function rank(results: readonly Simulated[], weaknesses: readonly Weakness[]): R
       }
     }
   }
-  for (const { remedies, severity } of weaknesses)
+  for (const { remedies, severity } of risks)
     for (const remedy of remedies) entry(remedy).score += severity === 'critical' ? 30 : 0.5;
   return [...all.values()].sort((a, b) => b.score - a.score || compareText(a.remedy.id, b.remedy.id));
 }
@@ -60,14 +60,14 @@ function spreadOut(workload: Workload, key: string, taken: Map<Node, Map<string,
   const rules = new Rules({ cluster, kind: 'drain', nodes: homes, evicted: new Set(old) })
     .of(group)
     .filter(({ kind }) => kind !== 'spread');
-  const room = (node: Node) => cached(taken, node, () => new Map(roomOn(cluster, node, NO_PREEMPTION)));
+  const free = (node: Node) => cached(taken, node, () => new Map(freeResources(node, NO_PREEMPTION)));
   const take = (node: Node, sign: number) => {
-    for (const [resource, amount] of shape.requests) add(room(node), resource, -sign * amount);
+    for (const [resource, amount] of shape.requests) add(free(node), resource, -sign * amount);
   };
   for (const { node } of old) if (node) take(node, -1);
   const chosen: Node[] = [];
-  const isOpen = (node: Node) =>
-    fits(room(node), shape) &&
+  const isFeasible = (node: Node) =>
+    fits(free(node), shape) &&
     rules.every((rule) => {
       const domain = domainOf(node, rule.key);
       const repelsItself = rule.kind !== 'affinity' && rule.groups.has(group);
@@ -75,11 +75,11 @@ function spreadOut(workload: Workload, key: string, taken: Map<Node, Map<string,
     });
   const wanted = Math.max(2, replicasOf(workload));
   const domains = [...poolOf(group).split(key).values()];
-  // A round gives each domain one pod. With maxSkew 1, a full domain allows no further round.
+  // Each round adds one pod to each domain. With maxSkew 1, a full domain prevents the next round.
   for (let isComplete = true; isComplete && chosen.length < wanted; ) {
     for (const { nodes } of domains) {
       if (chosen.length === wanted) break;
-      const node = nodes.find(isOpen);
+      const node = nodes.find(isFeasible);
       if (node === undefined) isComplete = false;
       else take(chosen[chosen.push(node) - 1] as Node, 1);
     }
@@ -128,7 +128,7 @@ function edited(
   return { recording: { ...recording, objects }, moved };
 }
 
-/** The fixes after which none of their subjects is as badly off as before, in the old failures and at its new nodes. */
+/** The fixes that remove their impacts, both in the original failures and when the pods' new nodes fail. */
 function confirmed(cluster: Cluster, best: readonly Ranked[], options: Options): Set<Ranked> {
   const candidates = best.filter(({ remedy, against }) => remedy.edit && against.size > 0).slice(0, CHECKED_FIXES);
   if (candidates.length === 0) return new Set();
@@ -138,7 +138,7 @@ function confirmed(cluster: Cluster, best: readonly Ranked[], options: Options):
   );
   const fixed = indexCluster(recording);
   const results = new Map<string, Simulated>();
-  const again = ({ kind, loss }: Trial) =>
+  const again = ({ kind, loss }: Simulation) =>
     cached(results, JSON.stringify([kind, loss]), () => simulate(fixed, { kind, loss }, options));
   const holds = ({ remedy, against }: Ranked) => {
     const edit = remedy.edit as Edit;
@@ -156,7 +156,7 @@ function confirmed(cluster: Cluster, best: readonly Ranked[], options: Options):
           ? isOutage(effect)
           : effect.outcome === 'stays-down' || effect.outcome === 'unknown' || effect.blocksDrain));
     return [...[...against.keys()].slice(0, CHECKED_FAILURES), ...homes].every(
-      (trial) => !counted(again(trial)).some(isBad),
+      (simulation) => !counted(again(simulation)).some(isBad),
     );
   };
   return new Set(candidates.filter(holds));
@@ -165,10 +165,10 @@ function confirmed(cluster: Cluster, best: readonly Ranked[], options: Options):
 export function fixesFor(
   cluster: Cluster,
   results: readonly Simulated[],
-  weaknesses: readonly Weakness[],
+  risks: readonly RiskDraft[],
   options: Options,
 ): Fix[] {
-  const ranked = rank(results, weaknesses);
+  const ranked = rank(results, risks);
   const simulated = confirmed(cluster, ranked, options);
   return ranked.map((one) => {
     const { edit: _, ...fix } = one.remedy;

@@ -1,25 +1,38 @@
 // The model: pure functions from a recorded cluster to what its failures do. See docs/concepts/assessment.md.
 import type { Findings, Loss, Options, Prediction, Scenario } from '../findings.ts';
 import type { Recording } from '../recording.ts';
+import { ENDPOINT } from './clients.ts';
 import { type Cluster, indexCluster, isSeen } from './cluster.ts';
-import { everyTrial, grouped, isShown, lookUp, lostIn, scenarioOf, simulate, type Trial, tally } from './failures.ts';
+import {
+  everyFailure,
+  grouped,
+  isShown,
+  lookUp,
+  lostIn,
+  requireNamespaces,
+  type Simulation,
+  scenarioOf,
+  simulate,
+  tally,
+} from './failures.ts';
 import { fixesFor } from './fixes.ts';
 import { layoutOf } from './layout.ts';
 import { notModelledOf, unknownsOf } from './limits.ts';
 import { simulateLoss } from './loss.ts';
-import { weaknessesOf } from './risks.ts';
+import { risksOf } from './risks.ts';
 import { detection } from './timing.ts';
 
-function findingsOf(cluster: Cluster, trials: readonly Trial[], options: Options): Findings {
+function findingsOf(cluster: Cluster, simulations: readonly Simulation[], options: Options): Findings {
   const { recordedAt, name } = cluster.recording;
-  const results = trials.map((trial) => simulate(cluster, trial, options));
-  const weaknesses = weaknessesOf(cluster).filter(
+  requireNamespaces(cluster, options);
+  const results = simulations.map((simulation) => simulate(cluster, simulation, options));
+  const risks = risksOf(cluster).filter(
     ({ subject, severity }) => !subject || severity === 'critical' || isShown(options, subject),
   );
   const unknowns = unknownsOf(cluster);
-  const ofKind = (...kinds: Trial['kind'][]) => tally(results.filter(({ kind }) => kinds.includes(kind)));
+  const ofKind = (...kinds: Simulation['kind'][]) => tally(results.filter(({ kind }) => kinds.includes(kind)));
   const all = tally(results);
-  const isAtRisk = all.outages + all.blocked > 0 || weaknesses.some(({ severity }) => severity === 'critical');
+  const isAtRisk = all.outages + all.blocked > 0 || risks.some(({ severity }) => severity === 'critical');
   const { distribution, location, instances, nodes } = layoutOf(cluster);
   const names = (list: readonly { name: string }[]) => list.map((one) => one.name);
   return {
@@ -43,8 +56,8 @@ function findingsOf(cluster: Cluster, trials: readonly Trial[], options: Options
       pods: node.pods.length,
     })),
     scenarios: grouped(results.map((result) => scenarioOf(cluster, result))),
-    risks: weaknesses.map(({ remedies, ...risk }) => ({ ...risk, fixes: remedies.map(({ id }) => id) })),
-    fixes: fixesFor(cluster, results, weaknesses, options),
+    risks: risks.map(({ remedies, ...risk }) => ({ ...risk, fixes: remedies.map(({ id }) => id) })),
+    fixes: fixesFor(cluster, results, risks, options),
     unknowns,
     notModelled: notModelledOf(cluster, (object) => isShown(options, object)),
   };
@@ -53,7 +66,7 @@ function findingsOf(cluster: Cluster, trials: readonly Trial[], options: Options
 /** The loss of each node and each zone, the drain of each node, and a cold start. */
 export function assess(recording: Recording, options: Options = {}): Findings {
   const cluster = indexCluster(recording);
-  return findingsOf(cluster, everyTrial(cluster), options);
+  return findingsOf(cluster, everyFailure(cluster), options);
 }
 
 /** The findings have one scenario. Throws USAGE for an unknown node or zone. */
@@ -80,8 +93,14 @@ export function predictService(recording: Recording, loss: Loss, service: string
   if (Object.keys(subject.service?.selector ?? {}).length === 0)
     return { outcome: 'unknown', cause: 'not-modelled', why: 'it has no selector' };
   if (subject.serving === 0) return { outcome: 'stays-down', cause: 'already-down', why: 'it has no ready pod' };
-  const { bySubject, fates, staleEndpoints } = simulateLoss(cluster, lost);
-  const hit = fates.losses.get(subject) ?? 0;
+  const { bySubject, effects, forecasts, staleEndpoints } = simulateLoss(cluster, lost);
+  if (!staleEndpoints && !forecasts.stops(subject) && effects.some((effect) => effect.subject === ENDPOINT))
+    return {
+      outcome: 'unknown',
+      cause: 'api-address',
+      why: 'kubelets lose the API, so their pods may be marked not ready',
+    };
+  const hit = forecasts.losses.get(subject) ?? 0;
   const why =
     hit === 0 ? 'none of its pods is there' : `${subject.serving - hit} of its ${subject.serving} pods run elsewhere`;
   const {

@@ -9,7 +9,7 @@ import { labelOf } from './selectors.ts';
 export const COMPONENTS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] as const;
 export type Component = (typeof COMPONENTS)[number];
 
-/** One copy of a component. Without a node, no simulated failure of a node hits it. */
+/** One instance of a control plane component. `node` is undefined if its machine is not a node. */
 export interface Instance {
   readonly name: string;
   readonly node: Node | undefined;
@@ -19,7 +19,7 @@ export interface Instance {
 }
 
 export interface Layout extends Pick<ControlPlane, 'distribution' | 'location'> {
-  /** Of etcd only the voters. Empty if it is not known where a component runs. */
+  /** For etcd, only voting members. A list is empty if the component was not seen. */
   readonly instances: Readonly<Record<Component, readonly Instance[]>>;
   /** `single`: k3s with SQLite. `external`: a datastore that is known not to be on the nodes. */
   readonly datastore: 'etcd' | 'single' | 'external' | 'unknown';
@@ -77,7 +77,7 @@ export function addressesOf({ recording }: Cluster, host: string): string[] {
   );
 }
 
-/** An address that several nodes report belongs to none of them. */
+/** The node with this address or name. Undefined if several nodes report it. */
 export function nodeAt(cluster: Cluster, host: string): Node | undefined {
   const owners = byAddress(cluster).get(canonical(host));
   return owners?.length === 1 ? owners[0] : undefined;
@@ -85,7 +85,7 @@ export function nodeAt(cluster: Cluster, host: string): Node | undefined {
 
 /** The hosts in a flag such as `--etcd-servers`. */
 export function hostsIn(urls = ''): string[] {
-  return [...urls.matchAll(/\/\/(?:\[([^\]]+)\]|([^:/,]+))/g)].map(([, six, other]) => six ?? other ?? '');
+  return [...urls.matchAll(/https?:\/\/(?:\[([^\]]+)\]|([^:/,]+))/g)].map(([, six, other]) => six ?? other ?? '');
 }
 
 /** The addresses that API servers advertise. */
@@ -148,7 +148,7 @@ function podsOf(cluster: Cluster, component: Component): Instance[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function apiServersOf(cluster: Cluster): Instance[] {
+function apiServersOf(cluster: Cluster, distribution: Layout['distribution']): Instance[] {
   const pods = podsOf(cluster, 'kube-apiserver');
   if (pods.length > 0) return pods;
   const labelled = [...cluster.nodes.values()].filter((node) =>
@@ -156,10 +156,10 @@ function apiServersOf(cluster: Cluster): Instance[] {
   );
   const advertised = apiAddresses(cluster).map((address) => atHost(cluster, address));
   const nodes = new Set([...labelled, ...advertised.flatMap(({ node }) => node ?? [])]);
-  // More addresses than nodes: the others are machines without a kubelet, as k0s has them.
+  // Addresses beyond the number of nodes belong to machines without a kubelet, such as k0s controllers.
   const outside = advertised
     .filter(({ node }) => node === undefined)
-    .slice(0, Math.max(0, advertised.length - nodes.size));
+    .slice(0, distribution === 'k0s' ? undefined : Math.max(0, advertised.length - nodes.size));
   return [...[...nodes].map(onNode), ...outside];
 }
 
@@ -187,7 +187,7 @@ function etcdOf(cluster: Cluster, distribution: Layout['distribution'], api: rea
 
 export const layoutOf = memo((cluster: Cluster): Layout => {
   const distribution = distributionOf(cluster, podsOf(cluster, 'kube-apiserver').length > 0);
-  const api = distribution === 'managed' ? [] : apiServersOf(cluster);
+  const api = distribution === 'managed' ? [] : apiServersOf(cluster, distribution);
   const etcd = distribution === 'managed' ? [] : etcdOf(cluster, distribution, api);
   const nodes = new Set([...api, ...etcd].flatMap(({ node }) => node ?? []));
   const beside = (component: Component) => {

@@ -4,13 +4,13 @@ import type { Kind } from '../recording.ts';
 import { balancesLocally, clientsOf } from './clients.ts';
 import { type Cluster, type Group, isSeen, keyOf, type Subject } from './cluster.ts';
 import { layoutOf } from './layout.ts';
-import { backupSign } from './risks.ts';
-import { gatesOf } from './webhooks.ts';
+import { backupEvidence } from './risks.ts';
+import { podWebhooks } from './webhooks.ts';
 
 /** For each kind: its name, and what is not known without it. */
 const NEEDED: Readonly<Record<Kind, readonly [string, string]>> = {
   nodes: ['Nodes', 'zones, and where pods can be placed'],
-  pods: ['Pods', 'what runs where, and the room on nodes'],
+  pods: ['Pods', 'what runs where, and the free resources of nodes'],
   namespaces: ['Namespaces', 'which namespaces webhooks and pod affinity select'],
   deployments: ['Deployments', 'their replica counts, and templates that name a node'],
   replicaSets: ['ReplicaSets', 'their owners, which are guessed from names'],
@@ -60,7 +60,7 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
   ];
   const hasKubelets =
     clients.some(({ kind }) => kind === 'kubelets') || evidence?.kubeletApiHosts || balancesLocally(cluster);
-  const backup = backupSign(cluster);
+  const backup = backupEvidence(cluster);
   const all: [unknown, string, string][] = [
     [
       location !== 'nodes',
@@ -107,6 +107,7 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
       'backup',
       `${distribution} saves snapshots of etcd by default. Not known: whether they succeed and leave the machine`,
     ],
+    [backup === 'unseen', 'backup', 'Not known: whether the datastore is backed up'],
     [
       backup === 'tool',
       'backup',
@@ -127,7 +128,10 @@ const ALWAYS: readonly (readonly [string, string])[] = [
   ],
   ['partial-failures', 'Network partitions, slow machines, and load balancers, storage and DNS outside the cluster'],
   ['images', 'Image pulls: times assume that a replacement gets its image at once'],
-  ['admission', 'ResourceQuotas, admission policies, limits of attached volumes, and scheduler profiles'],
+  [
+    'admission',
+    'ResourceQuotas, admission policies, webhooks for other objects than pods, limits of attached volumes, and scheduler profiles',
+  ],
   [
     'node-replacement',
     'Autoscalers, and controllers that delete a lost Node or its pods: a lost node stays off and registered',
@@ -140,7 +144,7 @@ export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => b
     cluster.groups.filter(test).map(({ workload }) => workload.name);
   const services = (test: (service: NonNullable<Subject['service']>) => unknown) =>
     [...cluster.services.values()].filter(({ service }) => service && test(service)).map(({ name }) => name);
-  const webhooks = gatesOf(cluster).filter(({ webhook }) => !webhook.service || webhook.hasMatchConditions);
+  const webhooks = podWebhooks(cluster).filter(({ webhook }) => !webhook.service || webhook.hasMatchConditions);
   const found: [string, string, ObjectName[]][] = [
     [
       'controllers',
@@ -151,7 +155,7 @@ export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => b
     ['schedulers', 'Other schedulers', workloads(({ spec }) => spec.schedulerName)],
     [
       'pod-features',
-      'Resource claims, scheduling gates, pod groups, ephemeral volumes and inline disks',
+      'Resource claims, scheduling hooks, pod groups, ephemeral volumes and inline disks',
       workloads(({ spec }) => spec.uses?.length),
     ],
     [
@@ -166,6 +170,11 @@ export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => b
       'traffic-policy',
       'The traffic policy Local: a Service counts as serving while any pod is ready',
       services((one) => [one.internalTrafficPolicy, one.externalTrafficPolicy].includes('Local')),
+    ],
+    [
+      'not-ready-addresses',
+      'publishNotReadyAddresses: such a Service keeps sending connections to pods on a lost node',
+      services((one) => one.publishNotReadyAddresses),
     ],
     [
       'webhooks',

@@ -3,7 +3,7 @@ import type { Outcome } from '../findings.ts';
 import { type Cluster, isSeen, memo, type Subject } from './cluster.ts';
 import { controlPlaneAfter, type Lost } from './control-plane.ts';
 import { type Effect, staysDown, unknown } from './effects.ts';
-import { Fates } from './fates.ts';
+import { Forecasts } from './forecasts.ts';
 import { preemptionEffects, subjectEffects } from './subjects.ts';
 import { taintDelays, tolerationSeconds } from './timing.ts';
 
@@ -13,7 +13,7 @@ export interface Result {
 }
 
 export interface LossResult extends Result {
-  readonly fates: Fates;
+  readonly forecasts: Forecasts;
   readonly bySubject: ReadonlyMap<Subject, Effect>;
   readonly staleEndpoints: boolean;
 }
@@ -26,30 +26,33 @@ export function unseenPods({ recording }: Cluster): Effect[] {
 }
 
 export function simulateLoss(cluster: Cluster, lost: Lost): LossResult {
-  const { api, effects, frozen, staleEndpoints = false } = controlPlaneAfter(cluster, lost);
+  const { api, effects, noReplacement, staleEndpoints = false } = controlPlaneAfter(cluster, lost);
   const delays = taintDelays(cluster, lost.nodes);
   const running = [...lost.nodes].filter(({ ready }) => ready);
   const stopped = running.flatMap(({ pods }) => pods.filter(({ recorded }) => !recorded.terminating));
   const evicted = new Set(
     stopped.filter(({ group, node }) => tolerationSeconds(group) + ((node && delays.get(node)) ?? 0) < Infinity),
   );
-  const fates = new Fates({ cluster, kind: 'loss', nodes: lost.nodes, evicted }, { stopped, delays, frozen });
-  const bySubject = subjectEffects(cluster, fates, staleEndpoints);
-  const result = { api, fates, bySubject, staleEndpoints };
+  const forecasts = new Forecasts(
+    { cluster, kind: 'loss', nodes: lost.nodes, evicted },
+    { stopped, delays, noReplacement },
+  );
+  const bySubject = subjectEffects(cluster, forecasts, staleEndpoints);
+  const result = { api, forecasts, bySubject, staleEndpoints };
   if (running.length > 0 && running.length === readyNodes(cluster) && isSeen(cluster.recording, 'nodes')) {
     const remedy =
       running.length === 1
         ? { id: 'add-nodes', title: 'Add nodes' }
         : { id: 'add-zones', title: 'Add nodes in other zones' };
-    const fate = staysDown(
+    const forecast = staysDown(
       'all-nodes',
       running.length === 1 ? 'the only ready node is there' : 'all ready nodes are there',
       remedy,
     );
-    return { ...result, effects: [{ subject: { kind: 'Cluster', name: 'Nodes' }, role: 'api', ...fate }] };
+    return { ...result, effects: [{ subject: { kind: 'Cluster', name: 'Nodes' }, role: 'api', ...forecast }] };
   }
   return {
     ...result,
-    effects: [...effects, ...bySubject.values(), ...preemptionEffects(fates), ...unseenPods(cluster)],
+    effects: [...effects, ...bySubject.values(), ...preemptionEffects(forecasts), ...unseenPods(cluster)],
   };
 }

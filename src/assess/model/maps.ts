@@ -1,6 +1,9 @@
 export function cached<K, V>(map: Map<K, V>, key: K, make: () => V): V {
-  if (!map.has(key)) map.set(key, make());
-  return map.get(key) as V;
+  const known = map.get(key);
+  if (known !== undefined || map.has(key)) return known as V;
+  const value = make();
+  map.set(key, value);
+  return value;
 }
 
 export function append<K, V>(map: Map<K, V[]>, key: K, value: V): void {
@@ -23,7 +26,7 @@ interface Keys<K> {
   keys(): Iterable<K>;
 }
 
-/** Takes as long as the smaller one. */
+/** The intersection, in time proportional to the smaller collection. */
 export function common<K>(a: Keys<K>, b: Keys<K>): K[] {
   const [small, large] = a.size <= b.size ? [a, b] : [b, a];
   return [...small.keys()].filter((key) => large.has(key));

@@ -1,21 +1,22 @@
-// Whether the replacements of evicted pods find a node.
+// Whether the scheduler finds nodes for the replacements of evicted pods.
+
+import { Competitors } from './capacity.ts';
 import { type Cluster, type Group, memo, staysOnNode } from './cluster.ts';
 import { type Disruption, taintsOf } from './disruption.ts';
 import { add, common, sum } from './maps.ts';
 import { NO_PREEMPTION, nodeAffinityOf, plainShape, poolOf, type Shape, shapeOf, toleratedPool } from './pools.ts';
 import { type Claim, MANY, Prover, Survivors } from './proof.ts';
-import { Rivals } from './room.ts';
 import { type Rule, Rules } from './rules.ts';
 import { tolerates } from './selectors.ts';
 
-export type Obstacle = Rule['kind'] | 'no-node' | 'node-affinity' | 'volume' | 'no-room';
-export type Doubt = 'order' | 'preemption' | 'same-node';
+export type FailedFilter = Rule['kind'] | 'no-node' | 'node-affinity' | 'volume' | 'insufficient-resources';
+export type Uncertainty = 'order' | 'preemption' | 'same-node';
 
-/** `all` and `some` hold for every order of the scheduler. `none` means that no node is open. */
+/** `all` and `some` hold in every scheduling order. `none` means that no node is feasible. */
 export type Placement =
   | { readonly placed: 'all' | 'some'; readonly preempts?: boolean }
-  | { readonly placed: 'maybe'; readonly doubt: Doubt }
-  | { readonly placed: 'none'; readonly obstacle: Obstacle };
+  | { readonly placed: 'maybe'; readonly uncertainty: Uncertainty }
+  | { readonly placed: 'none'; readonly filter: FailedFilter };
 
 export interface Placements {
   readonly byGroup: ReadonlyMap<Group, Placement>;
@@ -23,7 +24,7 @@ export interface Placements {
   readonly preemptor: Group | undefined;
 }
 
-/** Pending pods that have room somewhere. A failure may lift what holds them back. */
+/** Pending pods whose requests fit some node. A failure may make them schedulable, so they compete too. */
 const waitingPods = memo(({ groups }: Cluster) => {
   const waiting = new Map<Group, number>();
   for (const group of groups) {
@@ -50,14 +51,14 @@ export function place(disruption: Disruption, replaced: ReadonlyMap<Group, numbe
   for (const [group, pending] of waitingPods(disruption.cluster)) add(moving, group, pending);
   const rules = new Map([...moving.keys()].map((group) => [group, evaluate.of(group)]));
   const byGroup = new Map<Group, Placement>();
-  const rivals = new Map(moving);
+  const competitors = new Map(moving);
   for (const [group, own] of rules) {
-    const obstacle = obstacleFor(group, own, survivors, moving);
-    if (obstacle !== undefined) byGroup.set(group, { placed: 'none', obstacle });
-    // Before all pods are evicted, the counts of a spread constraint may let one through.
-    if (obstacle !== undefined && obstacle !== 'spread') rivals.delete(group);
+    const filter = failedFilter(group, own, survivors, moving);
+    if (filter !== undefined) byGroup.set(group, { placed: 'none', filter });
+    // While old pods are still being evicted, a spread constraint may admit a replacement.
+    if (filter !== undefined && filter !== 'spread') competitors.delete(group);
   }
-  const placer = new Placer(survivors, rules, new Rivals(rivals));
+  const placer = new Placer(survivors, rules, new Competitors(competitors));
   let preemptor: Group | undefined;
   for (const group of rules.keys()) {
     if (byGroup.has(group)) continue;
@@ -67,25 +68,25 @@ export function place(disruption: Disruption, replaced: ReadonlyMap<Group, numbe
   }
   for (const [group, { placed }] of byGroup) {
     if (tolerates(taintsOf(disruption), group.spec.tolerations) && (disruption.kind === 'loss' || placed === 'none'))
-      byGroup.set(group, { placed: 'maybe', doubt: 'same-node' });
+      byGroup.set(group, { placed: 'maybe', uncertainty: 'same-node' });
     else if (placed !== 'none' && preemptor && isExposed(group, rules.get(group) ?? [], preemptor.priority))
-      byGroup.set(group, { placed: 'maybe', doubt: 'preemption' });
+      byGroup.set(group, { placed: 'maybe', uncertainty: 'preemption' });
   }
   return { byGroup, preemptor };
 }
 
-/** Victims of preemption are replaced too. They compete with pods that cannot preempt them, and change what rules count. */
+/** Preempted pods are recreated: they compete with pods that cannot preempt them, and change the counts of rules. */
 function isExposed({ priority, spec }: Group, rules: readonly Rule[], level: number): boolean {
   return priority < level || spec.preemptionPolicy === 'Never' || rules.some((rule) => rule.lowestPriority < level);
 }
 
-/** Why no node is open even if everything goes well: with preemption, and with other pods placed where they help. */
-function obstacleFor(
+/** The filter that rejects all nodes even in the best case: with preemption, and with other pods placed favourably. */
+function failedFilter(
   group: Group,
   rules: readonly Rule[],
   survivors: Survivors,
   moving: ReadonlyMap<Group, number>,
-): Obstacle | undefined {
+): FailedFilter | undefined {
   const pool = poolOf(group);
   if (!survivors.anyIn(pool)) {
     if (survivors.anyIn(toleratedPool(group, nodeAffinityOf(group)))) return 'volume';
@@ -98,32 +99,32 @@ function obstacleFor(
     if (rule.lowestPriority < shape.level) return [];
     return [rule.kind === 'spread' ? { ...rule, allows: (domain) => rule.allows(domain, helpers) } : rule];
   });
-  const isOpen = (some: readonly Rule[]) => !survivors.open(pool, shape, some).next().done;
-  if (isOpen(lenient)) return undefined;
-  if (!isOpen([])) return 'no-room';
-  return lenient.find((_, index) => !isOpen(lenient.slice(0, index + 1)))?.kind;
+  const isFeasible = (some: readonly Rule[]) => !survivors.feasible(pool, shape, some).next().done;
+  if (isFeasible(lenient)) return undefined;
+  if (!isFeasible([])) return 'insufficient-resources';
+  return lenient.find((_, index) => !isFeasible(lenient.slice(0, index + 1)))?.kind;
 }
 
-/** A pod that has an affinity to its own kind may go anywhere if there is no such pod. */
+/** A pod that matches its own affinity terms may go anywhere while no other pod matches them. */
 function startsAlone(group: Group, rule: Rule, rules: readonly Rule[]): boolean {
-  return rule.groups.has(group) && rules.every((one) => one.kind !== 'affinity' || one.inhabited().length === 0);
+  return rule.groups.has(group) && rules.every((one) => one.kind !== 'affinity' || one.occupiedDomains().length === 0);
 }
 
 class Placer {
   private readonly survivors: Survivors;
   private readonly rules: ReadonlyMap<Group, readonly Rule[]>;
-  private readonly rivals: Rivals;
+  private readonly competitors: Competitors;
   private readonly prover: Prover;
 
-  constructor(survivors: Survivors, rules: ReadonlyMap<Group, readonly Rule[]>, rivals: Rivals) {
+  constructor(survivors: Survivors, rules: ReadonlyMap<Group, readonly Rule[]>, competitors: Competitors) {
     this.survivors = survivors;
     this.rules = rules;
-    this.rivals = rivals;
-    this.prover = new Prover(survivors, rivals);
+    this.competitors = competitors;
+    this.prover = new Prover(survivors, competitors);
   }
 
   place(group: Group): { placement: Placement; mayPreempt: boolean } {
-    const pods = this.rivals.pods.get(group) ?? 1;
+    const pods = this.competitors.pods.get(group) ?? 1;
     const proven = (shape: Shape) => {
       if (this.proves({ group, shape, own: 1 })) return 'all';
       return pods > 1 && this.proves({ group, shape, own: pods }) ? 'some' : undefined;
@@ -134,15 +135,15 @@ class Placer {
     const placed = forced ?? plain;
     const placement: Placement = placed
       ? { placed, preempts: plain === undefined }
-      : { placed: 'maybe', doubt: 'order' };
+      : { placed: 'maybe', uncertainty: 'order' };
     return { placement, mayPreempt };
   }
 
   private gainsByPreemption(group: Group): boolean {
     if (this.rules.get(group)?.some((rule) => rule.lowestPriority < group.priority)) return true;
     const shape = plainShape(group);
-    const { least } = this.survivors.of(poolOf(group)).room(shape.level);
-    const { total } = this.rivals.demand(poolOf(group), shape);
+    const { least } = this.survivors.of(poolOf(group)).free(shape.level);
+    const { total } = this.competitors.demand(poolOf(group), shape);
     return [...shape.requests.keys()].some((resource) => (least.get(resource) ?? 0) < (total.get(resource) ?? 0));
   }
 
@@ -151,7 +152,7 @@ class Placer {
     return this.prover.proves(claim, poolOf(claim.group), rules) || this.follows(claim, rules);
   }
 
-  /** A pod whose affinity is to pods that move too: wherever those land, a node next to them must stay open. */
+  /** For affinity to pods that are rescheduled too: each domain that they can reach must keep a feasible node. */
   private follows(claim: Claim, rules: readonly Rule[]): boolean {
     const { group } = claim;
     const [rule, second] = rules.filter(({ kind }) => kind === 'affinity');
@@ -166,16 +167,16 @@ class Placer {
       const pool = poolOf(leader);
       if (pool.split(rule.key).size > MANY) return false;
       const isReachable = ([, part]: [unknown, typeof pool]) =>
-        !this.survivors.open(part, preemptingShape(leader), []).next().done;
+        !this.survivors.feasible(part, preemptingShape(leader), []).next().done;
       return [...pool.split(rule.key)].filter(isReachable).every(([domain]) => isSafe(domain));
     };
-    const leaders = common(rule.groups, this.rivals.pods);
+    const leaders = common(rule.groups, this.competitors.pods);
     if (startsAlone(group, rule, rules)) {
-      const first = leaders.filter((leader) => leader !== group || claim.own < (this.rivals.pods.get(group) ?? 0));
+      const first = leaders.filter((leader) => leader !== group || claim.own < (this.competitors.pods.get(group) ?? 0));
       return first.every(landsSafely) && [...parts.keys()].some(isSafe);
     }
     const isPlaced = (leader: Group) => {
-      const own = this.rivals.pods.get(leader) ?? 1;
+      const own = this.competitors.pods.get(leader) ?? 1;
       const claimed = { group: leader, shape: plainShape(leader), own };
       return this.prover.proves(claimed, poolOf(leader), this.rules.get(leader) ?? []);
     };

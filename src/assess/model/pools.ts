@@ -1,4 +1,4 @@
-// The nodes that a pod may use, whatever else runs on them, and the room that they have.
+// The nodes that pass a pod's node affinity, taint and volume filters, and their free resources.
 import type { NodeSelectorTerm, Resources } from '../recording.ts';
 import { type Cluster, type Group, memo, type Node } from './cluster.ts';
 import { add, append, cached } from './maps.ts';
@@ -7,7 +7,7 @@ import { volumesOf } from './volumes.ts';
 
 export type Amounts = ReadonlyMap<string, number>;
 
-/** A request for room. Pods of a priority below `level` do not count, because they can be preempted. */
+/** A pod's requests. Pods with a priority below `level` use no resources, because this pod can preempt them. */
 export interface Shape {
   readonly id: string;
   readonly requests: Amounts;
@@ -34,27 +34,26 @@ export const plainShape = memo(({ cluster, spec }: Group): Shape => {
   return cached(shapes(cluster), shape.id, () => shape);
 });
 
-/** The priority from which a pod cannot be preempted. A static pod runs on when its mirror is deleted. */
-export function standingOf({ priority, workload }: Group): number {
+/** The group's priority as a victim of preemption. A static pod keeps running when its mirror pod is deleted. */
+export function victimPriority({ priority, workload }: Group): number {
   return workload.controller === 'static' ? Number.POSITIVE_INFINITY : priority;
 }
 
-const rooms = memo((_: Cluster) => new Map<number, Map<Node, Amounts>>());
-
-export function roomOn(cluster: Cluster, node: Node, level: number): Amounts {
-  const atLevel = cached(rooms(cluster), level, () => new Map<Node, Amounts>());
-  return cached(atLevel, node, () => {
-    const room = new Map(Object.entries(node.recorded.allocatable));
-    for (const { group } of node.pods) {
-      if (standingOf(group) < level) continue;
-      for (const [resource, amount] of plainShape(group).requests) add(room, resource, -amount);
-    }
-    return room;
-  });
+/** The node's allocatable resources minus the requests of its pods whose priority is at least `level`. */
+export function freeResources(node: Node, level: number): Amounts {
+  const known = node.free.get(level);
+  if (known !== undefined) return known;
+  const free = new Map(Object.entries(node.recorded.allocatable));
+  for (const { group } of node.pods) {
+    if (victimPriority(group) < level) continue;
+    for (const [resource, amount] of plainShape(group).requests) add(free, resource, -amount);
+  }
+  node.free.set(level, free);
+  return free;
 }
 
-export function fits(room: Amounts, { requests }: Shape): boolean {
-  for (const [resource, amount] of requests) if ((room.get(resource) ?? 0) < amount) return false;
+export function fits(free: Amounts, { requests }: Shape): boolean {
+  for (const [resource, amount] of requests) if ((free.get(resource) ?? 0) < amount) return false;
   return true;
 }
 
@@ -64,9 +63,8 @@ interface Summary {
   readonly most: Amounts;
 }
 
-/** Nodes, the emptiest first. What is derived from them is kept, because the failure of other nodes cannot change it. */
+/** A set of nodes, least allocated first. It caches derived values, which the failure of other nodes cannot change. */
 export class Pool {
-  readonly cluster: Cluster;
   readonly nodes: readonly Node[];
   private members: Set<Node> | undefined;
   private lowest: number | undefined;
@@ -76,8 +74,7 @@ export class Pool {
   private readonly overlapping = new Map<Pool, boolean>();
   private readonly searches = new Map<string, { found: Node[]; next: number }>();
 
-  constructor(cluster: Cluster, nodes: readonly Node[]) {
-    this.cluster = cluster;
+  constructor(nodes: readonly Node[]) {
     this.nodes = nodes;
   }
 
@@ -96,7 +93,7 @@ export class Pool {
     return cached(this.splits, key, () => {
       const lists = new Map<string | undefined, Node[]>();
       for (const node of this.nodes) append(lists, domainOf(node, key), node);
-      return new Map([...lists].map(([domain, nodes]) => [domain, new Pool(this.cluster, nodes)]));
+      return new Map([...lists].map(([domain, nodes]) => [domain, new Pool(nodes)]));
     });
   }
 
@@ -104,26 +101,26 @@ export class Pool {
     if (domains.length === this.split(key).size) return this;
     return cached(this.subsets, JSON.stringify([key, domains]), () => {
       const nodes = this.nodes.filter((node) => domains.includes(domainOf(node, key)));
-      return new Pool(this.cluster, nodes);
+      return new Pool(nodes);
     });
   }
 
   /** The lowest priority of a pod on these nodes. */
   lowestPriority(): number {
     this.lowest ??= this.nodes.reduce(
-      (lowest, { pods }) => pods.reduce((low, { group }) => Math.min(low, standingOf(group)), lowest),
+      (lowest, { pods }) => pods.reduce((low, { group }) => Math.min(low, victimPriority(group)), lowest),
       Number.POSITIVE_INFINITY,
     );
     return this.lowest;
   }
 
-  room(level: number): Summary {
+  free(level: number): Summary {
     return cached(this.summaries, level, () => {
-      const all = this.nodes.map((node) => roomOn(this.cluster, node, level));
+      const all = this.nodes.map((node) => freeResources(node, level));
       const [total, least, most] = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()];
-      for (const resource of new Set(all.flatMap((room) => [...room.keys()]))) {
-        for (const room of all) {
-          const amount = Math.max(0, room.get(resource) ?? 0);
+      for (const resource of new Set(all.flatMap((free) => [...free.keys()]))) {
+        for (const free of all) {
+          const amount = Math.max(0, free.get(resource) ?? 0);
           add(total, resource, amount);
           least.set(resource, Math.min(amount, least.get(resource) ?? amount));
           most.set(resource, Math.max(amount, most.get(resource) ?? 0));
@@ -133,15 +130,15 @@ export class Pool {
     });
   }
 
-  /** The nodes that have room for one such pod. Each node is checked once, and only when it is asked for. */
+  /** The nodes whose free resources fit one such pod. The search is lazy and cached. */
   *fitting(shape: Shape): Generator<Node> {
-    if (!fits(this.room(shape.level).most, shape)) return;
+    if (!fits(this.free(shape.level).most, shape)) return;
     const search = cached(this.searches, shape.id, () => ({ found: [], next: 0 }));
     for (let index = 0; ; index++) {
       while (index === search.found.length) {
         const node = this.nodes[search.next++];
         if (node === undefined) return;
-        if (fits(roomOn(this.cluster, node, shape.level), shape)) search.found.push(node);
+        if (fits(freeResources(node, shape.level), shape)) search.found.push(node);
       }
       yield search.found[index] as Node;
     }
@@ -150,9 +147,9 @@ export class Pool {
 
 const nodeIndex = memo((cluster: Cluster) => {
   const emptiness = (node: Node) => {
-    const room = roomOn(cluster, node, NO_PREEMPTION);
-    // Two to four GiB for each CPU are usual.
-    return Math.min((room.get('cpu') ?? 0) / 1000, (room.get('memory') ?? 0) / 2 ** 31);
+    const free = freeResources(node, NO_PREEMPTION);
+    // The order only speeds up searches. It treats 2 GiB as equal to one CPU.
+    return Math.min((free.get('cpu') ?? 0) / 1000, (free.get('memory') ?? 0) / 2 ** 31);
   };
   const nodes = [...cluster.nodes.values()].sort((a, b) => emptiness(b) - emptiness(a));
   return { labels: new LabelIndex((node: Node) => node.labels, nodes), pools: new Map<string, Pool>() };
@@ -171,7 +168,7 @@ export function poolWhere(
     const nodes = labels
       .select(certain)
       .filter((node) => affinity.every((terms) => meetsTerms(node, terms)) && test(node));
-    return new Pool(cluster, nodes);
+    return new Pool(nodes);
   });
 }
 

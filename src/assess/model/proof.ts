@@ -1,17 +1,18 @@
-// Proves that a pod finds a node. The scheduler retries a pending pod, so it is enough that some node is open after
-// all other pods have been placed. The proof assumes the worst about those: any order, and any node of their pools.
+// Proves that a pod is scheduled. The scheduler retries pending pods, so it is enough that a node is still feasible
+// after all other pods are placed. The proof assumes the worst for those: any order, and any node of their pools.
+
+import { type Competitors, spareNodes, without } from './capacity.ts';
 import type { Group, Node } from './cluster.ts';
 import type { Disruption } from './disruption.ts';
 import { cached, common, sum } from './maps.ts';
 import { domainOf, Pool, poolOf, type Shape, shapeOf } from './pools.ts';
-import { type Rivals, spareNodes, without } from './room.ts';
 import type { Rule } from './rules.ts';
 
-/** That one more pod of a group finds a node. */
+/** The claim that one more pod of a group is scheduled. */
 export interface Claim {
   readonly group: Group;
   readonly shape: Shape;
-  /** The pods of the group that are no rivals: 1 proves that all are placed, all of them that at least one is. */
+  /** The pods of the group that do not compete. 1 proves that all are scheduled; their total, that at least one is. */
   readonly own: number;
 }
 
@@ -19,14 +20,14 @@ export interface Claim {
 const FEW = 16;
 /** Beyond this many nodes or domains, a search for each pod would take too long. */
 export const MANY = 200;
-/** The most nodes that the rules of a pod may close if its proof is shared with other pods. */
+/** Pods share a proof only if their rules exclude at most this many nodes. */
 const SHARED_SPARE = 64;
 
-/** Rounds up by at most an eighth, so that pods of similar sizes share one proof. */
-function roundedUp({ requests, level }: Shape): Shape {
+/** Keeps this many binary digits of each request after the first, so that pods of similar sizes share one proof. */
+function rounded({ requests, level }: Shape, digits: number, round: (amount: number) => number): Shape {
   const entries = [...requests].map(([resource, amount]) => {
-    const step = 2 ** Math.max(0, Math.floor(Math.log2(amount)) - 3);
-    return [resource, Math.ceil(amount / step) * step];
+    const step = 2 ** Math.max(0, Math.floor(Math.log2(amount)) - digits);
+    return [resource, round(amount / step) * step];
   });
   return shapeOf(Object.fromEntries(entries), level);
 }
@@ -40,12 +41,12 @@ export class Survivors {
     this.lost = nodes;
   }
 
-  /** May still hold a few lost nodes: a copy for each single failure would take too long. */
+  /** The pool without the lost nodes. A few lost nodes stay in it: a copy for each node failure would be quadratic. */
   of(pool: Pool): Pool {
     if (this.lost.size <= FEW) return pool;
     return cached(this.pools, pool, () => {
       const nodes = pool.nodes.filter((node) => !this.lost.has(node));
-      return nodes.length === pool.nodes.length ? pool : new Pool(pool.cluster, nodes);
+      return nodes.length === pool.nodes.length ? pool : new Pool(nodes);
     });
   }
 
@@ -53,7 +54,7 @@ export class Survivors {
     return this.of(pool).nodes.some((node) => !this.lost.has(node));
   }
 
-  /** The part of the pool that is worth a search, and the rules that remain to be checked for each node. */
+  /** The part of the pool that the rules allow, and the rules that must still be checked for each node. */
   narrow(whole: Pool, rules: readonly Rule[]): { pool: Pool; rules: Rule[] } {
     let pool = whole;
     const rest = rules.filter((rule) => {
@@ -64,15 +65,15 @@ export class Survivors {
       }
       if (rule.kind !== 'affinity' || rule.wide || rule.occupied > MANY) return true;
       const parts = pool.split(rule.key);
-      const nodes = rule.inhabited().flatMap((domain) => parts.get(domain)?.nodes ?? []);
-      pool = new Pool(pool.cluster, nodes);
+      const nodes = rule.occupiedDomains().flatMap((domain) => parts.get(domain)?.nodes ?? []);
+      pool = new Pool(nodes);
       return false;
     });
     return { pool: this.of(pool), rules: rest };
   }
 
-  /** The nodes that could take the pod if it were the only one. */
-  *open(whole: Pool, shape: Shape, all: readonly Rule[]): Generator<Node> {
+  /** The nodes that pass all filters before any other pod is rescheduled. */
+  *feasible(whole: Pool, shape: Shape, all: readonly Rule[]): Generator<Node> {
     const { pool, rules } = this.narrow(whole, all);
     for (const node of pool.fitting(shape))
       if (!this.lost.has(node) && rules.every((rule) => rule.allows(domainOf(node, rule.key)))) yield node;
@@ -81,19 +82,19 @@ export class Survivors {
 
 export class Prover {
   private readonly survivors: Survivors;
-  private readonly rivals: Rivals;
+  private readonly competitors: Competitors;
   private readonly shared = new Map<Pool, Map<Pool, Map<string, number>>>();
 
-  constructor(survivors: Survivors, rivals: Rivals) {
+  constructor(survivors: Survivors, competitors: Competitors) {
     this.survivors = survivors;
-    this.rivals = rivals;
+    this.competitors = competitors;
   }
 
-  /** Whether a node of the pool stays open. */
+  /** Whether a node of the pool stays feasible in every scheduling order. */
   proves(claim: Claim, pool: Pool, rules: readonly Rule[]): boolean {
-    const contested = rules.filter((rule) => this.closers(claim, [rule]) > 0);
+    const contested = rules.filter((rule) => this.conflicts(claim, [rule]) > 0);
     const wide = contested.find((rule) => rule.wide);
-    if (wide === undefined && this.hasRoom(claim, pool, rules, this.closers(claim, contested))) return true;
+    if (wide === undefined && this.hasCapacity(claim, pool, rules, this.conflicts(claim, contested))) return true;
     const rule = wide ?? contested.find(({ spread }) => spread !== undefined && spread.domains <= MANY);
     if (rule === undefined) return false;
     const parts = pool.split(rule.key);
@@ -102,57 +103,62 @@ export class Prover {
       const part = parts.get(domain);
       return part !== undefined && this.proves(claim, part, others);
     };
-    const closers = this.closers(claim, [rule]);
-    if (rule.spread !== undefined) return spreadStaysOpen(rule.spread, closers, isSafe);
+    const conflicts = this.conflicts(claim, [rule]);
+    if (rule.spread !== undefined) return spreadStaysFeasible(rule.spread, conflicts, isSafe);
     let open = 0;
     for (const domain of parts.keys()) {
-      // Anti-affinity cannot close a node that lacks the label.
+      // Anti-affinity never excludes a node that lacks the topology label.
       if (rule.allows(domain) && isSafe(domain)) open += domain === undefined ? Infinity : 1;
-      if (open > closers) return true;
+      if (open > conflicts) return true;
     }
     return false;
   }
 
-  /** The rivals that can close a domain by one of these rules. Affinity is never lost by more pods. */
-  private closers({ group, own }: Claim, rules: readonly Rule[]): number {
-    const { pods } = this.rivals;
+  /** How many competitors can each exclude a domain through one of these rules. More pods never break affinity. */
+  private conflicts({ group, own }: Claim, rules: readonly Rule[]): number {
+    const { pods } = this.competitors;
     const groups = new Set(rules.flatMap((rule) => (rule.kind === 'affinity' ? [] : common(rule.groups, pods))));
     return sum([...groups].map((other) => (pods.get(other) ?? 0) - (other === group ? own : 0)));
   }
 
-  private hasRoom({ group, shape, own }: Claim, whole: Pool, all: readonly Rule[], closers: number): boolean {
+  private hasCapacity({ group, shape, own }: Claim, whole: Pool, all: readonly Rule[], conflicts: number): boolean {
     const home = poolOf(group);
-    const demand = this.rivals.demand(home, shape);
+    const demand = this.competitors.demand(home, shape);
     const { pool, rules } = this.survivors.narrow(whole, all);
-    const isShared = this.survivors.lost.size > FEW && pool.nodes.length > MANY;
-    const isSimple = rules.every(
-      ({ wide, kind, key }) => !wide && kind !== 'affinity' && !pool.split(key).has(undefined),
-    );
-    const closed = closers + sum(rules.map(({ occupied }) => occupied));
-    if (isShared && isSimple && closed <= SHARED_SPARE) {
-      const larger = roundedUp(shape);
-      const known = cached(
-        cached(this.shared, home, () => new Map<Pool, Map<string, number>>()),
-        pool,
-        () => new Map<string, number>(),
-      );
-      const spare = cached(known, larger.id, () =>
-        spareNodes(pool, pool.fitting(larger), larger, demand, SHARED_SPARE),
-      );
-      return spare >= closed;
+    const closed = conflicts + sum(rules.map(({ occupied }) => occupied));
+    const isShared =
+      this.survivors.lost.size > FEW &&
+      pool.nodes.length > FEW &&
+      closed <= Math.min(SHARED_SPARE, pool.nodes.length / 4);
+    const closesSingleNodes = ({ wide, kind, key }: Rule) =>
+      !wide && kind !== 'affinity' && !pool.split(key).has(undefined);
+    // After the loss of a zone, a search through all nodes for each pod would take quadratic time.
+    if (isShared && rules.every(closesSingleNodes)) {
+      const byPool = cached(this.shared, home, () => new Map<Pool, Map<string, number>>());
+      const known = cached(byPool, pool, () => new Map<string, number>());
+      const holds = (one: Shape) =>
+        cached(known, one.id, () => spareNodes(pool.fitting(one), one, demand, SHARED_SPARE)) >= closed;
+      if (holds(rounded(shape, 0, Math.ceil))) return true;
+      return holds(rounded(shape, 0, Math.floor)) && holds(rounded(shape, 2, Math.ceil));
     }
-    const nodes = this.survivors.open(whole, shape, all);
-    return spareNodes(pool, nodes, shape, without(demand, shape, own), closers) >= closers;
+    const nodes = this.survivors.feasible(whole, shape, all);
+    if (spareNodes(nodes, shape, without(demand, shape, own), conflicts) >= conflicts) return true;
+    if (pool.nodes.length > FEW || this.survivors.lost.size > FEW) return false;
+    // In a small pool, also consider which nodes each competitor can use.
+    const safe = [...this.survivors.feasible(whole, shape, all)].filter((node) =>
+      this.competitors.leaveEnough(node, group, shape, own),
+    );
+    return safe.length > conflicts;
   }
 }
 
 /**
- * The emptiest domain is always open, so the pod can stay pending only if that is a domain without a safe node, and the
- * rivals raise every safe domain to the margin above it.
+ * A domain is safe if it keeps a node that passes the other filters. The pod stays pending only if the global minimum
+ * is in an unsafe domain, and the competitors raise every safe domain to the margin above that minimum.
  */
-function spreadStaysOpen(
+function spreadStaysFeasible(
   { margin, pinned, counts }: NonNullable<Rule['spread']>,
-  rivals: number,
+  competitors: number,
   isSafe: (domain: string) => boolean,
 ): boolean {
   let unsafe = pinned ? 0 : undefined;
@@ -162,7 +168,7 @@ function spreadStaysOpen(
     if (count >= closesAt) break;
     if (isSafe(domain)) safe.push(count);
     else unsafe ??= count;
-    if (sum(safe.map((one) => closesAt - one)) > rivals) return true;
+    if (sum(safe.map((one) => closesAt - one)) > competitors) return true;
   }
   return unsafe === undefined && safe.length > 0;
 }

@@ -12,7 +12,7 @@ const PER_POD_LABEL =
   /^(pod-template-hash|controller-revision-hash|statefulset\.kubernetes\.io\/pod-name|apps\.kubernetes\.io\/pod-index)$/;
 const DEFAULT_TOLERATION_SECONDS = 300;
 
-export const ADD_ROOM: Remedy = { id: 'add-room', title: 'Add a node, or lower the requests of pods' };
+export const ADD_CAPACITY: Remedy = { id: 'add-capacity', title: 'Add a node, or lower the requests of pods' };
 
 export function nameOf({ name }: Workload): string {
   return `${name.kind} ${keyOf(name)}`;
@@ -66,10 +66,10 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
     maxSkew: 1,
     topologyKey: key,
     whenUnsatisfiable: 'DoNotSchedule',
-    // Otherwise a lost node stays the emptiest domain, and holds replacements back.
+    // Without this, a lost node is the global minimum and blocks replacements.
     nodeTaintsPolicy: 'Honor',
     labelSelector: selectorOf(group),
-    // Otherwise the old pods of a rollout count, and the new ones can end up together.
+    // Without this, the old pods of a rollout count, and the new pods can end up on one node.
     ...(labelOf(spec.labels, TEMPLATE_HASH) !== undefined && { matchLabelKeys: [TEMPLATE_HASH] }),
   };
   const body = {
@@ -85,7 +85,7 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
   ];
 });
 
-/** Against the loss of all its pods at once. */
+/** The fix for a workload that loses all its pods at once. */
 export function replicate({ workload }: Group): Remedy[] {
   // During a rollout the groups differ, and the workload still gets one fix.
   return spreadRemedies(workload.groups[0] as Group);
@@ -102,7 +102,7 @@ export function leaveLostNodes({ workload, spec }: Group): Remedy {
     tolerationSeconds: DEFAULT_TOLERATION_SECONDS,
   };
   const others = (spec.tolerations ?? []).filter(({ key }) => key !== UNREACHABLE);
-  // One that tolerates every taint would also let the replacement go to the lost node.
+  // A toleration of every taint would let the replacement be scheduled onto the lost node.
   if (others.some(({ key, effect }) => !key && effect !== 'NoExecute'))
     return { ...remedy, title: `Let ${nameOf(workload)} tolerate only the taints that it needs` };
   const tolerations = [bounded, ...others];

@@ -1,24 +1,24 @@
-// Weaknesses of the control plane that no single simulated failure shows.
+// Risks that no simulated failure shows, such as expiring certificates and differing flags.
 import { count } from '../../core/terminal/format.ts';
 import { HIDDEN_VALUE, type RecordedCronJob } from '../recording.ts';
 import { clientsOf, targetOf } from './clients.ts';
 import { type Cluster, isSeen, itemsOf, keyOf } from './cluster.ts';
 import { ODD_MEMBERS, REPAIR_CONTROL_PLANE, repoint } from './control-plane.ts';
-import type { Remedy, Weakness } from './effects.ts';
+import type { Remedy, RiskDraft } from './effects.ts';
 import { COMPONENTS, type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './layout.ts';
-import { deadGates } from './webhooks.ts';
+import { unavailableWebhooks } from './webhooks.ts';
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_DAYS = { warning: 30, critical: 7 };
 const BACKUP_DAYS = 7;
 
-function warning(code: string, message: string, ...remedies: readonly Remedy[]): Weakness {
+function warning(code: string, message: string, ...remedies: readonly Remedy[]): RiskDraft {
   return { code, severity: 'warning', message, remedies };
 }
 
 const names = (all: readonly { name: string }[]): string => all.map(({ name }) => name).join(', ');
 
-function etcdRisks(cluster: Cluster): Weakness[] {
+function etcdRisks(cluster: Cluster): RiskDraft[] {
   const { instances } = layoutOf(cluster);
   const { length } = instances.etcd;
   const even = `etcd has ${length} members, which survive no more failures than ${length - 1} would`;
@@ -43,10 +43,10 @@ function etcdRisks(cluster: Cluster): Weakness[] {
   ];
 }
 
-function addressRisks(cluster: Cluster): Weakness[] {
+function addressRisks(cluster: Cluster): RiskDraft[] {
   const risks = clientsOf(cluster)
     .filter(({ target }) => target.kind === 'outside')
-    .map((client): Weakness => {
+    .map((client): RiskDraft => {
       const who = client.kind === 'kubelets' ? 'kubelets lose' : `${keyOf(client.subject)} loses`;
       const message = `${who} the API with one machine: ${client.source} has ${client.host}, one of several API servers`;
       return {
@@ -68,7 +68,7 @@ function addressRisks(cluster: Cluster): Weakness[] {
   ];
 }
 
-function certificateRisks(cluster: Cluster): Weakness[] {
+function certificateRisks(cluster: Cluster): RiskDraft[] {
   const { evidence, recordedAt } = cluster.recording;
   const { distribution } = layoutOf(cluster);
   const commands: Partial<Record<typeof distribution, string[]>> = {
@@ -81,9 +81,9 @@ function certificateRisks(cluster: Cluster): Weakness[] {
     title: 'Renew the certificates of the control planes',
     ...(command && { command }),
   };
-  return (evidence?.certificates ?? []).flatMap(({ name, notAfter, source }): Weakness[] => {
+  return (evidence?.certificates ?? []).flatMap(({ name, notAfter, source }): RiskDraft[] => {
     const days = (Date.parse(notAfter) - Date.parse(recordedAt)) / DAY_MS;
-    // A provider renews its own, and a short-lived client certificate is no fault of the cluster.
+    // A provider renews the certificates of its control plane.
     if (!(days < CERTIFICATE_DAYS.warning) || (distribution === 'managed' && source !== 'kubeconfig' && days > 0))
       return [];
     const when =
@@ -99,17 +99,17 @@ function certificateRisks(cluster: Cluster): Weakness[] {
   });
 }
 
-/** These name the machine, or record how it joined. */
+/** Flags that name the machine, or record how it joined. */
 const OWN_FLAG = /^(name|advertise-.*|bind-address|etcd-servers|initial-.*|listen-.*)$/;
-/** kubeadm never sets these itself, so it writes them only if kubeadm-config has them. */
+/** kubeadm writes these flags only if kubeadm-config has them. */
 const ADDED_FLAG =
   /^(encryption-provider-config|audit-.*|oidc-.*|authentication-config|admission-control-config-file)$/;
 
-function differingFlags(component: Component, copies: readonly Instance[]): Weakness[] {
+function differingFlags(component: Component, copies: readonly Instance[]): RiskDraft[] {
   const flags = [...new Set(copies.flatMap((copy) => Object.keys(copy.flags ?? {})))].filter(
     (flag) => !OWN_FLAG.test(flag),
   );
-  return flags.sort().flatMap((flag): Weakness[] => {
+  return flags.sort().flatMap((flag): RiskDraft[] => {
     const values = copies.map((copy) => copy.flags?.[flag]);
     if (new Set(values).size < 2) return [];
     const shown = (value: string | undefined) =>
@@ -124,7 +124,7 @@ function differingFlags(component: Component, copies: readonly Instance[]): Weak
   });
 }
 
-function flagRisks(cluster: Cluster): Weakness[] {
+function flagRisks(cluster: Cluster): RiskDraft[] {
   const { instances, distribution } = layoutOf(cluster);
   const withFlags = (component: Component) => instances[component].filter(({ flags }) => flags !== undefined);
   const differing = COMPONENTS.flatMap((component) => differingFlags(component, withFlags(component)));
@@ -142,15 +142,15 @@ function flagRisks(cluster: Cluster): Weakness[] {
   ];
 }
 
-/** Snapshots of etcd, or backups of all objects. */
+/** Whether the CronJob seems to take etcd snapshots or to back up all objects. */
 function isBackup({ name, images }: RecordedCronJob): boolean {
   return /etcd|velero|talos-backup/.test([name, ...images].join(' ')) && !/defrag|compact/.test(name);
 }
 
 /** `default`: the distribution takes snapshots unless told not to. */
-export function backupSign(cluster: Cluster): 'provider' | 'known' | 'tool' | 'default' | 'unseen' | 'none' {
+export function backupEvidence(cluster: Cluster): 'provider' | 'known' | 'tool' | 'default' | 'unseen' | 'none' {
   const { recording, groups } = cluster;
-  const { distribution, datastore } = layoutOf(cluster);
+  const { distribution, datastore, location } = layoutOf(cluster);
   if (distribution === 'managed') return 'provider';
   if (
     recording.evidence?.backup?.scheduled ||
@@ -164,13 +164,17 @@ export function backupSign(cluster: Cluster): 'provider' | 'known' | 'tool' | 'd
   )
     return 'tool';
   if ((distribution === 'k3s' || distribution === 'rke2') && datastore === 'etcd') return 'default';
-  return recording.evidence?.backup || (isSeen(recording, 'cronJobs') && isSeen(recording, 'pods')) ? 'none' : 'unseen';
+  if (recording.evidence?.backup === undefined && distribution === 'quorate') return 'default';
+  return recording.evidence?.backup ||
+    (location === 'nodes' && isSeen(recording, 'cronJobs') && isSeen(recording, 'pods'))
+    ? 'none'
+    : 'unseen';
 }
 
-function backupRisks(cluster: Cluster): Weakness[] {
+function backupRisks(cluster: Cluster): RiskDraft[] {
   const { recording } = cluster;
-  const sign = backupSign(cluster);
-  if (sign === 'none') {
+  const evidence = backupEvidence(cluster);
+  if (evidence === 'none') {
     const message = recording.evidence?.backup
       ? 'no backup is scheduled'
       : 'no sign of a backup: no CronJob or tool in the cluster saves its state. A timer on a host would not be seen';
@@ -186,15 +190,15 @@ function backupRisks(cluster: Cluster): Weakness[] {
   ];
   const newest = Math.max(...times.flatMap((time) => (time === undefined ? [] : [Date.parse(time)])));
   const days = Math.floor((Date.parse(recording.recordedAt) - newest) / DAY_MS);
-  if (sign !== 'known' || days <= BACKUP_DAYS) return [];
+  if (evidence !== 'known' || days <= BACKUP_DAYS) return [];
   const message = Number.isFinite(days)
     ? `the newest backup is ${days} days old`
     : 'backups are scheduled, and none has succeeded';
   return [warning('old-backup', message, { id: 'backup', title: 'Repair the scheduled backup' })];
 }
 
-function webhookRisks(cluster: Cluster): Weakness[] {
-  return deadGates(cluster).map(({ webhook: { kind, configuration, name, service } }) => ({
+function webhookRisks(cluster: Cluster): RiskDraft[] {
+  return unavailableWebhooks(cluster).map(({ webhook: { kind, configuration, name, service } }) => ({
     code: 'webhook-down',
     severity: 'critical',
     subject: { kind, name: configuration },
@@ -203,8 +207,8 @@ function webhookRisks(cluster: Cluster): Weakness[] {
   }));
 }
 
-/** What is down already appears in no scenario. */
-function outageRisks({ nodes, subjects }: Cluster): Weakness[] {
+/** Nodes and Services that are already down, and therefore appear in no scenario. */
+function outageRisks({ nodes, subjects }: Cluster): RiskDraft[] {
   const down = subjects.filter(
     ({ serving, groups }) => serving === 0 && groups.some(({ workload }) => workload.controller !== 'job'),
   );
@@ -223,7 +227,7 @@ function outageRisks({ nodes, subjects }: Cluster): Weakness[] {
   ];
 }
 
-export function weaknessesOf(cluster: Cluster): Weakness[] {
+export function risksOf(cluster: Cluster): RiskDraft[] {
   const checks = [etcdRisks, addressRisks, certificateRisks, flagRisks, backupRisks, webhookRisks, outageRisks];
   const all = checks.flatMap((check) => check(cluster));
   return [

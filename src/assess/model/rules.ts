@@ -1,4 +1,4 @@
-// What other pods mean for the placement of a pod: host ports, pod affinity, anti-affinity and topology spread.
+// The scheduler's filters that depend on other pods: host ports, pod affinity, anti-affinity and topology spread.
 import type { HostPort, PodAffinityTerm, Requirement, SpreadConstraint } from '../recording.ts';
 import {
   type Cluster,
@@ -12,11 +12,11 @@ import {
 } from './cluster.ts';
 import { type Disruption, taintsOf } from './disruption.ts';
 import { add, append, cached, common } from './maps.ts';
-import { domainOf, EACH_NODE, nodeAffinityOf, type Pool, poolWhere, standingOf } from './pools.ts';
+import { domainOf, EACH_NODE, nodeAffinityOf, type Pool, poolWhere, victimPriority } from './pools.ts';
 import { meets, ownValues, requirementsOf, tolerates } from './selectors.ts';
 
 /** The pods that a rule counts, before any failure. */
-interface Census {
+interface CountedPods {
   readonly key: string;
   readonly groups: ReadonlySet<Group>;
   readonly byNode: ReadonlyMap<Node, readonly Pod[]>;
@@ -25,43 +25,48 @@ interface Census {
 }
 
 type Constraint =
-  | { readonly kind: 'host-port' | 'anti-affinity' | 'affinity'; readonly census: Census }
-  | { readonly kind: 'spread'; readonly census: Census; readonly spread: SpreadConstraint; readonly eligible: Pool };
+  | { readonly kind: 'host-port' | 'anti-affinity' | 'affinity'; readonly counted: CountedPods }
+  | {
+      readonly kind: 'spread';
+      readonly counted: CountedPods;
+      readonly spread: SpreadConstraint;
+      readonly eligible: Pool;
+    };
 
 /** A constraint during a disruption. */
-export interface Rule extends Pick<Census, 'key' | 'groups' | 'lowestPriority'> {
+export interface Rule extends Pick<CountedPods, 'key' | 'groups' | 'lowestPriority'> {
   readonly kind: Constraint['kind'];
-  /** Its domains have several nodes. */
+  /** Some domain of the topology key has several nodes, as a zone does. */
   readonly wide: boolean;
-  /** The most domains that hold a counted pod. */
+  /** The number of domains that held a counted pod before the disruption. */
   readonly occupied: number;
-  /** `rise`: by how much the emptiest domain of a spread constraint may have filled up. */
+  /** `rise`: by how much other pods may have raised the global minimum of a spread constraint. */
   allows(domain: string | undefined, rise?: number): boolean;
   /** The domains that hold a counted pod. */
-  inhabited(): string[];
+  occupiedDomains(): string[];
   readonly spread?: {
-    /** A domain is closed once it has this many pods more than the emptiest one. */
+    /** A domain is infeasible once it has this many pods more than the global minimum. */
     readonly margin: number;
-    /** With fewer domains than `minDomains`, the emptiest counts as 0. */
+    /** There are fewer domains than `minDomains`, so the global minimum is 0. */
     readonly pinned: boolean;
     readonly domains: number;
     counts(): [string, number][];
   };
 }
 
-function censusOf(key: string, groups: Iterable<Group>, counts = (_: Pod, __: Node) => true): Census {
-  const census = { key, groups: new Set(groups), byNode: new Map<Node, Pod[]>(), byDomain: new Map<string, number>() };
+function countPods(key: string, groups: Iterable<Group>, counts = (_: Pod, __: Node) => true): CountedPods {
+  const counted = { key, groups: new Set(groups), byNode: new Map<Node, Pod[]>(), byDomain: new Map<string, number>() };
   let lowestPriority = Number.POSITIVE_INFINITY;
-  for (const group of census.groups) {
-    lowestPriority = Math.min(lowestPriority, standingOf(group));
+  for (const group of counted.groups) {
+    lowestPriority = Math.min(lowestPriority, victimPriority(group));
     for (const pod of group.pods) {
       const domain = pod.node && domainOf(pod.node, key);
       if (pod.node === undefined || domain === undefined || !counts(pod, pod.node)) continue;
-      append(census.byNode, pod.node, pod);
-      add(census.byDomain, domain);
+      append(counted.byNode, pod.node, pod);
+      add(counted.byDomain, domain);
     }
   }
-  return { ...census, lowestPriority };
+  return { ...counted, lowestPriority };
 }
 
 interface Term {
@@ -108,46 +113,46 @@ const indexOf = memo((cluster: Cluster) => {
     for (const term of (group.spec.podAntiAffinity ?? []).map((one) => termOf(group, one)))
       cached(terms, JSON.stringify(term), () => ({ term, holders: [] })).holders.push(group);
   }
-  // Anti-affinity works both ways: a pod also keeps away from the pods whose terms select it.
-  const repelled = new Map<Group, Set<Census>>();
-  const repel = (group: Group, census: Census) => cached(repelled, group, () => new Set()).add(census);
+  // Anti-affinity is symmetric: a pod also avoids the pods whose terms select it.
+  const repelled = new Map<Group, Set<CountedPods>>();
+  const repel = (group: Group, counted: CountedPods) => cached(repelled, group, () => new Set()).add(counted);
   for (const { term, holders } of terms.values()) {
-    const targets = censusOf(term.key, matching(cluster, term));
+    const targets = countPods(term.key, matching(cluster, term));
     const isMutual = new Set(holders).size === targets.groups.size && holders.every((one) => targets.groups.has(one));
     for (const group of holders) repel(group, targets);
     if (isMutual) continue;
-    const census = censusOf(term.key, holders);
-    for (const group of targets.groups) repel(group, census);
+    const counted = countPods(term.key, holders);
+    for (const group of targets.groups) repel(group, counted);
   }
-  return { ports, repelled, censuses: new Map<string, Census>(), ids: new Map<Pool, number>() };
+  return { ports, repelled, countedBy: new Map<string, CountedPods>(), ids: new Map<Pool, number>() };
 });
 
 function portConstraint({ cluster }: Group, port: HostPort): Constraint {
-  const { ports, censuses } = indexOf(cluster);
-  const census = cached(censuses, `port ${portId(port)} ${port.hostIP}`, () => {
+  const { ports, countedBy } = indexOf(cluster);
+  const counted = cached(countedBy, `port ${portId(port)} ${port.hostIP}`, () => {
     const users = (ports.get(portId(port)) ?? []).filter(
       (other) => isAnyAddress(port) || isAnyAddress(other.port) || other.port.hostIP === port.hostIP,
     );
-    return censusOf(
+    return countPods(
       EACH_NODE,
       users.map(({ group }) => group),
     );
   });
-  return { kind: 'host-port', census };
+  return { kind: 'host-port', counted };
 }
 
-/** Only a pod that matches all terms counts, for each of them. */
+/** The scheduler counts only pods that match all affinity terms. */
 function affinityConstraints(group: Group): Constraint[] {
   const terms = (group.spec.podAffinity ?? []).map((term) => termOf(group, term));
   return terms.map(({ key }) => {
-    const census = cached(indexOf(group.cluster).censuses, JSON.stringify(['affinity', key, terms]), () => {
+    const counted = cached(indexOf(group.cluster).countedBy, JSON.stringify(['affinity', key, terms]), () => {
       const sets = terms.map((term) => new Set(matching(group.cluster, term)));
-      return censusOf(
+      return countPods(
         key,
         sets.reduce((a, b) => new Set(common(a, b))),
       );
     });
-    return { kind: 'affinity', census };
+    return { kind: 'affinity', counted };
   });
 }
 
@@ -169,21 +174,21 @@ function spreadConstraint(group: Group, spread: SpreadConstraint): Constraint {
       (tolerations === undefined || tolerates(node.taints, tolerations)),
   );
   const by = labelSelector ? [...requirementsOf(labelSelector), ...ownValues(spec.labels, 'In', matchLabelKeys)] : [];
-  const { censuses, ids } = indexOf(cluster);
+  const { countedBy, ids } = indexOf(cluster);
   const id = JSON.stringify([topologyKey, spec.namespace, by, cached(ids, eligible, () => ids.size)]);
-  const census = cached(censuses, id, () => {
+  const counted = cached(countedBy, id, () => {
     // The scheduler counts no pod for an empty selector.
     const groups = by.length === 0 ? [] : selectGroups(cluster, spec.namespace, by);
-    return censusOf(topologyKey, groups, (pod, node) => !pod.recorded.terminating && eligible.has(node));
+    return countPods(topologyKey, groups, (pod, node) => !pod.recorded.terminating && eligible.has(node));
   });
-  return { kind: 'spread', census, spread, eligible };
+  return { kind: 'spread', counted, spread, eligible };
 }
 
 const constraintsOf = memo((group: Group): Constraint[] => [
   ...(group.spec.hostPorts ?? []).map((port) => portConstraint(group, port)),
-  ...[...(indexOf(group.cluster).repelled.get(group) ?? [])].map((census) => ({
+  ...[...(indexOf(group.cluster).repelled.get(group) ?? [])].map((counted) => ({
     kind: 'anti-affinity' as const,
-    census,
+    counted,
   })),
   ...affinityConstraints(group),
   ...hardSpread(group).map((spread) => spreadConstraint(group, spread)),
@@ -216,27 +221,41 @@ export class Rules {
 
   of(group: Group): Rule[] {
     return constraintsOf(group).map((constraint) => {
-      const { key, groups, lowestPriority, byDomain } = constraint.census;
+      const { key, groups, lowestPriority, byDomain } = constraint.counted;
       const { kind } = constraint;
-      const base = { kind, key, groups, lowestPriority, wide: isWide(group.cluster, key), occupied: byDomain.size };
-      if (constraint.kind === 'spread') return { ...base, ...this.spread(group, constraint) };
-      // Unlike topology spread, these count pods that are Terminating.
-      const isGone = (pod: Pod) => this.disruption.kind === 'drain' && this.disruption.evicted.has(pod);
-      const { count, inhabited } = this.remaining(constraint.census, isGone);
-      const allows = (domain: string | undefined) =>
-        (domain !== undefined && count(domain) > 0) === (kind === 'affinity');
-      return { ...base, allows, inhabited };
+      const { allows, occupiedDomains, spread } =
+        constraint.kind === 'spread' ? this.spread(group, constraint) : this.presence(constraint);
+      return {
+        kind,
+        key,
+        groups,
+        lowestPriority,
+        wide: isWide(group.cluster, key),
+        occupied: byDomain.size,
+        allows,
+        occupiedDomains,
+        spread,
+      };
     });
   }
 
-  private remaining({ key, byNode, byDomain }: Census, isGone: (pod: Pod) => boolean) {
+  private presence({ kind, counted }: Constraint): Pick<Rule, 'allows' | 'occupiedDomains' | 'spread'> {
+    // Unlike topology spread, these filters count Terminating pods.
+    const isGone = (pod: Pod) => this.disruption.kind === 'drain' && this.disruption.evicted.has(pod);
+    const { count, occupiedDomains } = this.remaining(counted, isGone);
+    const allows = (domain: string | undefined) =>
+      (domain !== undefined && count(domain) > 0) === (kind === 'affinity');
+    return { allows, occupiedDomains };
+  }
+
+  private remaining({ key, byNode, byDomain }: CountedPods, isGone: (pod: Pod) => boolean) {
     const gone = new Map<string, number>();
     for (const node of common(byNode, this.disruption.nodes))
       add(gone, domainOf(node, key) ?? '', byNode.get(node)?.filter(isGone).length);
     const count = (domain: string) => (byDomain.get(domain) ?? 0) - (gone.get(domain) ?? 0);
     const emptied = [...gone.keys()].filter((domain) => count(domain) === 0).length;
-    const inhabited = () => [...byDomain.keys()].filter((domain) => count(domain) > 0);
-    return { count, inhabited, inhabitedCount: byDomain.size - emptied };
+    const occupiedDomains = () => [...byDomain.keys()].filter((domain) => count(domain) > 0);
+    return { count, occupiedDomains, occupiedCount: byDomain.size - emptied };
   }
 
   /** The domains in which no node is eligible any more. */
@@ -253,26 +272,28 @@ export class Rules {
   private spread(
     group: Group,
     constraint: Constraint & { kind: 'spread' },
-  ): Pick<Rule, 'allows' | 'inhabited' | 'spread'> {
-    const { census, eligible, spread } = constraint;
+  ): Pick<Rule, 'allows' | 'occupiedDomains' | 'spread'> {
+    const { counted, eligible, spread } = constraint;
     const { evicted } = this.disruption;
     const dropsNodes =
       spread.nodeTaintsPolicy === 'Honor' && !tolerates(taintsOf(this.disruption), group.spec.tolerations);
-    const vanished = dropsNodes ? this.vanishedFrom(eligible, census.key) : new Set<string>();
-    const { count, inhabited, inhabitedCount } = this.remaining(census, (pod) => dropsNodes || evicted.has(pod));
-    const all = eligible.split(census.key);
+    const vanished = dropsNodes ? this.vanishedFrom(eligible, counted.key) : new Set<string>();
+    const { count, occupiedDomains, occupiedCount } = this.remaining(counted, (pod) => dropsNodes || evicted.has(pod));
+    const all = eligible.split(counted.key);
     const domains = all.size - vanished.size;
     const pinned = domains < (spread.minDomains ?? 1);
     const least =
-      pinned || inhabitedCount < domains ? 0 : inhabited().reduce((low, one) => Math.min(low, count(one)), Infinity);
-    const margin = spread.maxSkew + (census.groups.has(group) ? 0 : 1);
+      pinned || occupiedCount < domains
+        ? 0
+        : occupiedDomains().reduce((low, one) => Math.min(low, count(one)), Infinity);
+    const margin = spread.maxSkew + (counted.groups.has(group) ? 0 : 1);
     const counts = () =>
       [...all.keys()].flatMap((one): [string, number][] =>
         one === undefined || vanished.has(one) ? [] : [[one, count(one)]],
       );
     return {
       allows: (domain, rise = 0) => domain !== undefined && count(domain) < least + (pinned ? 0 : rise) + margin,
-      inhabited,
+      occupiedDomains,
       spread: { margin, pinned, domains, counts },
     };
   }

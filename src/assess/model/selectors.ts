@@ -10,7 +10,7 @@ export const NAMESPACE_NAME = 'kubernetes.io/metadata.name';
 export const UNREACHABLE = 'node.kubernetes.io/unreachable';
 export const CORDONED: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
-/** `constructor` is a valid label. */
+/** Ignores inherited properties, because `constructor` is a valid label key. */
 export function labelOf(labels: Labels | undefined, key: string): string | undefined {
   return labels !== undefined && Object.hasOwn(labels, key) ? labels[key] : undefined;
 }
@@ -56,7 +56,7 @@ export function meetsTerms(node: { name: string; labels: Labels }, terms: readon
   );
 }
 
-/** The first match, which is the one whose `tolerationSeconds` counts. */
+/** The first matching toleration. The taint eviction controller uses its `tolerationSeconds`. */
 export function tolerationFor(taint: Taint, tolerations: readonly Toleration[] = []): Toleration | undefined {
   return tolerations.find(({ key, effect, operator, value = '' }) => {
     if ((effect && effect !== taint.effect) || (key && key !== taint.key)) return false;
@@ -69,7 +69,7 @@ export function tolerates(taints: readonly Taint[], tolerations: readonly Tolera
   return taints.every((taint) => taint.effect === 'PreferNoSchedule' || tolerationFor(taint, tolerations));
 }
 
-/** Finds labelled things without a search through all of them. */
+/** Finds the items that match a selector without scanning all of them. */
 export class LabelIndex<T> {
   private readonly all: T[];
   private readonly byLabel = new Map<string, T[]>();

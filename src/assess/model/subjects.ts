@@ -1,13 +1,13 @@
-// What the fates of pods mean for Services and workloads.
+// Turns the forecasts for pods into impacts on Services and workloads.
 import type { Impact } from '../findings.ts';
 import { isDns } from './clients.ts';
 import { type Cluster, itemsOf, keyOf, memo, type Subject, staysOnNode } from './cluster.ts';
-import { type Effect, type Fate, severity, unknown } from './effects.ts';
-import type { Fates } from './fates.ts';
+import { type Effect, type Forecast, severity, unknown } from './effects.ts';
+import type { Forecasts } from './forecasts.ts';
 import { append } from './maps.ts';
-import { ADD_ROOM, nameOf, replicate } from './remedies.ts';
+import { ADD_CAPACITY, nameOf, replicate } from './remedies.ts';
 import { labelOf } from './selectors.ts';
-import { gatesByBackend } from './webhooks.ts';
+import { webhooksByService } from './webhooks.ts';
 
 type Route = NonNullable<Impact['routes']>[number];
 
@@ -43,7 +43,7 @@ export function describe(cluster: Cluster, subject: Subject): Pick<Impact, 'subj
     groups[0] !== undefined &&
     isDns(groups[0]) &&
     (service === undefined || /^(kube-dns|coredns|rke2-coredns-rke2-coredns)$/.test(name.name));
-  const role = isResolver ? 'dns' : gatesByBackend(cluster).has(subject) ? 'webhook' : undefined;
+  const role = isResolver ? 'dns' : webhooksByService(cluster).has(subject) ? 'webhook' : undefined;
   const routes = service && routesByService(cluster).get(keyOf(name));
   return {
     subject: name,
@@ -53,71 +53,77 @@ export function describe(cluster: Cluster, subject: Subject): Pick<Impact, 'subj
   };
 }
 
-/** For these, more replicas would not return either. */
-const NEEDS_OWN_FIX = new Set(['no-room', 'taints', 'node-affinity', 'node-name']);
+/** With these causes, another replica could not be scheduled either. */
+const NEEDS_OWN_FIX = new Set(['insufficient-resources', 'taints', 'node-affinity', 'node-name']);
 
-function outage(subject: Subject, fates: Fates): Fate & Pick<Impact, 'stops'> {
-  const { group, fate } = fates.best(subject);
+function outage(subject: Subject, forecasts: Forecasts): Forecast & Pick<Impact, 'stops'> {
+  const { group, forecast } = forecasts.best(subject);
   const spread = staysOnNode(group.workload) ? [] : replicate(group);
-  if (fate.outcome !== 'returns') {
-    const isOwn = fate.remedies.length > 0 && (fate.remedies.some(({ edit }) => edit) || NEEDS_OWN_FIX.has(fate.cause));
-    const remedies = isOwn ? fate.remedies : [...fate.remedies, ...spread];
-    return { ...fate, ...(fate.outcome === 'unknown' && { stops: true }), remedies };
+  if (forecast.outcome !== 'returns') {
+    const isOwn =
+      forecast.remedies.length > 0 && (forecast.remedies.some(({ edit }) => edit) || NEEDS_OWN_FIX.has(forecast.cause));
+    const remedies = isOwn ? forecast.remedies : [...forecast.remedies, ...spread];
+    return { ...forecast, ...(forecast.outcome === 'unknown' && { stops: true }), remedies };
   }
   const { serving } = subject;
   if (serving > 1) {
-    const note = fates.placements.byGroup.get(group)?.placed === 'some' ? `, and ${PARTIAL.why}` : '';
+    const note = forecasts.placements.byGroup.get(group)?.placed === 'some' ? `, and ${PARTIAL.why}` : '';
     const why = `${serving === 2 ? 'both' : `all ${serving}`} pods are there${note}`;
-    return { ...fate, cause: 'all-replicas', why, remedies: spread };
+    return { ...forecast, cause: 'all-replicas', why, remedies: spread };
   }
   const hasMore = subject.groups.length > 1 || group.pods.length > 1;
-  return { ...fate, cause: 'single-replica', why: `its only ${hasMore ? 'ready ' : ''}pod is there`, remedies: spread };
+  return {
+    ...forecast,
+    cause: 'single-replica',
+    why: `its only ${hasMore ? 'ready ' : ''}pod is there`,
+    remedies: spread,
+  };
 }
 
 /** Why some of the lost pods of a subject that keeps serving do not return. */
-function shortfall(hit: readonly Fate[], lost: number, { serving }: Subject): Fate | undefined {
-  const fate = hit.reduce<Fate | undefined>(
+function shortfall(hit: readonly Forecast[], lost: number, { serving }: Subject): Forecast | undefined {
+  const forecast = hit.reduce<Forecast | undefined>(
     (a, b) => (b.outcome !== 'returns' && (a === undefined || severity(b.outcome) > severity(a.outcome)) ? b : a),
     undefined,
   );
-  if (fate === undefined) return undefined;
+  if (forecast === undefined) return undefined;
   const left = serving > lost ? `${serving - lost} of ${serving} pods stay` : 'its budget keeps some pods';
-  const rest = fate.outcome === 'unknown' ? 'the others may not return' : 'the others do not return';
-  const why = `${serving - lost === 1 ? left.replace('stay', 'stays') : left}, and ${rest}: ${fate.why}`;
-  return { outcome: 'keeps-serving', cause: fate.cause, why, remedies: fate.remedies };
+  const rest = forecast.outcome === 'unknown' ? 'the others may not return' : 'the others do not return';
+  const why = `${serving - lost === 1 ? left.replace('stay', 'stays') : left}, and ${rest}: ${forecast.why}`;
+  return { outcome: 'keeps-serving', cause: forecast.cause, why, remedies: forecast.remedies };
 }
 
-/** Without the subjects that keep serving and get all their pods back. */
-export function subjectEffects(cluster: Cluster, fates: Fates, staleEndpoints = false): Map<Subject, Effect> {
-  const hit = new Map<Subject, Fate[]>();
-  for (const [group, pods] of fates.stopped) {
+/** Leaves out the subjects that keep serving and get all their pods back. */
+export function subjectEffects(cluster: Cluster, forecasts: Forecasts, staleEndpoints = false): Map<Subject, Effect> {
+  const hit = new Map<Subject, Forecast[]>();
+  for (const [group, pods] of forecasts.stopped) {
     if (staysOnNode(group.workload) || !pods.some(({ serving }) => serving)) continue;
-    const fate = fates.of(group);
-    const isPartial = fate.outcome === 'returns' && fates.placements.byGroup.get(group)?.placed === 'some';
-    for (const subject of group.subjects) append(hit, subject, isPartial ? PARTIAL : fate);
+    const forecast = forecasts.of(group);
+    const isPartial = forecast.outcome === 'returns' && forecasts.placements.byGroup.get(group)?.placed === 'some';
+    for (const subject of group.subjects) append(hit, subject, isPartial ? PARTIAL : forecast);
   }
   const effects = new Map<Subject, Effect>();
-  for (const [subject, lost] of fates.losses) {
+  for (const [subject, lost] of forecasts.losses) {
     const isStale = staleEndpoints && subject.service !== undefined && hit.has(subject);
-    const fate = fates.stops(subject)
-      ? outage(subject, fates)
+    const forecast = forecasts.stops(subject)
+      ? outage(subject, forecasts)
       : isStale
         ? stale(lost, subject)
         : shortfall(hit.get(subject) ?? [], lost, subject);
-    if (fate !== undefined) effects.set(subject, { ...describe(cluster, subject), ...fate });
+    if (forecast !== undefined) effects.set(subject, { ...describe(cluster, subject), ...forecast });
   }
   return effects;
 }
 
-const PARTIAL = unknown('placement-order', 'there may be a place for only some of them', ADD_ROOM);
+const PARTIAL = unknown('placement-order', 'only some of them may be scheduled again', ADD_CAPACITY);
 
-function stale(lost: number, { serving }: Subject): Fate {
+function stale(lost: number, { serving }: Subject): Forecast {
   const why = `${lost} of ${serving} endpoints are dead and are not removed, so that share of connections fails`;
   return { outcome: 'keeps-serving', cause: 'stale-endpoints', why, remedies: [] };
 }
 
-export function preemptionEffects({ placements: { preemptor } }: Fates): Effect[] {
+export function preemptionEffects({ placements: { preemptor } }: Forecasts): Effect[] {
   if (preemptor === undefined) return [];
   const why = `${nameOf(preemptor.workload)} may preempt pods of a lower priority on other nodes`;
-  return [{ subject: { kind: 'Cluster', name: 'Pods' }, ...unknown('preemption', why, ADD_ROOM) }];
+  return [{ subject: { kind: 'Cluster', name: 'Pods' }, ...unknown('preemption', why, ADD_CAPACITY) }];
 }

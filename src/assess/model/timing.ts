@@ -8,9 +8,9 @@ import { labelOf, OLD_REGION, OLD_ZONE, REGION, tolerationFor, UNREACHABLE, ZONE
 
 /** A kubelet renews its lease this often, so its last heartbeat may be this old when the node fails. */
 const HEARTBEAT_SECONDS = 10;
-/** From a pod's creation to its endpoint, with its image on the node, beyond the delay of its probes. */
+/** From a pod's creation to its ready endpoint, without an image pull and the initial delay of probes. */
 const START_SECONDS = 15;
-/** A longer first start was spent waiting for something else, such as the pod network. */
+/** A measured start above this is ignored: the pod was waiting for something else, such as the pod network. */
 const LONGEST_START_SECONDS = 300;
 /** The default `terminationGracePeriodSeconds`. */
 export const TERMINATION: Duration = { min: 0, max: 30 };
@@ -46,7 +46,7 @@ const settingsOf = memo((cluster: Cluster) => {
 export function detection(cluster: Cluster, lost: ReadonlySet<Node>): Duration {
   const { grace, period, election } = settingsOf(cluster);
   const managers = layoutOf(cluster).instances['kube-controller-manager'];
-  // The leader may be there. Its successor starts the grace period again.
+  // The lost controller manager may be the leader. A new leader restarts the grace period.
   const handover = managers.some(({ node }) => node && lost.has(node)) ? election + period : 0;
   return { min: Math.max(0, grace - HEARTBEAT_SECONDS), max: grace + 2 * period + handover };
 }
@@ -69,7 +69,7 @@ const zoneHealth = memo(({ nodes }: Cluster) => {
   return zones;
 });
 
-/** For each lost node, how long it may wait for its NoExecute taint: taints are rate-limited by zone. Infinity: for ever. */
+/** The longest wait of each lost node for its NoExecute taint, which is rate-limited by zone. May be Infinity. */
 export function taintDelays(cluster: Cluster, lost: ReadonlySet<Node>): ReadonlyMap<Node, number> {
   const { rate, secondaryRate, largeZone, unhealthyShare } = settingsOf(cluster);
   const byZone = new Map<string, Node[]>();
@@ -86,7 +86,7 @@ export function taintDelays(cluster: Cluster, lost: ReadonlySet<Node>): Readonly
   return delays;
 }
 
-/** How long its pods stay on an unreachable node. Infinity: for ever. */
+/** How long the group's pods stay bound to an unreachable node. May be Infinity. */
 export function tolerationSeconds({ spec }: Group): number {
   const toleration = tolerationFor({ key: UNREACHABLE, effect: 'NoExecute' }, spec.tolerations);
   return toleration === undefined ? 0 : Math.max(0, toleration.tolerationSeconds ?? Infinity);

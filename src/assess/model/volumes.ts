@@ -1,4 +1,4 @@
-// What its volumes mean for a pod that has to move.
+// How a pod's persistent volumes restrict its rescheduling.
 import type { NodeSelectorTerm, RecordedVolume } from '../recording.ts';
 import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo } from './cluster.ts';
 import { add } from './maps.ts';
@@ -7,12 +7,14 @@ import { OLD_REGION, OLD_ZONE, REGION, ZONE } from './selectors.ts';
 export interface Volumes {
   /** A node must meet one term of each list. */
   readonly affinity: readonly (readonly NodeSelectorTerm[])[];
-  /** One of them can be used from only one node at a time, and is released only when its pod has ended. */
+  /** A volume attaches to one node at a time, and is released only when the old pod has terminated. */
   readonly exclusive: boolean;
-  /** One of them is ReadWriteOnce, so more replicas are no fix. */
+  /** A volume is ReadWriteOnce, so more replicas are not a fix. */
   readonly singleWriter: boolean;
-  /** Why the model cannot say whether they follow the pod. */
-  readonly doubt?: string;
+  /** The affinity is to a zone or region, and not to a node. */
+  readonly zonal: boolean;
+  /** Why the model cannot say whether the volumes are usable on another node. */
+  readonly uncertainty?: string;
 }
 
 /** In-tree sources that the attach/detach controller handles. */
@@ -49,18 +51,18 @@ function labelTerms({ labels = {} }: RecordedVolume): NodeSelectorTerm[][] {
   });
 }
 
-const NONE: Volumes = { affinity: [], exclusive: false, singleWriter: false };
+const NONE: Volumes = { affinity: [], exclusive: false, singleWriter: false, zonal: false };
 
 export const volumesOf = memo(({ cluster, spec }: Group): Volumes => {
   if (!spec.claims?.length) return NONE;
   const { byClaim, users, unattached } = storageOf(cluster);
   const found = { affinity: [] as NodeSelectorTerm[][], exclusive: false, singleWriter: false };
-  let doubt: string | undefined;
+  let uncertainty: string | undefined;
   for (const name of spec.claims) {
     const volume = byClaim.get(`${spec.namespace}/${name}`);
     if (volume === undefined) {
       found.singleWriter = true;
-      doubt = `the volume of its claim ${name} was not seen`;
+      uncertainty = `the volume of its claim ${name} was not seen`;
       continue;
     }
     const { source, driver, accessModes, nodeAffinity } = volume;
@@ -69,15 +71,18 @@ export const volumesOf = memo(({ cluster, spec }: Group): Volumes => {
     const isAttached = !isShared && (source === 'csi' ? !unattached.has(driver ?? '') : ATTACHED.has(source));
     found.singleWriter ||= !isShared;
     if (source === 'hostPath' && nodeAffinity === undefined)
-      doubt = `its claim ${name} is a hostPath, so another node may not have the data`;
+      uncertainty = `its claim ${name} is a hostPath, so another node may not have the data`;
     else if (accessModes.includes('ReadWriteOncePod')) found.exclusive = true;
     else if (isAttached && source === 'csi' && !isSeen(cluster.recording, 'csiDrivers'))
-      doubt = `whether ${driver} must detach its volume was not seen`;
+      uncertainty = `whether ${driver} must detach its volume was not seen`;
     else if (isAttached) {
       found.exclusive = true;
       if ((users.get(`${spec.namespace}/${name}`) ?? 0) > 1)
-        doubt = `several pods share its ReadWriteOnce claim ${name}, and may be placed on different nodes`;
+        uncertainty = `several pods share its ReadWriteOnce claim ${name}, and may be placed on different nodes`;
     }
   }
-  return doubt === undefined ? found : { ...found, doubt };
+  const zonal = found.affinity
+    .flat()
+    .some((term) => term.matchExpressions?.some(({ key }) => /(zone|region)$/.test(key)));
+  return { ...found, zonal, ...(uncertainty !== undefined && { uncertainty }) };
 });

@@ -16,12 +16,12 @@ import { exemptNamespaces } from './remedies.ts';
 import { meets, requirementsOf } from './selectors.ts';
 
 /** A webhook that fails closed on the creation of pods. */
-export interface Gate {
+export interface PodWebhook {
   readonly webhook: RecordedWebhook;
   readonly backend: Subject | undefined;
 }
 
-function gatesPods({ failurePolicy, rules }: RecordedWebhook): boolean {
+function interceptsPodCreation({ failurePolicy, rules }: RecordedWebhook): boolean {
   const has = (list: readonly string[] = [], ...wanted: string[]) => ['*', ...wanted].some((one) => list.includes(one));
   return (
     failurePolicy !== 'Ignore' &&
@@ -35,24 +35,24 @@ function gatesPods({ failurePolicy, rules }: RecordedWebhook): boolean {
   );
 }
 
-export const gatesOf = memo(({ recording, services }: Cluster): Gate[] =>
+export const podWebhooks = memo(({ recording, services }: Cluster): PodWebhook[] =>
   itemsOf(recording, 'webhooks')
-    .filter(gatesPods)
+    .filter(interceptsPodCreation)
     .map((webhook) => ({ webhook, backend: services.get(webhook.service ?? '') })),
 );
 
-export const gatesByBackend = memo((cluster: Cluster) => {
-  const gates = new Map<Subject, Gate[]>();
-  for (const gate of gatesOf(cluster)) if (gate.backend?.groups.length) append(gates, gate.backend, gate);
-  return gates;
+export const webhooksByService = memo((cluster: Cluster) => {
+  const hooks = new Map<Subject, PodWebhook[]>();
+  for (const hook of podWebhooks(cluster)) if (hook.backend?.groups.length) append(hooks, hook.backend, hook);
+  return hooks;
 });
 
-/** Gates whose Service has a selector and no ready pod, or does not exist. */
-export const deadGates = memo((cluster: Cluster): Gate[] => {
+/** Webhooks whose Service does not exist, or has a selector and no ready pod. */
+export const unavailableWebhooks = memo((cluster: Cluster): PodWebhook[] => {
   const { services, pods } = cluster.recording.objects;
   const isVisible = (key: string) =>
     [services, pods].every((kind) => kind?.seen && (kind.namespaces?.includes(key.split('/')[0] ?? '') ?? true));
-  return gatesOf(cluster).filter(({ webhook: { service }, backend }) => {
+  return podWebhooks(cluster).filter(({ webhook: { service }, backend }) => {
     const hasSelector = Object.keys(backend?.service?.selector ?? {}).length > 0;
     return (
       service !== undefined && isVisible(service) && (backend === undefined || (hasSelector && backend.serving === 0))
@@ -61,7 +61,7 @@ export const deadGates = memo((cluster: Cluster): Gate[] => {
 });
 
 /** `maybe`: it depends on match conditions, or on labels that were not seen. */
-export function intercepts({ webhook }: Gate, { cluster, spec, workload }: Group): 'yes' | 'maybe' | 'no' {
+export function intercepts({ webhook }: PodWebhook, { cluster, spec, workload }: Group): 'yes' | 'maybe' | 'no' {
   // The kubelet starts a static pod even if its mirror is rejected.
   if (workload.controller === 'static' || !meets(spec.labels, requirementsOf(webhook.objectSelector ?? {})))
     return 'no';
@@ -71,16 +71,16 @@ export function intercepts({ webhook }: Gate, { cluster, spec, workload }: Group
   return webhook.hasMatchConditions || known.length < requirements.length ? 'maybe' : 'yes';
 }
 
-/** The pods without which no other pod has a network, Services or names. */
-export const essentials = memo(({ groups }: Cluster): Group[] =>
+/** The pods of the pod network, kube-proxy and DNS. */
+export const networkAndDnsPods = memo(({ groups }: Cluster): Group[] =>
   groups.filter((group) => isDns(group) || isPodNetwork(group.workload) || isKubeProxy(group.workload)),
 );
 
-/** Exempts the webhook's own pods and the essential ones. */
-export function exemption(cluster: Cluster, gate: Gate): Remedy[] {
-  const caught = [...(gate.backend?.groups ?? []), ...essentials(cluster)].filter(
-    (group) => intercepts(gate, group) !== 'no',
+/** The fix that exempts the namespaces of the webhook's own pods, the pod network, kube-proxy and DNS. */
+export function exemption(cluster: Cluster, hook: PodWebhook): Remedy[] {
+  const caught = [...(hook.backend?.groups ?? []), ...networkAndDnsPods(cluster)].filter(
+    (group) => intercepts(hook, group) !== 'no',
   );
   const namespaces = [...new Set(caught.map(({ spec }) => spec.namespace))].sort();
-  return namespaces.length === 0 ? [] : [exemptNamespaces(gate.webhook, namespaces)];
+  return namespaces.length === 0 ? [] : [exemptNamespaces(hook.webhook, namespaces)];
 }

@@ -151,7 +151,6 @@ it('"returns" holds in every order, "does not return" too, and most certain retu
       if (fewest > 0) certain[verdict === 'maybe' ? 'missed' : 'found']++;
     }
   }
-  console.log(certain);
   expect(wrong).toEqual([]);
   expect(certain.found).toBeGreaterThan(CASES / 2);
   expect(certain.missed / certain.found).toBeLessThan(0.1);

@@ -130,14 +130,14 @@ describe('the only pod of a Service on a lost node', () => {
     ['a shared volume', 'returns single-replica', data, (c) => c.volume('data', { accessModes: ['ReadWriteMany'] })],
     ['a hostPath volume', 'unknown volume', data, (c) => c.volume('data', { source: 'hostPath' })],
     ['a volume that was not seen', 'unknown volume', data, (c) => c.volume('data').forbid('volumes')],
-    ['full nodes', 'stays-down no-room', cpu(2000), (c) => c.app('big', ['w2', 'w3'], filler(2001))],
+    ['full nodes', 'stays-down insufficient-resources', cpu(2000), (c) => c.app('big', ['w2', 'w3'], filler(2001))],
     [
       'nodes with exactly enough room',
       'returns single-replica',
       cpu(2000),
       (c) => c.app('big', ['w2', 'w3'], filler(2000)),
     ],
-    ['a GPU', 'stays-down no-room', { requests: { 'nvidia.com/gpu': 1 } }],
+    ['a GPU', 'stays-down insufficient-resources', { requests: { 'nvidia.com/gpu': 1 } }],
     [
       'a host port in use',
       'stays-down host-port',
@@ -204,7 +204,7 @@ describe('pods that move together', () => {
       .app('bigger', ['w3'], filler(4000));
     expect(web(cluster, 'w1')).toMatchObject({
       outcome: 'returns',
-      why: 'both pods are there, and there may be a place for only some of them',
+      why: 'both pods are there, and only some of them may be scheduled again',
     });
   });
 
@@ -214,7 +214,7 @@ describe('pods that move together', () => {
       .app('big', ['w2', 'w3'], filler(3000));
     expect(lines(lose(cluster, 'w1'))).toEqual(['web returns single-replica', 'Pods unknown preemption']);
     Object.assign(cluster.items('pods').find(({ name }) => name === 'web-0') ?? {}, { preemptionPolicy: 'Never' });
-    expect(lines(lose(cluster, 'w1'))).toEqual(['web stays-down no-room']);
+    expect(lines(lose(cluster, 'w1'))).toEqual(['web stays-down insufficient-resources']);
   });
 
   it('are held back by the lost node as the emptiest domain, unless their spread honors taints', () => {

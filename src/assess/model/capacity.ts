@@ -1,16 +1,16 @@
-// Whether other pods that move at the same time can take all the room that a pod needs.
+// Whether pods that are rescheduled at the same time can use up the resources that another pod needs.
 import type { Group, Node } from './cluster.ts';
 import { add, cached } from './maps.ts';
-import { type Amounts, type Pool, plainShape, poolOf, roomOn, type Shape } from './pools.ts';
+import { type Amounts, fits, freeResources, type Pool, plainShape, poolOf, type Shape } from './pools.ts';
 
-/** What the pods that may land in a pool ask for together. */
+/** The combined requests of the pods that may be scheduled into a pool. */
 export interface Demand {
   readonly pods: number;
   readonly total: Amounts;
   readonly largest: Amounts;
-  /** Makes resources comparable: a unit's share of the pool's room. */
+  /** By resource: one unit's share of the pool's free amount. This makes resources comparable. */
   readonly share: Amounts;
-  /** The sum over all pods of their largest share. */
+  /** The sum of the pods' dominant resource shares. */
   readonly weight: number;
 }
 
@@ -20,7 +20,7 @@ function weightOf({ requests }: Shape, share: Amounts): number {
   return weight;
 }
 
-export class Rivals {
+export class Competitors {
   /** The number of new pods, by group. */
   readonly pods: ReadonlyMap<Group, number>;
   private readonly demands = new Map<Pool, Map<string, Demand>>();
@@ -31,12 +31,29 @@ export class Rivals {
     for (const [group, count] of pods) cached(this.byPool, poolOf(group), () => new Map()).set(group, count);
   }
 
-  /** Only in the resources that the shape requests: the scheduler checks no others. */
+  /** Whether the pod still fits after all competitors that can use the node. For `own`, see `Claim`. */
+  leaveEnough(node: Node, group: Group, shape: Shape, own: number): boolean {
+    const left = new Map(freeResources(node, shape.level));
+    for (const [other, count] of this.pods) {
+      const wanted = plainShape(other);
+      if (
+        other.priority < shape.level ||
+        !poolOf(other).has(node) ||
+        !fits(freeResources(node, other.priority), wanted)
+      )
+        continue;
+      for (const [resource, amount] of wanted.requests)
+        add(left, resource, -amount * (other === group ? count - own : count));
+    }
+    return fits(left, shape);
+  }
+
+  /** Covers only the resources that the pod requests: the scheduler checks no others. */
   demand(pool: Pool, { requests, level }: Shape): Demand {
     const known = cached(this.demands, pool, () => new Map<string, Demand>());
     return cached(known, `${level} ${[...requests.keys()]}`, () => {
-      const room = pool.room(level).total;
-      const share = new Map([...requests.keys()].map((resource) => [resource, 1 / (room.get(resource) || 1)]));
+      const free = pool.free(level).total;
+      const share = new Map([...requests.keys()].map((resource) => [resource, 1 / (free.get(resource) || 1)]));
       const demand = {
         pods: 0,
         total: new Map<string, number>(),
@@ -62,30 +79,30 @@ export class Rivals {
   }
 }
 
-/** The demand without some pods of this shape. */
+/** The demand minus some pods with these requests. */
 export function without(demand: Demand, shape: Shape, pods: number): Demand {
   const total = new Map(demand.total);
   for (const [resource, amount] of shape.requests) add(total, resource, -pods * amount);
   return { ...demand, total, pods: demand.pods - pods, weight: demand.weight - pods * weightOf(shape, demand.share) };
 }
 
-/** Keeps a rounding error from proving anything. */
+/** Keeps a rounding error from completing a proof. */
 const EPSILON = 1e-9;
 
 /**
- * To fill a node so that the pod no longer fits, the rivals must spend some of their number and some of their weight.
- * If the nodes together cost more of either than they have, one stays open in any order. Returns how many of the
- * nodes could also be closed in other ways without a change to that, up to `wanted`; -1 if there is no proof.
+ * Filling a node until the pod no longer fits costs the competitors a minimum of pods and of weight. If all nodes
+ * together cost more than the competitors have, one node stays feasible in any order. Returns how many nodes can
+ * be removed while that still holds, up to `wanted`; -1 if it does not hold.
  */
-export function spareNodes(pool: Pool, nodes: Iterable<Node>, shape: Shape, demand: Demand, wanted: number): number {
+export function spareNodes(nodes: Iterable<Node>, shape: Shape, demand: Demand, wanted: number): number {
   const pods: number[] = [];
   const weights: number[] = [];
   const spare = () => Math.max(surplus(pods, demand.pods), surplus(weights, demand.weight + EPSILON));
   for (const node of nodes) {
-    const room = roomOn(pool.cluster, node, shape.level);
+    const free = freeResources(node, shape.level);
     let [count, weight] = [Infinity, Infinity];
     for (const [resource, amount] of shape.requests) {
-      const slack = (room.get(resource) ?? 0) - amount;
+      const slack = (free.get(resource) ?? 0) - amount;
       if ((demand.total.get(resource) ?? 0) <= slack) continue;
       count = Math.min(count, Math.floor(slack / (demand.largest.get(resource) ?? 1)) + 1);
       weight = Math.min(weight, slack * (demand.share.get(resource) ?? 0));
