@@ -280,7 +280,8 @@ export interface Evidence {
   kubeletApiHosts?: Record<string, string>;
   /** The addresses that host names resolve to on the operator's host. */
   resolved?: Record<string, string[]>;
-  backup?: { scheduled: boolean; newest?: string };
+  /** `unverified`: a timer or cron job was found, and not its results. */
+  backup?: { scheduled: boolean; newest?: string; unverified?: boolean };
 }
 
 export interface Recording {

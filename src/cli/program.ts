@@ -9,6 +9,7 @@ const ABOUT =
   'Builds and operates highly available Kubernetes clusters from one cluster.yaml, on this host or on your own hosts over SSH. Also breaks them on purpose, and reports what clients would notice.';
 
 const FIRST_STEPS = [
+  ['quorate assess', 'what stops in your current cluster when a node fails?'],
   ['quorate doctor', 'run preflight checks'],
   ['quorate up', 'build the demo cluster: 3 control planes, 2 workers'],
   ['quorate status', 'quorum, members, VIP, nodes on one screen'],

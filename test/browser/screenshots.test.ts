@@ -4,7 +4,9 @@ import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
+import { renderAssessmentHtml } from '../../src/assess/report/page.tsx';
 import { renderDrillHtml } from '../../src/drills/report/html/page.tsx';
+import { shopAssessment } from '../helpers/assess/shop.ts';
 import type { StateName } from '../helpers/dashboard/states.ts';
 import { greenReport } from '../unit/drills/report/scenarios.ts';
 import { useBrowser } from './browser.ts';
@@ -31,6 +33,13 @@ describe('screenshots', () => {
       const { page } = await open(state, options);
       await page.locator('#drills').waitFor();
       await save(page, `dashboard-${state}`);
+    });
+
+    it('assessment', async () => {
+      const page = await (await open('healthy', options)).page.context().newPage();
+      await page.setContent(renderAssessmentHtml(shopAssessment()));
+      await page.getByText('single failures take something down').waitFor();
+      await save(page, 'assessment');
     });
 
     it('drill-report', async () => {

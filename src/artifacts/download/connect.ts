@@ -49,7 +49,7 @@ export function createHttpGetter({
   const contexts = new Map<string, tls.SecureContext>();
   const secureContext = ({ host }: URL) => {
     const own = caBundles.get(host) ?? '';
-    const context = contexts.get(own) ?? tls.createSecureContext({ ca: [...trusted(env), own].filter(Boolean) });
+    const context = contexts.get(own) ?? tls.createSecureContext({ ca: [...trustedCas(env), own].filter(Boolean) });
     contexts.set(own, context);
     return context;
   };
@@ -155,7 +155,7 @@ export function isTransient(status: number): boolean {
 }
 
 /** The CAs of Node, the system and the user: Node's list alone would reject what curl and go accept. */
-function trusted(env: NodeJS.ProcessEnv): string[] {
+export function trustedCas(env: NodeJS.ProcessEnv): string[] {
   const files = [env.SSL_CERT_FILE || SYSTEM_CA_FILES, env.NODE_EXTRA_CA_CERTS ?? ''].filter((path) => path !== '');
   return [
     ...tls.rootCertificates,

@@ -89,6 +89,7 @@ function evidenceFrom(seen: readonly [string, Lines][], nodes: readonly Recorded
     resolved[host] = [...new Set([...(resolved[host] ?? []), ...addresses])];
   const backups = seen.flatMap(([, lines]) => lines('backup'));
   const newestMs = backups.reduce((newest, [seconds]) => Math.max(newest, Number(seconds) * 1000 || 0), 0);
+  const result = newestMs > 0 ? { newest: new Date(newestMs).toISOString() } : { unverified: true };
   const members = seen.map(([, lines]) => membersIn(lines('members')[0]?.[0], nodes)).find((list) => list.length > 0);
   return {
     kubeletApiHosts: Object.fromEntries(kubelets.map(({ node, host }) => [node, host])),
@@ -98,10 +99,7 @@ function evidenceFrom(seen: readonly [string, Lines][], nodes: readonly Recorded
     ),
     etcdMembers: members,
     // A backup that runs elsewhere leaves no trace here, so none found is not "none scheduled".
-    backup:
-      backups.length === 0
-        ? undefined
-        : { scheduled: true, newest: newestMs ? new Date(newestMs).toISOString() : undefined },
+    backup: backups.length === 0 ? undefined : { scheduled: true, ...result },
   };
 }
 

@@ -13,7 +13,7 @@ for file in /etc/kubernetes/kubelet.conf /var/lib/rancher/*/agent/kubelet.kubeco
 done
 
 for file in /etc/kubernetes/{pki,ssl}/{,etcd/}*.crt /etc/ssl/etcd/ssl/{ca,member-"$HOSTNAME"}.pem \
-  /var/lib/rancher/*/server/tls/{,etcd/}*.crt /var/lib/k0s/pki/{,etcd/}*.crt /var/lib/kubelet/pki/*-current.pem; do
+  /var/lib/rancher/*/server/tls/{,etcd/}*.crt /var/lib/k0s/pki/{,etcd/}*.crt; do
   [ -f "$file" ] || continue
   printf 'certificate\t%s\t%s\n' "$file" "$(sed -n '/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p' "$file" | base64 -w 0)"
 done

@@ -57,9 +57,9 @@ export function evidenceOf(spec: ClusterSpec, observed: Observed): Evidence {
 
 /** Of a machine's certificates, as PEM by path. They are renewed together, so one speaks for all. */
 export function firstToExpire(node: string, pems: Readonly<Record<string, string>>): RecordedCertificate[] {
-  const all = Object.entries(pems).flatMap(([name, pem]): RecordedCertificate[] => {
+  const all = Object.entries(pems).flatMap(([path, pem]): RecordedCertificate[] => {
     const notAfter = tryParseCertificate(pem)?.notAfter.toISOString();
-    return notAfter === undefined ? [] : [{ name, node, notAfter, source: 'machine' }];
+    return notAfter === undefined ? [] : [{ name: `${node} in ${path}`, node, notAfter, source: 'machine' }];
   });
   return all.sort((a, b) => a.notAfter.localeCompare(b.notAfter)).slice(0, 1);
 }

@@ -64,7 +64,7 @@ export async function recordCluster(
   const lists = await mapLimit(SOURCES, LISTS_AT_ONCE, (source) => read({ ctx, connect, namespaces, count }, source));
   const objects: Partial<Record<Kind, Items>> = {};
   for (const [index, { into }] of SOURCES.entries()) objects[into] = merged(objects[into], lists[index] as Items);
-  const name = `API server at ${new URL(kube.server).host}`;
+  const name = `the API server at ${new URL(kube.server).host}`;
   return {
     version: RECORDING_VERSION,
     recordedAt,

@@ -135,7 +135,7 @@ const evidence = fields(
     endpoint: fields({ host: text }, { nodes: texts, failoverSeconds: number }),
     kubeletApiHosts: labels,
     resolved: z.record(text, texts),
-    backup: fields({ scheduled: flag }, { newest: time }),
+    backup: fields({ scheduled: flag }, { newest: time, unverified: flag }),
   },
 );
 const objects = fields({}, Object.fromEntries(Object.entries(ITEMS).map(([kind, item]) => [kind, listed(item)])));

@@ -152,6 +152,7 @@ export function backupEvidence(cluster: Cluster): 'provider' | 'known' | 'tool' 
   const { recording, groups } = cluster;
   const { distribution, datastore, location } = layoutOf(cluster);
   if (distribution === 'managed') return 'provider';
+  if (recording.evidence?.backup?.unverified) return 'tool';
   if (
     recording.evidence?.backup?.scheduled ||
     itemsOf(recording, 'cronJobs').some((job) => isBackup(job) && !job.suspend)

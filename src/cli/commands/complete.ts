@@ -46,11 +46,20 @@ const LOOK_UPS: Record<NonNullable<Completion['wants']>, LookUp> = {
   releases: releaseCandidates,
   machines: (words) => machineCandidates('machines', words),
   nodes: (words) => machineCandidates('nodes', words),
-  namespaces: (words) => accessCandidates('namespaces', words),
+  contexts: (words) => kubeconfigCandidates('contexts', words),
+  namespaces: (words) => {
+    const usesKubeconfig = words.includes('assess') && Object.keys(clusterIn(words)).length === 0;
+    return (usesKubeconfig ? kubeconfigCandidates : accessCandidates)('namespaces', words);
+  },
   people: (words) => accessCandidates('people', words),
   roles: (words) => accessCandidates('roles', words),
   services: (words) => accessCandidates('services', words),
 };
+
+async function kubeconfigCandidates(wants: 'contexts' | 'namespaces', words: readonly string[]): Promise<Candidate[]> {
+  const { userCandidates } = await import('../kubeconfig/user-candidates.ts');
+  return await userCandidates(wants, { ...wordAfter('kubeconfig', '', words), ...wordAfter('context', '', words) });
+}
 
 /** Asks the cluster, like kubectl. */
 async function accessCandidates(wants: 'namespaces' | 'people' | 'roles' | 'services', words: readonly string[]) {

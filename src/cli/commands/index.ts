@@ -70,7 +70,14 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     { name: 'kubectl', summary: 'run kubectl against the cluster', load: () => import('./kubectl.ts') },
   ],
   'Operate:': [machine, node, token, etcd, certs],
-  'Prove:': [drill],
+  'Prove:': [
+    {
+      name: 'assess',
+      summary: 'show what stops when a node or a zone fails, on any cluster',
+      load: () => import('./assess.ts'),
+    },
+    drill,
+  ],
   'Learn:': [lab],
   'Recover:': [
     {

@@ -9,6 +9,7 @@ export interface Candidate {
 /** What to look up, by the name of an argument. */
 const LOOKED_UP = {
   artifact: 'artifacts',
+  context: 'contexts',
   machine: 'machines',
   node: 'nodes',
   namespace: 'namespaces',

@@ -1,0 +1,164 @@
+import { readFile, stat, writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { InvalidArgumentError, Option } from 'commander';
+import { itemsOf } from '../../assess/collect/evidence.ts';
+import { RECORDING_KIND } from '../../assess/collect/files.ts';
+import { clusterRole } from '../../assess/collect/sources.ts';
+import type { Findings, Loss } from '../../assess/findings.ts';
+import { assess, assessLoss } from '../../assess/model/index.ts';
+import type { Recording } from '../../assess/recording.ts';
+import { PAGE_MARK, renderAssessmentHtml } from '../../assess/report/page.tsx';
+import { renderAssessment } from '../../assess/report/terminal.ts';
+import { type Assessment, listOf } from '../../assess/report/words.ts';
+import { FAMILIES } from '../../core/error-codes.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { requireWritable } from '../../core/writable.ts';
+import { writeYaml } from '../../core/yaml.ts';
+import { API_VERSION, type CommandDefinition, type Invocation, type Result, type Session } from '../command.ts';
+import { record, type SourceFlags } from '../operations/record.ts';
+
+interface AssessFlags extends SourceFlags {
+  readonly lose?: Loss;
+  readonly all?: true;
+  readonly html?: string;
+  readonly save?: string;
+  readonly printRole?: true;
+}
+
+export const command: CommandDefinition = {
+  kind: 'Assessment',
+  description:
+    'Simulates the loss of each node and each zone, the drain of each node, and a cold start. Shows what stops, for how long, why, and the fixes that help most. Works on any Kubernetes cluster and needs only a kubeconfig. It only reads, and never reads Secrets. Without a flag it uses ./cluster.yaml if there is one, else your current context. The exit code is 0 if nothing stops, 7 if something does, and 12 if nothing was found but something could not be checked.',
+  examples: [
+    ['quorate assess', 'the current context of your kubeconfig'],
+    ['quorate assess --context prod -n shop', 'one namespace of another cluster'],
+    ['quorate assess --lose node=w1,zone=eu-1b', 'what if these fail together?'],
+    ['quorate assess --html report.html', 'also write a page to share'],
+    ['quorate assess --save prod.json', 'also record the cluster, for --from'],
+    ['quorate assess --from prod.json', 'a recording, or the output of kubectl get'],
+    ['quorate assess --print-role', 'the ClusterRole that it needs'],
+  ],
+  takes: ['cluster', 'timeout'],
+  options: [
+    new Option('--kubeconfig <file>', 'the kubeconfig (default: $KUBECONFIG, else ~/.kube/config)'),
+    new Option('--context <context>', 'a context of the kubeconfig (default: the current one)'),
+    new Option('--ssh <user>', "also read etcd's members, certificates and kubelet settings on the nodes, with sudo"),
+    new Option('--from <files...>', 'read a recording or the output of kubectl get; - is standard input').conflicts([
+      'kubeconfig',
+      'context',
+      'ssh',
+    ]),
+    new Option('-n, --namespace <namespaces>', 'report only these namespaces, and what the cluster needs').argParser(
+      (text, former: readonly string[] = []) => [...former, ...wordsOf(text)],
+    ),
+    new Option('--lose <losses>', 'simulate only this combination: node=NAME,zone=ZONE').argParser(parseLoss),
+    new Option('--all', 'show every failure and fix, not only the worst'),
+    new Option('--html <file>', 'also write the report to a self-contained HTML file'),
+    new Option('--save <file>', 'also write the recorded cluster, without Secrets or environment values'),
+    new Option('--print-role', 'only print the ClusterRole that the command needs'),
+  ],
+};
+
+function wordsOf(text: string): string[] {
+  const words = text.split(',').flatMap((word) => word.trim() || []);
+  if (words.length === 0) throw new InvalidArgumentError('It is empty.');
+  return words;
+}
+
+/** In `node=a,b`, b is a node too. */
+function parseLoss(text: string, former: Loss | undefined): Loss {
+  const loss = { nodes: [...(former?.nodes ?? [])], zones: [...(former?.zones ?? [])] };
+  let kind: string | undefined;
+  for (const word of wordsOf(text)) {
+    const [, given = kind, name] = /^(?:(node|zone)s?\s*[=/]\s*)?([^=]+)$/.exec(word) ?? [];
+    if (given === undefined || name === undefined) throw new InvalidArgumentError('Write node=NAME or zone=ZONE.');
+    kind = given;
+    loss[kind === 'node' ? 'nodes' : 'zones'].push(name);
+  }
+  return loss;
+}
+
+/** Unknown is not a pass (ADR 0005). */
+const EXIT_CODES: Readonly<Record<Findings['verdict'], number>> = {
+  survives: 0,
+  'at-risk': FAMILIES.kube,
+  unknown: FAMILIES.incomplete,
+};
+
+export async function run(session: Session, { options: flags }: Invocation<AssessFlags>): Promise<Result | number> {
+  if (flags.printRole) return printRole(session);
+  const { save, html, lose, namespace: namespaces } = flags;
+  if (save !== undefined && html !== undefined && resolve(save) === resolve(html))
+    throw new QuorateError('USAGE', '--save and --html name the same file', { hint: 'choose two paths' });
+  if (save !== undefined) await requireOwnFile('--save', save, `"kind":"${RECORDING_KIND}"`);
+  if (html !== undefined) await requireOwnFile('--html', html, PAGE_MARK);
+  try {
+    const { recording, kubectl } = await record(withSafeEvents(session), flags);
+    if (save !== undefined)
+      await write(
+        session,
+        save,
+        `${JSON.stringify({ apiVersion: API_VERSION, kind: RECORDING_KIND, ...recording })}\n`,
+      );
+    requireNamespaces(recording, namespaces ?? []);
+    const options = { namespaces: namespaces && [...namespaces] };
+    const findings = lose ? assessLoss(recording, lose, options) : assess(recording, options);
+    const report: Assessment = { ...findings, serverVersion: recording.serverVersion, namespaces, kubectl };
+    if (html !== undefined) await write(session, html, renderAssessmentHtml(report));
+    const exitCode = EXIT_CODES[report.verdict];
+    return { data: report, text: (theme) => renderAssessment(report, theme, flags.all), exitCode };
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    // Errors quote names from the cluster, and responses of any server.
+    const safe = (text: string): string => escapeControlCharacters(text.split('\n')).join('\n');
+    throw Object.assign(error, { message: safe(error.message), hint: safe(error.hint) });
+  }
+}
+
+function withSafeEvents(session: Session): Session {
+  const { ctx } = session;
+  return { ...session, ctx: { ...ctx, emit: (code, data) => ctx.emit(code, escapeControlCharacters(data)) } };
+}
+
+/** A plain Kubernetes object in both formats, for `kubectl apply`. */
+function printRole({ io, options }: Session): number {
+  io.stdout.write(options.output === 'json' ? `${JSON.stringify(clusterRole(), null, 2)}\n` : writeYaml(clusterRole()));
+  return 0;
+}
+
+/** A misspelt namespace would have no outage, and pass. */
+function requireNamespaces(recording: Recording, wanted: readonly string[]): void {
+  const objects = [...itemsOf(recording, 'pods'), ...itemsOf(recording, 'services')];
+  const known = new Set([
+    ...itemsOf(recording, 'namespaces').map(({ name }) => name),
+    ...objects.map((each) => each.namespace),
+  ]);
+  const missing = wanted.filter((name) => !known.has(name));
+  if (missing.length === 0) return;
+  const hint = `the namespaces that were seen: ${listOf([...known].sort(), 'and', 30) || 'none'}`;
+  throw new QuorateError('USAGE', `nothing was found in namespace ${listOf(missing, 'or')}`, { hint });
+}
+
+/** Replaces only what an earlier run wrote: `--save` is easily mistaken for `--from`. */
+async function requireOwnFile(option: string, path: string, mark: string): Promise<void> {
+  await requireWritable(option, path);
+  if (!(await stat(path).catch(() => undefined))?.isFile()) return;
+  const head = await readFile(path, 'latin1').then(
+    (text) => text.slice(0, 500),
+    () => 'unreadable',
+  );
+  if (head === '' || head.includes(mark)) return;
+  const hint = 'choose another path, or delete the file';
+  throw new QuorateError('FILE_EXISTS', `${option}: ${path} exists, and ${option} did not write it`, { hint });
+}
+
+async function write({ ctx }: Session, path: string, content: string): Promise<void> {
+  await writeFile(path, content).catch((cause: unknown) => {
+    throw new QuorateError('USAGE', `cannot write ${path}: ${messageOf(cause)}`, {
+      cause,
+      hint: 'choose another path',
+    });
+  });
+  ctx.emit('note', { text: `wrote ${path}` });
+}

@@ -1,0 +1,45 @@
+// The page of `quorate assess --html`.
+import type { Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
+import { renderAssessmentHtml } from '../../src/assess/report/page.tsx';
+import { hostileRecording, shopAssessment } from '../helpers/assess/shop.ts';
+import { useBrowser } from './browser.ts';
+
+describe('the page of an assessment', () => {
+  const open = useBrowser();
+
+  /** Without the page's own policy, which would hide markup that got through. */
+  async function show(html: string, width = 1280): Promise<{ readonly page: Page; readonly requests: string[] }> {
+    const page = await (await open('healthy', { viewport: { width, height: 900 } })).page.context().newPage();
+    const requests: string[] = [];
+    page.on('request', (request) => requests.push(request.url()));
+    await page.setContent(html.replace(/<meta http-equiv="Content-Security-Policy".*/, ''));
+    return { page, requests };
+  }
+
+  it('shows each node in its zone with what stops, and links to the reason', async () => {
+    const { page, requests } = await show(renderAssessmentHtml(shopAssessment()));
+    const zone = page.locator('.zone', { hasText: 'Zone eu-1a' });
+    expect(await zone.locator('.nodes .tile.good b').allTextContents()).toEqual(['cp1']);
+    expect(await zone.locator('.nodes .tile.bad :is(b, li)').allTextContents()).toEqual(['w1', 'shop/db']);
+    const target = (await zone.locator('.nodes .tile.bad').getAttribute('href')) ?? '';
+    expect(await page.locator(`${target} :is(th, td)`).allTextContents()).toContain('its volume is local');
+    const links = await page.locator('a[href]').evaluateAll((all) => all.map((link) => link.getAttribute('href')));
+    for (const link of new Set(links)) expect(await page.locator(link ?? '').count(), link ?? '').toBe(1);
+    expect(requests).toEqual([]);
+  });
+
+  it('keeps markup and control characters in names as text, also on a phone', async () => {
+    const { page, requests } = await show(renderAssessmentHtml(shopAssessment(hostileRecording())), 375);
+    expect(await page.locator('img, script, [onerror]').count()).toBe(0);
+    expect(await page.title()).toMatch(/^6 of 9 single failures take something down: prod<img src=x /);
+    for (const place of ['.cluster b', '.zone > .tile b', '.nodes .tile b', '.tile li', '.command', '.failure td']) {
+      const texts = (await page.locator(place).allTextContents()).join('');
+      expect(texts, place).toContain('<img src=x onerror=');
+      expect(texts, place).toContain('\\u{1b}[2J');
+    }
+    expect(await page.locator('#app').textContent()).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(375);
+    expect(requests).toEqual([]);
+  });
+});
