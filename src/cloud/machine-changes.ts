@@ -5,6 +5,7 @@ import { type Edit, valueAt, withValues } from '../spec/edit.ts';
 import { withEntry, withoutEntry } from '../spec/edit-list.ts';
 import { splitEndpoint } from '../spec/syntax.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
+import type { KnownMachine } from './plan-resources.ts';
 import type { TerraformMachine, TerraformOutputs } from './terraform.ts';
 
 interface FieldChange {
@@ -15,7 +16,7 @@ interface FieldChange {
   readonly to: unknown;
 }
 
-/** `machine` is absent for the endpoint. */
+/** `machine` is absent for the endpoint and other settings of the cluster. */
 export interface TerraformChange {
   readonly change: 'add' | 'update' | 'remove';
   readonly machine?: string;
@@ -136,6 +137,12 @@ function isOther(old: MachineSpec | undefined, { address, providerID }: Terrafor
   if (old === undefined) return false;
   if (old.providerID !== undefined && providerID !== undefined) return old.providerID !== providerID;
   return old.address !== address;
+}
+
+/** True if both sides know their instances, and have none in common. Addresses can be the same in two clusters. */
+export function sharesNoInstance({ machines }: ClusterSpec, others: readonly KnownMachine[]): boolean {
+  const [own = [], theirs = []] = [machines, others].map((list) => list.flatMap(({ providerID }) => providerID ?? []));
+  return own.length > 0 && theirs.length > 0 && !theirs.some((id) => own.includes(id));
 }
 
 function endpointOf({ endpoint: { name, host, port } }: ClusterSpec): string {

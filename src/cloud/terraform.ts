@@ -8,7 +8,8 @@ export interface TerraformMachine {
   readonly role: 'control-plane' | 'worker' | 'etcd' | 'loadbalancer';
   readonly zone?: string;
   readonly address: string;
-  readonly ssh: { readonly host: string; readonly user?: string; readonly port?: number };
+  /** `alias`: a name for `host` in the SSH configuration that the module prints. */
+  readonly ssh: { readonly host: string; readonly user?: string; readonly port?: number; readonly alias?: string };
   readonly providerID?: string;
 }
 
@@ -20,7 +21,7 @@ export interface TerraformOutputs {
   /** host or host:port */
   readonly endpoint: string;
   readonly machines: readonly TerraformMachine[];
-  /** A whole cluster.yaml for the first start. */
+  /** A whole cluster.yaml: the first file, and later the settings to compare it with. */
   readonly clusterYaml?: string;
 }
 
@@ -44,7 +45,14 @@ const machine = z.looseObject({
   role: z.enum(['control-plane', 'worker', 'etcd', 'loadbalancer']),
   zone: z.string().nullish(),
   address: z.string(),
-  ssh: z.looseObject({ host: z.string(), user: z.string().nullish(), port: z.number().nullish() }).nullish(),
+  ssh: z
+    .looseObject({
+      host: z.string(),
+      user: z.string().nullish(),
+      port: z.number().nullish(),
+      alias: z.string().nullish(),
+    })
+    .nullish(),
   provider_id: z.string().nullish(),
 });
 const outputs = z.looseObject({ endpoint: z.string(), machines: z.array(machine).min(1) });
@@ -129,13 +137,13 @@ function outputChangeOf({ output_changes, prior_state }: Fields): unknown {
 }
 
 function toMachine({ name, role, zone, address, ssh, provider_id }: z.infer<typeof machine>): TerraformMachine {
-  const { host = address, user, port } = ssh ?? {};
+  const { host = address, user, port, alias } = ssh ?? {};
   return {
     name,
     role,
     ...(zone ? { zone } : {}),
     address,
-    ssh: { host, ...(user ? { user } : {}), ...(port ? { port } : {}) },
+    ssh: { host, ...(user ? { user } : {}), ...(port ? { port } : {}), ...(alias ? { alias } : {}) },
     ...(provider_id ? { providerID: provider_id } : {}),
   };
 }

@@ -1,5 +1,5 @@
 // Machines must leave the cluster before Terraform destroys them. Each refusal names the next command.
-import type { TerraformChange } from '../../../cloud/machine-changes.ts';
+import { sharesNoInstance, type TerraformChange } from '../../../cloud/machine-changes.ts';
 import type { TerraformPlan } from '../../../cloud/terraform.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { shellJoin } from '../../../core/text.ts';
@@ -106,10 +106,11 @@ export function refuseUnmatchedMachines(
   const nameAt = new Map(spec.machines.map(({ name, address }) => [address, name]));
   const shared = machines.filter(({ address = '' }) => nameAt.has(address));
   const renamed = shared.find(({ name, address = '' }) => nameAt.get(address) !== name);
-  if (machines.length === 0 || (shared.length > 0 && renamed === undefined)) return;
+  const isOther = shared.length > 0 && sharesNoInstance(spec, machines);
+  if (machines.length === 0 || (shared.length > 0 && !isOther && renamed === undefined)) return;
   const text =
     renamed === undefined
-      ? `no machine address in the plan matches a machine of cluster ${spec.name}`
+      ? `no ${isOther ? 'provider ID' : 'machine address'} in the plan matches a machine of cluster ${spec.name}`
       : `${renamed.address} is ${renamed.name} in the plan, and ${nameAt.get(renamed.address ?? '')} in cluster ${spec.name}`;
   throw new QuorateError('PLAN_UNSAFE', text, {
     hint: `name the file of the plan's cluster with -f, or compare them: ${shellJoin(['quorate', 'import', 'terraform', 'DIRECTORY', '--dry-run', ...option])}`,

@@ -3,12 +3,14 @@ import { Argument, Option } from 'commander';
 import { initialClusterYaml, withSecurityDefaults } from '../../../cloud/first-file.ts';
 import {
   compareMachines,
+  sharesNoInstance,
   type TerraformChange,
   withChanges,
   withCurrentAddresses,
 } from '../../../cloud/machine-changes.ts';
 import { type RiskyResource, riskyResources } from '../../../cloud/plan-resources.ts';
 import { readTerraform } from '../../../cloud/read-terraform.ts';
+import { recordIn, type Side, withFirstRecord } from '../../../cloud/settings.ts';
 import type { TerraformOutputs, TerraformPlan } from '../../../cloud/terraform.ts';
 import { replaceUserFile } from '../../../core/atomic-file.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
@@ -18,9 +20,10 @@ import { shellJoin } from '../../../core/text.ts';
 import { decodeText } from '../../../core/user-text.ts';
 import { throwIfAborted } from '../../../core/wait.ts';
 import { listNames } from '../../../spec/checks/view.ts';
-import { rewriteSpecFile } from '../../../spec/edit.ts';
+import { rewriteSpecFile, valueAt } from '../../../spec/edit.ts';
 import { loadSpec, parseSpec } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
+import { ownValue } from '../../../spec/values.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { DEFAULT_FILE } from '../../global-options.ts';
 import { type ExistingMachines, inspectExistingMachines } from './existing-machines.ts';
@@ -31,12 +34,14 @@ import {
   refuseUnmatchedMachines,
   refuseUnsafePlan,
 } from './safe-order.ts';
+import { withAliases } from './ssh-aliases.ts';
+import { importSettings, showValue } from './terraform-settings.ts';
 import { describeResource, unexplainedError, unexplainedOf } from './unexplained.ts';
 
 export const command: CommandDefinition = {
   kind: 'TerraformImport',
   description:
-    'Writes the endpoint and the machines that Terraform or OpenTofu has created into cluster.yaml, and keeps comments and all other fields. Shows the diff and asks first. With a saved plan, it takes the machines that the plan destroys out of cluster.yaml, so that they leave the cluster before they are destroyed. It exits with 3 if the plan deletes, replaces or forgets other resources, or may restart several etcd members. Changes no machine.',
+    'Writes the endpoint and the machines that Terraform or OpenTofu has created into cluster.yaml, and keeps comments and your own settings. Changes of the output cluster_yaml are written too, or listed if you have edited the same setting. Shows the diff and asks first. With a saved plan, it takes the machines that the plan destroys out of cluster.yaml, so that they leave the cluster before they are destroyed. It exits with 3 if the plan deletes, replaces or forgets other resources, or may restart several etcd members. Changes no machine.',
   examples: [
     ['quorate import terraform infra', 'after tofu apply in infra; then: quorate up'],
     ['quorate import terraform infra --dry-run', 'only show the diff'],
@@ -55,6 +60,10 @@ export const command: CommandDefinition = {
     new Option('--dry-run', 'show the diff and write nothing'),
     new Option('--keep <machines...>', 'machines of cluster.yaml that Terraform does not manage'),
     new Option('--allow <resources...>', 'addresses of resources that the plan may remove or update'),
+    new Option('--prefer <side>', 'whose value wins for the settings that an import lists as different').choices([
+      'file',
+      'terraform',
+    ]),
     new Option('-f, --file <file>', `the cluster file (default: ./${DEFAULT_FILE})`),
   ],
 };
@@ -63,6 +72,7 @@ interface Flags {
   readonly dryRun?: boolean;
   readonly keep?: readonly string[];
   readonly allow?: readonly string[];
+  readonly prefer?: Side;
 }
 
 /** Finds out which machines the cluster has. */
@@ -94,10 +104,13 @@ export async function importTerraform(
   return (await exists(work.file)) ? importMachines(work, content) : writeFirst(work, content);
 }
 
-async function importMachines(work: Import, found: TerraformOutputs): Promise<Result> {
+async function importMachines(work: Import, outputs: TerraformOutputs): Promise<Result> {
   const { spec } = await loadSpec(work.file);
+  const { text } = decodeText(await readFile(work.file));
   refuseLocal(spec, work);
-  const { keep = [] } = work.flags;
+  refuseOtherCluster(spec, text, outputs, work);
+  const { found, notes: sshNotes } = await withAliases(work.session.ctx, outputs, spec.machines);
+  const { keep = [], prefer } = work.flags;
   const { changes, endpoint, missing, exchanged } = compareMachines(spec, found, keep);
   const isRisky = missing.length + exchanged.length > 0 || endpoint !== undefined;
   const standing = isRisky
@@ -106,8 +119,19 @@ async function importMachines(work: Import, found: TerraformOutputs): Promise<Re
   if (standing !== undefined) refuseDestroyed(standing, { missing, exchanged, ...again(work) });
   const isMoved = endpoint !== undefined && standing?.isBuilt === false;
   const all = [...(isMoved ? [endpoint] : []), ...changes, ...machineRemovals(spec, missing)];
-  const notes = endpoint === undefined || isMoved ? [] : [endpointNote(endpoint)];
-  return write(work, spec, { changes: all, notes, next: ['quorate', 'up'] });
+  const withMachines = (before: string) => withChanges(before, spec, all);
+  // Throws SPEC_INVALID, so that an error of the machines is not put down to the settings.
+  parseSpec(withMachines(text), `${work.file} with Terraform's machines`);
+  const added = changes.flatMap(({ change, machine }) => (change === 'add' ? (machine ?? []) : []));
+  const same = `${again(work).same}${keep.length === 0 ? '' : ` --keep ${shellJoin(keep)}`}`;
+  const options = { prefer, added, same, isWriting: all.length > 0 };
+  const settings = importSettings(withMachines(text), found.clusterYaml, options);
+  return write(work, spec, {
+    changes: [...all, ...settings.changes],
+    notes: [...(endpoint === undefined || isMoved ? [] : [endpointNote(endpoint)]), ...sshNotes, ...settings.notes],
+    next: ['quorate', 'up'],
+    edit: (before) => settings.edit(withMachines(before)),
+  });
 }
 
 /** The kubelets of a running cluster are configured with the endpoint. */
@@ -172,9 +196,11 @@ async function judgePlan(
 interface Outcome extends Pick<TerraformReport, 'changes' | 'notes' | 'mayApply'> {
   /** Formats an argv as a command line. Adds -f FILE to quorate commands. */
   readonly next?: readonly string[];
+  /** Default: writes `changes`. */
+  readonly edit?: (text: string) => string;
 }
 
-async function write(work: Import, spec: ClusterSpec, { next, ...outcome }: Outcome): Promise<Result> {
+async function write(work: Import, spec: ClusterSpec, { next, edit, ...outcome }: Outcome): Promise<Result> {
   const { session, file, flags } = work;
   const { changes } = outcome;
   const isOwn = next?.[0] === 'quorate';
@@ -182,16 +208,17 @@ async function write(work: Import, spec: ClusterSpec, { next, ...outcome }: Outc
   const result = (written: boolean): Result => {
     const report: TerraformReport = {
       ...{ cluster: spec.name, file, written, ...outcome },
-      ...(command === undefined || (isOwn && !written) ? {} : { next: command }),
+      ...(command === undefined || (isOwn && !(written && changes.length > 0)) ? {} : { next: command }),
     };
     return { data: report, text: (theme) => renderImport(report, theme) };
   };
-  if (changes.length === 0) return result(false);
-  const change = (text: string) => withChanges(text, spec, changes);
+  const change = edit ?? ((text: string) => withChanges(text, spec, changes));
+  const { text } = decodeText(await readFile(file));
+  if (change(text) === text) return result(false);
   // Throws SPEC_INVALID before anything is written.
-  parseSpec(change(decodeText(await readFile(file)).text), `${file} with Terraform's machines`);
+  parseSpec(change(text), `${file} with Terraform's machines`);
   if (flags.dryRun) return result(false);
-  await session.confirm(`Write this to ${file}?`, {
+  await session.confirm(changes.length === 0 ? `Record Terraform's settings in ${file}?` : `Write this to ${file}?`, {
     details: (theme) => renderImport({ cluster: spec.name, file, written: false, ...outcome }, theme),
   });
   await rewriteSpecFile(file, change);
@@ -199,11 +226,12 @@ async function write(work: Import, spec: ClusterSpec, { next, ...outcome }: Outc
 }
 
 /** From the module's own cluster.yaml, if it has one. */
-async function writeFirst({ file, flags }: Import, found: TerraformOutputs): Promise<Result> {
-  const { clusterYaml } = found;
+async function writeFirst({ session, file, flags }: Import, outputs: TerraformOutputs): Promise<Result> {
+  const { clusterYaml } = outputs;
   const source = `the output "${clusterYaml === undefined ? 'quorate' : 'cluster_yaml'}"`;
   // Parsed separately, so that errors have this text's line numbers.
-  if (clusterYaml !== undefined) parseSpec(clusterYaml, source);
+  const listed = clusterYaml === undefined ? [] : parseSpec(clusterYaml, source).spec.machines;
+  const { found, notes: sshNotes } = await withAliases(session.ctx, outputs, listed);
   const text = clusterYaml === undefined ? initialClusterYaml(found) : withSecurityDefaults(clusterYaml);
   const { spec } = parseSpec(text, source);
   const notes = [
@@ -212,9 +240,10 @@ async function writeFirst({ file, flags }: Import, found: TerraformOutputs): Pro
       : []),
     ...(clusterYaml === undefined || text === clusterYaml ? [] : ['added the security settings of quorate init']),
     `Pod Security level: ${spec.security?.podSecurity?.enforce}; if the cluster is already running, quorate plan names the pods that it would refuse`,
+    ...sshNotes,
   ];
   const written = flags.dryRun !== true;
-  if (written) await replaceUserFile(file, text);
+  if (written) await replaceUserFile(file, clusterYaml === undefined ? text : withFirstRecord(text, clusterYaml));
   const changes = spec.machines.map(({ name, role, address }): TerraformChange => {
     const fields = Object.entries({ role, address }).map(([field, to]) => ({ field, to }));
     return { change: 'add', machine: name, fields };
@@ -229,6 +258,17 @@ function refuseLocal({ machines }: ClusterSpec, { file, source }: Import): void 
   if (local.length === 0) return;
   throw new QuorateError('USAGE', `${file} describes machines on this host: ${local.join(', ')}`, {
     hint: `write Terraform's machines to another file: ${shellJoin(['quorate', 'import', 'terraform', source, '-f', 'cloud.yaml'])}`,
+  });
+}
+
+/** Outputs with another name and none of the file's instances would overwrite all its machines. Throws USAGE. */
+function refuseOtherCluster(spec: ClusterSpec, text: string, found: TerraformOutputs, { file, source }: Import): void {
+  const path = ['metadata', 'name'];
+  const name = found.name ?? valueAt(found.clusterYaml ?? '', path);
+  const known = [spec.name, ownValue(recordIn(text), path)];
+  if (typeof name !== 'string' || known.includes(name) || !sharesNoInstance(spec, found.machines)) return;
+  throw new QuorateError('USAGE', `${file} describes cluster ${spec.name}, and ${source} the machines of ${name}`, {
+    hint: `name the file of that cluster: ${shellJoin(['quorate', 'import', 'terraform', source, '-f', `${name}.yaml`])}`,
   });
 }
 
@@ -268,7 +308,7 @@ export function renderImport({ file, written, changes, notes, mayApply, next }: 
   const done = written ? `${style.green(glyphs.ok)} wrote ${file}` : style.cyan(`For ${file}`);
   const nothing = mayApply ? 'the plan may be applied' : `${file} already has Terraform's machines`;
   return [
-    ...(changes.length === 0 ? [`${style.green(glyphs.ok)} ${nothing}`] : [done]),
+    ...(changes.length === 0 && !written ? [`${style.green(glyphs.ok)} ${nothing}`] : [done]),
     ...changes.map((change) => changeLine(change, theme)),
     ...notes.map((note) => `  ${note}`),
     ...(next === undefined ? [] : [`next: ${style.bold(next)}`]),
@@ -277,8 +317,8 @@ export function renderImport({ file, written, changes, notes, mayApply, next }: 
 
 function changeLine({ change, machine = '', fields }: TerraformChange, { style }: Theme): string {
   const values = fields.map(({ field, from, to }) => {
-    const text = `${field}: ${String(to)}`;
-    return change !== 'update' || from === undefined ? text : `${text} (was ${String(from)})`;
+    const text = `${field}: ${showValue(to)}`;
+    return change !== 'update' || from === undefined ? text : `${text} (was ${showValue(from)})`;
   });
   const mark = { add: style.green('+'), update: style.yellow('~'), remove: style.red('-') }[change];
   return `  ${mark} ${machine === '' ? '' : `${machine}  `}${values.join(', ')}`;
