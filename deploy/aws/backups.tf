@@ -8,7 +8,15 @@ resource "aws_s3_bucket" "backups" {
   #checkov:skip=CKV2_AWS_62:quorate reports failed backups.
   count         = var.backups ? 1 : 0
   bucket_prefix = "${local.short_name}-backups-"
+  force_destroy = var.delete_backups
   tags          = merge(var.tags, { Name = "${var.name}-backups" })
+
+  lifecycle {
+    precondition {
+      condition     = !can(regex("^(xn--|sthree-|amzn-s3-demo-)", "${local.short_name}-backups-"))
+      error_message = "S3 reserves names that begin with xn--, sthree- or amzn-s3-demo-. Choose another name for the cluster."
+    }
+  }
 }
 
 resource "aws_s3_bucket_public_access_block" "backups" {
@@ -87,6 +95,8 @@ resource "aws_iam_user" "backups" {
   count = var.backups ? 1 : 0
   name  = "${var.name}-backups"
   tags  = var.tags
+  # IAM refuses to delete a user who has an access key, and this user's key is made by hand.
+  force_destroy = true
 }
 
 resource "aws_iam_user_policy" "backups" {

@@ -4,8 +4,8 @@ resource "aws_instance" "bastion" {
   #checkov:skip=CKV_AWS_126:It only passes connections on.
   #checkov:skip=CKV2_AWS_41:It calls no AWS API.
   count                  = var.bastion ? 1 : 0
-  ami                    = local.image
-  instance_type          = "t3.micro"
+  ami                    = local.images["control-plane"]
+  instance_type          = local.architectures["control-plane"] == "arm64" ? "t4g.micro" : "t3.micro"
   key_name               = aws_key_pair.this.key_name
   subnet_id              = aws_subnet.public[0].id
   vpc_security_group_ids = [aws_security_group.this["bastion"].id]
@@ -26,7 +26,7 @@ resource "aws_instance" "bastion" {
   }
 
   lifecycle {
-    ignore_changes = [ami, key_name]
+    ignore_changes = [ami, instance_type, key_name, root_block_device[0].kms_key_id]
   }
 }
 

@@ -41,6 +41,7 @@ resource "aws_iam_role_policy" "cloud" {
           "ec2:DescribeAvailabilityZones",
           "ec2:DescribeInstances",
           "ec2:DescribeInstanceTopology",
+          "ec2:DescribeNetworkInterfaces",
           "ec2:DescribeRegions",
           "ec2:DescribeRouteTables",
           "ec2:DescribeSecurityGroups",
@@ -58,6 +59,7 @@ resource "aws_iam_role_policy" "cloud" {
           "ec2:CreateSecurityGroup",
           "ec2:CreateTags",
           "ec2:DeleteSecurityGroup",
+          "ec2:DeleteTags",
           "ec2:ModifyInstanceAttribute",
           "ec2:RevokeSecurityGroupIngress",
           "elasticloadbalancing:AddTags",
@@ -79,10 +81,12 @@ resource "aws_iam_role_policy" "cloud" {
           "elasticloadbalancing:ModifyListener",
           "elasticloadbalancing:ModifyLoadBalancerAttributes",
           "elasticloadbalancing:ModifyTargetGroup",
+          "elasticloadbalancing:ModifyTargetGroupAttributes",
           "elasticloadbalancing:RegisterInstancesWithLoadBalancer",
           "elasticloadbalancing:RegisterTargets",
           "elasticloadbalancing:SetLoadBalancerPoliciesForBackendServer",
           "elasticloadbalancing:SetLoadBalancerPoliciesOfListener",
+          "elasticloadbalancing:SetSecurityGroups",
         ]
         Resource  = ["*"]
         Condition = { StringEquals = { "aws:RequestedRegion" = data.aws_region.current.region } }

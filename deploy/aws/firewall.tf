@@ -12,20 +12,26 @@ locals {
   has_cilium = var.cni == "cilium"
 
   # From one group to another. Pods have the address of their machine when they leave it.
+  # For ICMP, `ports` are type and code.
   all_connections = {
-    api                = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [6443, 6443] }
-    etcd               = { exists = true, from = "control-plane", to = "control-plane", protocol = "tcp", ports = [2379, 2380] }
-    etcd-metrics       = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [2381, 2381] }
-    kubelet            = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [10250, 10250] }
-    kube-proxy-health  = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [10256, 10256] }
-    controller-manager = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10257, 10257] }
-    scheduler          = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10259, 10259] }
-    pod-network        = { exists = var.cni != "none", from = "machine", to = "machine", protocol = "udp", ports = [8472, 8472] }
-    cilium-health      = { exists = local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [4240, 4240] }
-    node-exporter      = { exists = var.monitoring, from = "machine", to = "machine", protocol = "tcp", ports = [9100, 9100] }
-    cilium-metrics     = { exists = var.monitoring && local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [9962, 9963] }
-    hubble-metrics     = { exists = var.monitoring && local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [9965, 9965] }
-    rke2               = { exists = var.rke2, from = "machine", to = "control-plane", protocol = "tcp", ports = [9345, 9345] }
+    api                  = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [6443, 6443] }
+    etcd                 = { exists = true, from = "control-plane", to = "control-plane", protocol = "tcp", ports = [2379, 2380] }
+    etcd-metrics         = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [2381, 2381] }
+    kubelet              = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [10250, 10250] }
+    kube-proxy-health    = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [10256, 10256] }
+    controller-manager   = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10257, 10257] }
+    scheduler            = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10259, 10259] }
+    pod-network          = { exists = var.cni != "none", from = "machine", to = "machine", protocol = "udp", ports = [8472, 8472] }
+    node-ports           = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [30000, 32767] }
+    node-ports-udp       = { exists = true, from = "machine", to = "machine", protocol = "udp", ports = [30000, 32767] }
+    cilium-after-flannel = { exists = local.has_cilium, from = "machine", to = "machine", protocol = "udp", ports = [8473, 8473] }
+    cilium-ping          = { exists = local.has_cilium, from = "machine", to = "machine", protocol = "icmp", ports = [8, 0] }
+    cilium-health        = { exists = local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [4240, 4240] }
+    node-exporter        = { exists = var.monitoring, from = "machine", to = "machine", protocol = "tcp", ports = [9100, 9100] }
+    cilium-metrics       = { exists = var.monitoring && local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [9962, 9963] }
+    hubble-metrics       = { exists = var.monitoring && local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [9965, 9965] }
+    rke2                 = { exists = var.rke2, from = "machine", to = "control-plane", protocol = "tcp", ports = [9345, 9345] }
+    rke2-canal-health    = { exists = var.rke2 && var.cni == "flannel", from = "machine", to = "machine", protocol = "tcp", ports = [9099, 9099] }
 
     balanced-api    = { exists = true, from = "api", to = "control-plane", protocol = "tcp", ports = [6443, 6443] }
     balanced-rke2   = { exists = var.rke2, from = "api", to = "control-plane", protocol = "tcp", ports = [9345, 9345] }

@@ -19,6 +19,12 @@ locals {
   } : name => target if target.exists }
 
   endpoint = var.dns_record == null ? aws_lb.this["api"].dns_name : var.dns_record.name
+  # All names of the API. A running cluster keeps its endpoint, so a record that is added later is listed too.
+  cert_sans = concat(
+    ["localhost", "127.0.0.1"],
+    [for name, balancer in aws_lb.this : balancer.dns_name if name != "api" || var.dns_record != null],
+    var.dns_record[*].name,
+  )
 }
 
 resource "aws_lb" "this" {
@@ -38,12 +44,19 @@ resource "aws_lb" "this" {
   depends_on = [aws_ec2_subnet_cidr_reservation.machines, aws_route.public]
 }
 
+# The provider cannot change the protocol of a health check to TCP, so another protocol gets a new target group.
+resource "terraform_data" "health_check" {
+  for_each = local.forwarded
+  input    = each.value.protocol
+}
+
 resource "aws_lb_target_group" "this" {
   for_each = local.forwarded
-  name     = "${local.short_name}-${each.key}"
-  vpc_id   = aws_vpc.this.id
-  protocol = "TCP"
-  port     = each.value.port
+  # At most six characters. The tag has the whole name.
+  name_prefix = substr("${var.name}-", 0, 6)
+  vpc_id      = aws_vpc.this.id
+  protocol    = "TCP"
+  port        = each.value.port
   # Addresses instead of instances, so that a refused deletion of a control plane leaves it behind the load balancer.
   target_type = "ip"
   # A load balancer that keeps client addresses cannot send a control plane's connection back to it.
@@ -62,6 +75,18 @@ resource "aws_lb_target_group" "this" {
     healthy_threshold   = 2
     unhealthy_threshold = 2
   }
+
+  lifecycle {
+    # AWS refuses to delete a target group that a listener uses.
+    create_before_destroy = true
+    replace_triggered_by  = [terraform_data.health_check[each.key]]
+    ignore_changes        = [name, name_prefix, health_check[0].protocol, health_check[0].path, health_check[0].matcher]
+
+    postcondition {
+      condition     = self.health_check[0].protocol == each.value.protocol
+      error_message = "The health check of ${each.key} does not use ${each.value.protocol}. Apply with -replace='module.NAME.aws_lb_target_group.this[\"${each.key}\"]'."
+    }
+  }
 }
 
 resource "aws_lb_listener" "this" {
@@ -69,7 +94,7 @@ resource "aws_lb_listener" "this" {
   load_balancer_arn = aws_lb.this[each.value.balancer].arn
   protocol          = "TCP"
   port              = each.value.port
-  # The longest possible: watches and `kubectl logs -f` can be silent for a long time. AWS's default is 350.
+  # The longest possible: watches and `kubectl logs -f` can be idle for a long time. AWS's default is 350.
   tcp_idle_timeout_seconds = 6000
   tags                     = var.tags
 
@@ -77,6 +102,9 @@ resource "aws_lb_listener" "this" {
     type             = "forward"
     target_group_arn = aws_lb_target_group.this[each.key].arn
   }
+
+  # A new target group gets its targets before it gets connections.
+  depends_on = [aws_lb_target_group_attachment.this]
 }
 
 resource "aws_lb_target_group_attachment" "this" {
@@ -86,6 +114,10 @@ resource "aws_lb_target_group_attachment" "this" {
   target_group_arn = aws_lb_target_group.this[each.value.target].arn
   target_id        = each.value.address
   port             = local.forwarded[each.value.target].port
+
+  lifecycle {
+    create_before_destroy = true
+  }
 }
 
 resource "aws_route53_record" "api" {

@@ -1,19 +1,26 @@
 # Control planes and workers. They are plain instances: quorate decides when a control plane may join or leave.
 
+data "aws_ec2_instance_type" "this" {
+  for_each      = { control-plane = var.control_plane_type, worker = var.worker_type }
+  instance_type = each.value
+}
+
 data "aws_ami" "debian" {
-  count       = var.ami_id == null ? 1 : 0
+  for_each    = toset(var.ami_id == null ? ["control-plane", "worker"] : [])
   most_recent = true
   # Debian's own account (wiki.debian.org/Cloud/AmazonEC2Image).
   owners = ["136693071363"]
 
   filter {
     name   = "name"
-    values = ["debian-13-amd64-*"]
+    values = ["debian-13-${local.architectures[each.key]}-*"]
   }
 }
 
 locals {
-  image = var.ami_id == null ? data.aws_ami.debian[0].id : var.ami_id
+  # By role.
+  architectures = { for role, type in data.aws_ec2_instance_type.this : role => contains(type.supported_architectures, "arm64") ? "arm64" : "amd64" }
+  images        = { for role in keys(local.architectures) : role => var.ami_id == null ? data.aws_ami.debian[role].id : var.ami_id }
 
   # In the order of cluster.yaml. `number` counts the machines of a role, and spreads them over the zones.
   machines = [
@@ -40,12 +47,26 @@ resource "aws_key_pair" "this" {
   tags       = var.tags
 }
 
+# etcd's disk is mounted at the first boot, where Kubernetes or RKE2 keeps its data.
+resource "terraform_data" "rke2" {
+  input = var.rke2
+
+  lifecycle {
+    ignore_changes = [input]
+
+    postcondition {
+      condition     = self.input == var.rke2
+      error_message = "The control planes were created with rke2 = ${!var.rke2}, so etcd's disk is mounted in another place. Undo the change. Or replace all control planes and lose etcd's data: with the old value, apply deletion_protection = false; then apply the new value with -replace=module.NAME.terraform_data.rke2."
+    }
+  }
+}
+
 # Workers.
 resource "aws_instance" "machine" {
   #checkov:skip=CKV_AWS_126:quorate's monitoring reads each machine every ten seconds.
   #checkov:skip=CKV2_AWS_41:Machines get a role only if they call AWS.
   for_each               = local.workers
-  ami                    = local.image
+  ami                    = local.images["worker"]
   instance_type          = var.worker_type
   key_name               = aws_key_pair.this.key_name
   subnet_id              = aws_subnet.private[each.value.subnet].id
@@ -92,7 +113,7 @@ resource "aws_instance" "control_plane" {
   #checkov:skip=CKV_AWS_126:quorate's monitoring reads each machine every ten seconds.
   #checkov:skip=CKV2_AWS_41:Machines get a role only if they call AWS.
   for_each               = local.control_planes
-  ami                    = local.image
+  ami                    = local.images["control-plane"]
   instance_type          = var.control_plane_type
   key_name               = aws_key_pair.this.key_name
   subnet_id              = aws_subnet.private[each.value.subnet].id
@@ -122,7 +143,8 @@ resource "aws_instance" "control_plane" {
 
   lifecycle {
     # Each of these would stop or replace all machines at once. Machines that are replaced get the new value.
-    ignore_changes = [ami, instance_type, key_name, root_block_device[0].kms_key_id, user_data]
+    ignore_changes       = [ami, instance_type, key_name, root_block_device[0].kms_key_id, user_data]
+    replace_triggered_by = [terraform_data.rke2]
   }
 
   # Created last and deleted first: if AWS refuses to delete a control plane, Terraform deletes nothing else.
@@ -160,7 +182,8 @@ resource "aws_ebs_volume" "etcd" {
   tags              = merge(var.tags, { Name = "${var.name}-${each.key}-etcd" })
 
   lifecycle {
-    ignore_changes = [kms_key_id]
+    ignore_changes       = [kms_key_id]
+    replace_triggered_by = [terraform_data.rke2]
   }
 }
 

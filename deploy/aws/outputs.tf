@@ -2,11 +2,12 @@ locals {
   outputs = {
     endpoint = "${local.endpoint}:6443"
     machines = [for machine in local.machines : {
-      name        = machine.name
-      role        = machine.role
-      zone        = aws_subnet.private[machine.subnet].availability_zone
-      address     = local.instances[machine.name].private_ip
-      ssh         = { host = local.instances[machine.name].private_ip, user = var.ssh_user }
+      name    = machine.name
+      role    = machine.role
+      zone    = aws_subnet.private[machine.subnet].availability_zone
+      address = local.instances[machine.name].private_ip
+      # Another cluster can have the same addresses. The alias is a name in `ssh_config`.
+      ssh         = { host = local.instances[machine.name].private_ip, user = var.ssh_user, alias = var.bastion ? "${var.name}-${machine.name}" : null }
       provider_id = "aws:///${aws_subnet.private[machine.subnet].availability_zone}/${local.instances[machine.name].id}"
     }]
     backups = var.backups ? { bucket = aws_s3_bucket.backups[0].bucket, region = data.aws_region.current.region } : null
@@ -19,15 +20,15 @@ output "quorate" {
 }
 
 output "cluster_yaml" {
-  description = "A `cluster.yaml` for the first `quorate up`. Later changes are made in that file."
+  description = "A `cluster.yaml` for the first `quorate up`. `quorate import terraform` carries its later changes over to your file."
   value = templatefile("${path.module}/templates/cluster.yaml.tftpl", {
-    name               = var.name
+    # YAML would read 2024 as a number.
+    name               = try(yamldecode(var.name) == var.name, false) ? var.name : jsonencode(var.name)
     kubernetes_version = var.kubernetes_version
     endpoint           = local.outputs.endpoint
-    names = concat(
-      ["localhost", "127.0.0.1"],
-      [for name, balancer in aws_lb.this : balancer.dns_name if name != "api" || var.dns_record != null],
-    )
+    names              = local.cert_sans
+    # Two failed checks, and time for AWS to act on them. quorate's default fits the shortest interval.
+    detection_seconds = var.health_check.interval > 5 ? 2 * var.health_check.interval + 20 : null
     prefer_local      = var.preserve_client_ip
     cloud_integration = var.cloud_integration
     pod_cidr          = var.pod_cidr
@@ -43,13 +44,12 @@ output "cluster_yaml" {
 }
 
 output "ssh_config" {
-  description = "Lines for `~/.ssh/config` that lead to the machines through the jump host. Empty without `bastion`."
+  description = "SSH configuration that leads to each machine through the jump host, by an alias such as `prod-cp1`. Empty without `bastion`."
   value = var.bastion ? templatefile("${path.module}/templates/ssh-config.tftpl", {
-    name    = var.name
-    address = aws_eip.bastion[0].public_ip
-    user    = var.ssh_user
-    # All machines of a zone are in one /24 or less.
-    patterns = [for cidr in local.machine_cidrs : replace(cidrhost(cidr, 0), "/[0-9]+$/", "*")]
+    name     = var.name
+    address  = aws_eip.bastion[0].public_ip
+    user     = var.ssh_user
+    machines = local.outputs.machines
   }) : ""
 }
 

@@ -9,8 +9,8 @@ variable "name" {
     error_message = "Use lower-case letters, digits and hyphens, at most 32 characters, for example prod."
   }
   validation {
-    condition     = !can(regex("^(internal|sg)-", var.name))
-    error_message = "AWS reserves names that begin with internal- or sg-."
+    condition     = !can(regex("^(internal|sg)(-|$)", var.name))
+    error_message = "AWS reserves names that begin with internal- or sg-, and the module appends a hyphen. Choose another name."
   }
 }
 
@@ -38,7 +38,7 @@ variable "monitoring" {
 }
 
 variable "rke2" {
-  description = "The machines will run RKE2 instead of quorate's Kubernetes: forward its port 9345 too, and mount the data disk where it keeps etcd."
+  description = "The machines will run RKE2 instead of quorate's Kubernetes: forward its port 9345 too, and mount the data disk where it keeps etcd. Set it before the first apply."
   type        = bool
   default     = false
 }
@@ -102,7 +102,7 @@ variable "etcd_disk" {
 }
 
 variable "ami_id" {
-  description = "Image of new machines. Default: the newest Debian 13 for amd64. Existing ones keep theirs."
+  description = "Image of new machines. Default: the newest Debian 13 for the architecture of the instance type. Existing ones keep theirs."
   type        = string
   default     = null
 }
@@ -204,13 +204,13 @@ variable "health_check" {
   description = "How the load balancer checks API servers: `protocol` HTTPS asks whether they are ready, TCP only whether they accept connections. `interval` is in seconds. Default for `rke2`: TCP, because its API servers answer no anonymous requests."
   type = object({
     protocol = optional(string)
-    interval = optional(number, 10)
+    interval = optional(number, 5)
   })
   default = {}
 
   validation {
-    condition     = contains(["HTTPS", "TCP"], coalesce(var.health_check.protocol, "HTTPS")) && var.health_check.interval >= 5
-    error_message = "Use HTTPS or TCP, and 5 seconds or more."
+    condition     = contains(["HTTPS", "TCP"], coalesce(var.health_check.protocol, "HTTPS")) && var.health_check.interval >= 5 && var.health_check.interval <= 300
+    error_message = "Use HTTPS or TCP, and 5 to 300 seconds."
   }
 }
 
@@ -232,6 +232,12 @@ variable "backups" {
   description = "Create a bucket for backups, and an IAM user who can write to it."
   type        = bool
   default     = true
+}
+
+variable "delete_backups" {
+  description = "Let Terraform delete the bucket with all backups in it. Otherwise AWS deletes it only if it is empty. Apply it before you destroy."
+  type        = bool
+  default     = false
 }
 
 variable "cloud_integration" {

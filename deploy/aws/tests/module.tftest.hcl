@@ -7,6 +7,9 @@ mock_provider "aws" {
   mock_data "aws_region" {
     defaults = { region = "eu-central-1" }
   }
+  mock_data "aws_ec2_instance_type" {
+    defaults = { supported_architectures = ["x86_64"] }
+  }
   mock_data "aws_partition" {
     defaults = { partition = "aws", dns_suffix = "amazonaws.com" }
   }
@@ -58,8 +61,12 @@ run "defaults" {
     error_message = "Load balancers must be internal by default, and have a security group."
   }
   assert {
-    condition     = strcontains(output.ssh_config, "Host 10.0.1.* 10.0.17.* 10.0.33.*")
-    error_message = "The SSH configuration must lead to all zones."
+    condition     = yamldecode(output.cluster_yaml).spec.machines[0].ssh.host == "prod-cp1" && output.quorate.machines[0].ssh.host == "10.0.1.11"
+    error_message = "cluster.yaml must have the aliases, and the output the addresses."
+  }
+  assert {
+    condition     = aws_lb_target_group.this["api-6443"].health_check[0].interval == 5
+    error_message = "The load balancer must notice within seconds that an API server is stopping."
   }
 }
 
@@ -69,7 +76,7 @@ run "only_ports_in_use" {
   assert {
     condition = toset([
       for rule in aws_vpc_security_group_ingress_rule.connection : rule.from_port
-    ]) == toset([22, 2379, 2381, 6443, 8472, 10250, 10256, 10257, 10259])
+    ]) == toset([22, 2379, 2381, 6443, 8472, 10250, 10256, 10257, 10259, 30000])
     error_message = "The default must open only what a cluster with flannel and without monitoring uses."
   }
   assert {
@@ -96,7 +103,7 @@ run "all_options" {
     control_plane_count = 5
     cni                 = "cilium"
     monitoring          = true
-    rke2                = true
+    health_check        = { interval = 30 }
     public_api          = true
     preserve_client_ip  = true
     cloud_integration   = true
@@ -106,12 +113,16 @@ run "all_options" {
   }
 
   assert {
-    condition     = toset([for listener in aws_lb_listener.this : listener.port]) == toset([6443, 9345])
-    error_message = "RKE2 needs both ports."
+    condition     = yamldecode(output.cluster_yaml).spec.loadBalancer.detectionSeconds > 2 * 30
+    error_message = "API servers must serve for longer than two health checks."
   }
   assert {
-    condition     = length(aws_lb_target_group_attachment.this) == 15
-    error_message = "Five control planes must be behind three target groups."
+    condition     = contains(yamldecode(output.cluster_yaml).spec.certSANs, "api.example.com")
+    error_message = "The name of the record must be in the certificates, also of a cluster that is older than the record."
+  }
+  assert {
+    condition     = length(aws_lb_target_group_attachment.this) == 10
+    error_message = "Five control planes must be behind two target groups."
   }
   assert {
     condition     = output.quorate.endpoint == "api.example.com:6443"
@@ -155,7 +166,7 @@ run "long_names" {
   }
 
   assert {
-    condition     = alltrue([for name in concat(values(aws_lb.this)[*].name, values(aws_lb_target_group.this)[*].name) : length(name) <= 32])
+    condition     = alltrue([for name in values(aws_lb.this)[*].name : length(name) <= 32])
     error_message = "AWS refuses names of load balancers with more than 32 characters."
   }
 }
@@ -198,4 +209,46 @@ run "overlapping_networks_are_refused" {
   }
 
   expect_failures = [aws_vpc.this]
+}
+
+run "reserved_names_are_refused" {
+  command = plan
+
+  variables {
+    name = "sg"
+  }
+
+  expect_failures = [var.name]
+}
+
+run "names_that_s3_reserves_are_refused" {
+  command = plan
+
+  variables {
+    name = "sthree"
+  }
+
+  expect_failures = [aws_s3_bucket.backups]
+}
+
+run "rke2_is_refused_after_the_first_apply" {
+  command = plan
+
+  variables {
+    rke2         = true
+    health_check = { protocol = "HTTPS" }
+  }
+
+  expect_failures = [terraform_data.rke2]
+}
+
+run "a_number_as_name" {
+  variables {
+    name = "2024"
+  }
+
+  assert {
+    condition     = yamldecode(output.cluster_yaml).metadata.name == "2024"
+    error_message = "The name must be a string in cluster.yaml."
+  }
 }

@@ -1,14 +1,22 @@
 // The module in deploy/aws, as far as it can be checked without OpenTofu. test/aws plans and applies it.
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { firewallRules } from '../../../src/node/components/network.ts';
 import { ETCD_DATA_DIR } from '../../../src/node/paths.ts';
 import { DEFAULTS } from '../../../src/spec/defaults.ts';
-import { API_SERVER_PORT, HAPROXY_METRICS_PORT, KUBE_PROXY_METRICS_PORT, VXLAN_PORT } from '../../../src/spec/ports.ts';
+import {
+  API_SERVER_PORT,
+  HAPROXY_METRICS_PORT,
+  KUBE_PROXY_METRICS_PORT,
+  SECOND_VXLAN_PORT,
+  VXLAN_PORT,
+} from '../../../src/spec/ports.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
-import schema from '../../aws/provider/schema.json' with { type: 'json' };
+import schema from '../../aws/schema.json' with { type: 'json' };
 import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
 import { ROOT } from '../repo/sources.ts';
+import { CONTROLLER_CALLS } from './controller-calls.ts';
 import { dependenciesOf, resourcesOf } from './dependencies.ts';
 import { readHcl, readModule } from './hcl.ts';
 import { wrongArguments, wrongReferences } from './provider-check.ts';
@@ -17,7 +25,7 @@ import { entriesOf, referencePage } from './reference.ts';
 const MODULE = join(ROOT, 'deploy/aws');
 const files = await readModule(MODULE);
 const EXAMPLES = await Promise.all(
-  ['development', 'production'].map((name) => readModule(join(MODULE, 'examples', name))),
+  readdirSync(join(MODULE, 'examples')).map((name) => readModule(join(MODULE, 'examples', name))),
 );
 const text = files.map((file) => file.text).join('\n');
 const locals = Object.assign({}, ...files.flatMap(({ document }) => document.locals ?? [])) as Record<string, unknown>;
@@ -25,6 +33,7 @@ const locals = Object.assign({}, ...files.flatMap(({ document }) => document.loc
 interface Connection {
   readonly from: string;
   readonly to: string;
+  readonly protocol: string;
   readonly ports: readonly [first: number, last: number];
 }
 /** Between machines of a cluster of quorate, with all options. */
@@ -77,11 +86,39 @@ describe('the AWS module', () => {
     const closed = /^ +tcp dport \{ (.*) \} counter drop$/m.exec(rules)?.[1]?.split(', ').map(Number) ?? [];
     // Neither is used here: kube-proxy's metrics are on loopback, and there is no HAProxy.
     const unused = [KUBE_PROXY_METRICS_PORT, HAPROXY_METRICS_PORT];
-    const expected = [...closed.filter((port) => !unused.includes(port)), API_SERVER_PORT, VXLAN_PORT];
-    const opened = CONNECTIONS.flatMap(({ ports: [first, last] }) =>
+    const expected = [
+      ...closed.filter((port) => !unused.includes(port)),
+      API_SERVER_PORT,
+      VXLAN_PORT,
+      SECOND_VXLAN_PORT,
+    ];
+    const ofComponents = CONNECTIONS.filter(({ protocol, ports: [first] }) => protocol !== 'icmp' && first !== 30000);
+    const opened = ofComponents.flatMap(({ ports: [first, last] }) =>
       Array.from({ length: last - first + 1 }, (_, index) => first + index),
     );
     expect(opened.sort()).toEqual(expected.sort());
+  });
+
+  it.each([
+    ["Cilium's health checks, which ping", 'icmp', [8, 0]],
+    ['node ports', 'tcp', [30000, 32767]],
+    ['node ports', 'udp', [30000, 32767]],
+  ])('lets machines reach each other for %s: %s', (_what, protocol, ports) => {
+    expect(CONNECTIONS).toContainEqual(expect.objectContaining({ from: 'machine', to: 'machine', protocol, ports }));
+  });
+
+  it('allows every call of the cloud controller manager', () => {
+    const allowed = [...text.matchAll(/"((?:ec2|elasticloadbalancing):[\w*]+)"/g)].map(([, action = '']) => action);
+    const patterns = allowed.map((action) => new RegExp(`^${action.replace('*', '.*')}$`));
+    expect(CONTROLLER_CALLS.filter((call) => !patterns.some((pattern) => pattern.test(call)))).toEqual([]);
+  });
+
+  it('has a production example that passes on every variable of the guide', async () => {
+    const guide = readFileSync(join(ROOT, 'docs/guides/aws.md'), 'utf8');
+    const named = entriesOf(files, 'variable').filter(([name]) => new RegExp(`(\`|-var )${name}( ?=|\`)`).test(guide));
+    const example = (await readModule(join(MODULE, 'examples/production'))).map((file) => file.text).join('\n');
+    expect(named.map(([name]) => name)).toContain('rke2');
+    for (const [name] of named) expect(example).toMatch(new RegExp(`^  ${name} += var.${name}$`, 'm'));
   });
 
   it('deletes nothing before the protected control planes', () => {

@@ -22,13 +22,15 @@ function declaredIn(files: readonly HclFile[], schema: Schema): readonly Declare
   ] as const;
   return files.flatMap(({ document }) =>
     kinds.flatMap(([prefix, kind, blocks]) =>
-      Object.entries(document[kind] ?? {}).flatMap(([type, named]) =>
-        Object.entries(named).map(([name, [body = {}]]) => ({
-          address: `${prefix}${type}.${name}`,
-          block: blocks[type],
-          body,
-        })),
-      ),
+      Object.entries(document[kind] ?? {})
+        .filter(([type]) => type !== 'terraform_data')
+        .flatMap(([type, named]) =>
+          Object.entries(named).map(([name, [body = {}]]) => ({
+            address: `${prefix}${type}.${name}`,
+            block: blocks[type],
+            body,
+          })),
+        ),
     ),
   );
 }

@@ -9,7 +9,7 @@ export function referencePage(files: readonly HclFile[]): string {
   const outputs = entriesOf(files, 'output').map(([name, body]) => `| \`${name}\` | ${body.description} |`);
   return `# Inputs and outputs
 
-A test writes this page from \`variables.tf\` and \`outputs.tf\`: \`npx vitest run --project unit -u test/unit/deploy\`
+A test writes this page from \`variables.tf\` and \`outputs.tf\`: \`npx vitest run --project unit test/unit/deploy -u\`
 
 ## Inputs
 

@@ -16,6 +16,21 @@ variable "admin_cidrs" {
   type        = list(string)
 }
 
+variable "control_plane_count" {
+  type    = number
+  default = 1
+}
+
+variable "worker_count" {
+  type    = number
+  default = 2
+}
+
+variable "deletion_protection" {
+  type    = bool
+  default = false
+}
+
 terraform {
   required_version = ">= 1.7"
 
@@ -38,15 +53,15 @@ module "cluster" {
   ssh_public_key = var.ssh_public_key
   admin_cidrs    = var.admin_cidrs
 
-  control_plane_count = 1
+  control_plane_count = var.control_plane_count
   control_plane_type  = "t3.medium"
-  worker_count        = 2
+  worker_count        = var.worker_count
   worker_type         = "t3.medium"
   worker_disk_size    = 30
 
   single_nat_gateway  = true
   backups             = false
-  deletion_protection = false
+  deletion_protection = var.deletion_protection
 }
 
 output "quorate" {

@@ -13,3 +13,11 @@ output "ssh_config" {
 output "backup_user" {
   value = module.cluster.backup_user
 }
+
+output "public_endpoint" {
+  value = module.cluster.public_endpoint
+}
+
+output "vpc_id" {
+  value = module.cluster.vpc_id
+}

@@ -13,3 +13,5 @@ ssh_public_key = "ssh-ed25519 AAAA... you@example.com"
 admin_cidrs    = ["203.0.113.0/24"]
 
 # dns_record = { zone_id = "Z0123456789", name = "api.prod.example.com" }
+# public_api = true
+# cloud_integration = true

@@ -45,3 +45,28 @@ variable "deletion_protection" {
   type    = bool
   default = true
 }
+
+variable "delete_backups" {
+  type    = bool
+  default = false
+}
+
+variable "public_api" {
+  type    = bool
+  default = false
+}
+
+variable "cloud_integration" {
+  type    = bool
+  default = false
+}
+
+variable "rke2" {
+  type    = bool
+  default = false
+}
+
+variable "ami_id" {
+  type    = string
+  default = null
+}
