@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
-.PHONY: help setup setup-tests up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-aws up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -16,6 +16,10 @@ setup: node_modules/.ready ## install what a cluster needs: npm and Debian packa
 
 setup-tests: node_modules/.ready ## also install test dependencies, such as a browser
 	@sh scripts/setup-host.sh tests
+
+setup-aws: node_modules/.ready
+	@sh scripts/setup-host.sh aws
+	@sh scripts/setup-aws.sh
 
 up: setup ## build the demo cluster on this host, or update it (root)
 	@./quorate up --cluster demo --yes
@@ -32,7 +36,7 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 test: setup-tests ## run check, then test the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check browser balancers main
 
-test-all: setup-tests ## run all suites except test-vm, skipping those that passed for this commit; takes hours (root)
+test-all: setup-tests setup-aws ## run all suites except test-vm, skipping those that passed for this commit; takes hours (root)
 	@$(TEST) --resume check browser balancers main $(SUITES)
 
 # For .github/workflows/nightly.yml.
@@ -43,9 +47,11 @@ test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debi
 	@sh scripts/setup-host.sh vm
 	@QUORATE_TEST_KVM=$(KVM) $(TEST) vm
 
+test-aws: setup-aws ## the Terraform module with OpenTofu and the AWS provider, against an emulator of AWS (root)
+	@$(TEST) aws
+
 test-browser: ## the dashboard in Chromium, with recorded states
 test-balancers: ## validate the configuration with HAProxy, keepalived and NGINX
-test-aws: ## the Terraform module for AWS, planned and applied without an account
 test-assess: ## quorate assess against a real API server and scheduler, without a cluster
 test-contract: ## machine drivers, host errors, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13
@@ -64,7 +70,7 @@ test-upgrades: ## patch and minor upgrades, rollback, a cluster built before 0.1
 test-recovery: ## rotated CAs and keys, a restore of a gigabyte
 test-histories: ## random operations and faults on one cluster; SEED=1 STEPS=15 replays a run
 test-alerts: ## every alert that a drill can fire
-test-browser test-balancers $(SUITES:%=test-%): setup-tests
+test-browser test-balancers $(filter-out test-aws,$(SUITES:%=test-%)): setup-tests
 	@$(TEST) $(@:test-%=%)
 
 drills: setup ## run all drills on the demo cluster, or those in ARGS; two to three hours (root)

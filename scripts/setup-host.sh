@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs the Debian packages that this host lacks: `setup-host.sh` for a cluster on this host, with `tests` or `vm` also
-# for those tests. Without root it only names them. A unit test compares the first list with what quorate looks for.
+# for those tests, with `aws` only for those. Without root it only names them. A unit test compares the first list with
+# what quorate looks for.
 set -eu
 
 # A program on the PATH, or a file, and the package that has it.
@@ -32,11 +33,20 @@ dnsmasq              dnsmasq-base
 mke2fs               e2fsprogs
 ssh                  openssh-client
 '
+aws='
+ip                   iproute2
+unshare              util-linux
+mount                mount
+ssh                  openssh-client
+/usr/share/doc/python3-venv python3-venv
+/etc/ssl/certs/ca-certificates.crt ca-certificates
+'
 case ${1:-cluster} in
   cluster) needs=$cluster ;;
   tests) needs=$cluster$tests ;;
   vm) needs=$cluster$vm ;;
-  *) echo "usage: setup-host.sh [tests|vm]" >&2; exit 2 ;;
+  aws) needs=$aws ;;
+  *) echo "usage: setup-host.sh [tests|vm|aws]" >&2; exit 2 ;;
 esac
 
 missing=$(printf '%s' "$needs" | while read -r what package; do

@@ -2,7 +2,7 @@ name: audit
 
 on:
   pull_request:
-    paths: ["**/package-lock.json", site/requirements.txt]
+    paths: ["**/package-lock.json", "**/requirements.txt"]
   schedule:
     - cron: "41 5 * * *"
   workflow_dispatch:
@@ -37,3 +37,4 @@ jobs:
         with:
           persist-credentials: false
       - run: pipx run pip-audit --require-hashes --disable-pip --requirement site/requirements.txt
+      - run: pipx run pip-audit --require-hashes --disable-pip --requirement test/aws/requirements.txt

@@ -1,115 +1,170 @@
-// The AWS module from the first apply to the last, with OpenTofu and Terraform where they are installed. No account, no
-// network: a stand-in takes the place of the AWS provider.
-import { writeFile } from 'node:fs/promises';
+// Each example from the first apply to the last, with OpenTofu and the AWS provider against moto.
+import { readdirSync, readFileSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hasProgram } from '../helpers/programs.ts';
-import { mustRun } from '../support/cli.ts';
-import { asOptions, openWorkspace, PROGRAMS, type Workspace } from './workspace.ts';
+import { parseSpec } from '../../src/spec/load.ts';
+import { SECURITY_DEFAULTS } from '../../src/spec/security-defaults.ts';
+import { ROOT } from '../support/cli.ts';
+import { type Emulator, startEmulator } from './emulator.ts';
+import { type Example, openExample } from './workspace.ts';
 
-const INPUTS = {
-  name: 'prod',
-  ssh_public_key: 'ssh-ed25519 AAAA test',
-  admin_cidrs: ['203.0.113.0/24'],
-  control_plane_count: 3,
-  worker_count: 3,
-};
+interface Row {
+  readonly example: string;
+  /** As the example comes. It grows by two of each. */
+  readonly controlPlanes: number;
+  readonly workers: number;
+  /** The cluster's name, if quorate builds it. */
+  readonly cluster?: string;
+  /** It has a DNS record and backups, and is the example of the guide. */
+  readonly isGuide?: boolean;
+}
 
-describe.each(PROGRAMS)('%s', (program) => {
-  describe.skipIf(!hasProgram(program))('and the AWS module', () => {
-    let work: Workspace;
-    const apply = (inputs: Readonly<Record<string, unknown>> = {}) =>
-      work.run(['apply', '-input=false', '-auto-approve', ...asOptions(inputs)]);
-    /** What people edit: terraform.tfvars. */
-    const edit = (inputs: Readonly<Record<string, unknown>>) =>
-      writeFile(join(work.directory, 'terraform.tfvars.json'), JSON.stringify({ ...INPUTS, ...inputs }));
+const ROWS: readonly Row[] = [
+  { example: 'development', controlPlanes: 1, workers: 2, cluster: 'dev' },
+  { example: 'production', controlPlanes: 3, workers: 3, cluster: 'prod', isGuide: true },
+];
 
-    beforeAll(async () => {
-      work = await openWorkspace(program);
-      await work.must(['init', '-input=false']);
-    });
-    afterAll(() => work?.remove());
+/** The steps of one example follow each other, while the examples run side by side. */
+const step = (name: string, body: () => Promise<void>, isWanted = true) =>
+  isWanted && it(name, { concurrent: false }, body);
 
-    it('find it formatted and valid, with its examples', async () => {
-      await work.must(['fmt', '-check', '-recursive']);
-      await work.must(['validate']);
-      for (const example of ['examples/development', 'examples/production']) {
-        await work.must(['init', '-input=false'], example);
-        await work.must(['validate'], example);
+/** Runs lines of Python that can call boto3's `client`. */
+const boto = (aws: Emulator, ...lines: readonly string[]) =>
+  aws.must(['python', '-c', ['from boto3 import client', ...lines].join('\n')]);
+
+function teardownOfTheGuide(): readonly string[] {
+  const guide = readFileSync(join(ROOT, 'docs/guides/aws.md'), 'utf8');
+  const section = guide.slice(guide.indexOf('## Remove everything'));
+  return section.match(/^tofu (apply|destroy) .*/gm) ?? [];
+}
+
+it('has a row for each example', () => {
+  expect(ROWS.map(({ example }) => example)).toEqual(readdirSync(join(ROOT, 'deploy/aws/examples')).sort());
+});
+
+describe.each(ROWS)('the example $example', { concurrent: true }, (row) => {
+  const { controlPlanes, workers, cluster, isGuide = false } = row;
+  const added = [1, 2].flatMap((more) => [`cp${controlPlanes + more}`, `worker${workers + more}`]);
+  const isOfAdded = (line: string) => added.some((name) => line.endsWith(`${name}"]`));
+  let aws: Emulator;
+  let work: Example;
+  let first: Awaited<ReturnType<Emulator['inventory']>>;
+  const readSpec = async () => parseSpec(await readFile(join(work.directory, 'cluster.yaml'), 'utf8')).spec;
+  const importMachines = async () => {
+    await writeFile(join(aws.directory, 'ssh-config'), await work.tofu('output', '-raw', 'ssh_config'));
+    const { exitCode, all } = await work.quorate('import', 'terraform', '.', '--yes');
+    expect(exitCode, all).toBe(0);
+    return all;
+  };
+
+  beforeAll(async () => {
+    aws = await startEmulator();
+    work = await openExample(aws, row.example);
+    await work.set({ deletion_protection: true });
+    if (!isGuide) return;
+    const zone = "client('route53').create_hosted_zone(Name='example.com', CallerReference='test')['HostedZone']";
+    const id = await boto(aws, `print(${zone}['Id'].split('/')[-1])`);
+    await work.set({ dns_record: { zone_id: id, name: 'api.example.com' } });
+  });
+  afterAll(() => aws?.stop());
+
+  step('applies, and a second plan changes nothing', async () => {
+    await work.tofu('apply', '-auto-approve');
+    expect(await work.plan()).toEqual([]);
+    // moto sets termination protection only on instances that exist.
+    await work.apply();
+    first = await aws.inventory();
+    expect(first.instances).toHaveLength(controlPlanes + workers + 1);
+    expect(first.records).toHaveLength(isGuide ? 1 : 0);
+  });
+
+  step(
+    'gives quorate a hardened cluster.yaml, and SSH a way to each machine that no other cluster has',
+    async () => {
+      await importMachines();
+      const { stdout } = await work.quorate('validate', 'cluster.yaml', '-o', 'json');
+      expect(JSON.parse(stdout)).toMatchObject({ valid: true, controlPlanes, workers });
+      const spec = await readSpec();
+      expect(spec).toMatchObject(SECURITY_DEFAULTS);
+      const settingsOf = async (host: string) => (await aws.must(['ssh', '-F', 'ssh-config', '-G', host])).split('\n');
+      for (const { name, address, ssh } of spec.machines) {
+        const own = [`hostname ${address}`, `hostkeyalias ${cluster}-${name}`, `proxyjump ${cluster}-bastion`];
+        expect(await settingsOf(ssh?.host ?? '')).toEqual(expect.arrayContaining(own));
+        expect(await settingsOf(address)).not.toContain(`proxyjump ${cluster}-bastion`);
       }
-    });
+    },
+    cluster !== undefined,
+  );
 
-    it('pass its own tests', async () => {
-      const { exitCode, all } = await work.run(['test', '-no-color']);
-      expect(all).toMatch(/Success! \d+ passed, 0 failed/);
-      expect(exitCode).toBe(0);
-    });
+  step('refuses a destroy, and every resource is left', async () => {
+    const { exitCode, all } = await work.run('tofu', 'destroy', '-auto-approve');
+    expect([exitCode, all]).toEqual([1, expect.stringContaining('OperationNotPermitted')]);
+    expect(await aws.inventory()).toEqual(first);
+    // Their disks are still attached (skip_destroy).
+    const records = Array.from(
+      { length: controlPlanes },
+      (_, at) => `create aws_volume_attachment.etcd["cp${at + 1}"]`,
+    );
+    expect(await work.plan()).toEqual(records);
+  });
 
-    it('apply it, and then find nothing to change', async () => {
-      await edit({});
-      expect(await apply()).toMatchObject({ exitCode: 0 });
-      expect(await work.plan()).toEqual([]);
-    });
+  step(
+    'refuses to shrink protected control planes, and leaves them behind the load balancer',
+    async () => {
+      const { exitCode, all } = await work.run('tofu', 'apply', '-auto-approve', '-var=control_plane_count=1');
+      expect([exitCode, all]).toEqual([1, expect.stringContaining('OperationNotPermitted')]);
+      expect(await aws.inventory()).toEqual(first);
+      expect(await work.state()).toHaveProperty(['aws_lb_target_group_attachment.this["api-6443 cp3"]']);
+    },
+    isGuide,
+  );
 
-    it('print a cluster.yaml that quorate accepts', async () => {
-      const file = join(work.directory, 'cluster.yaml');
-      await writeFile(file, await work.must(['output', '-raw', 'cluster_yaml']));
-      const { stdout } = await mustRun(['validate', file, '-o', 'json']);
-      expect(JSON.parse(stdout)).toMatchObject({ valid: true, controlPlanes: 3, workers: 3, problems: [] });
-    });
+  step('grows without a change to the other machines', async () => {
+    await work.set({ control_plane_count: controlPlanes + 2, worker_count: workers + 2, deletion_protection: false });
+    const plan = (await work.plan()).filter((line) => !/^create aws_volume_attachment|deletion_protection/.test(line));
+    expect(plan.filter((line) => !(line.startsWith('create ') && isOfAdded(line)))).toEqual([]);
+    await work.apply();
+    const { instances } = await aws.inventory();
+    expect(instances).toEqual(expect.arrayContaining([...(first.instances ?? [])]));
+    expect(instances).toHaveLength(controlPlanes + workers + 5);
+    if (cluster === undefined) return;
+    await importMachines();
+    const hosts = (await readSpec()).machines.map(({ ssh }) => ssh?.host);
+    expect(hosts).toEqual(expect.arrayContaining(added.map((name) => `${cluster}-${name}`)));
+  });
 
-    it('neither stop nor replace machines for a new image, type or SSH key', async () => {
-      const plan = await work.plan({
-        ami_id: 'ami-new',
-        control_plane_type: 'm5.2xlarge',
-        worker_type: 'm5.2xlarge',
-        ssh_public_key: 'ssh-ed25519 BBBB new',
-      });
-      expect(plan.filter(({ address }) => address.startsWith('aws_instance'))).toEqual([]);
-    });
+  step(
+    'carries variables that are switched on later over to cluster.yaml',
+    async () => {
+      await work.set({ public_api: true, cloud_integration: true });
+      expect((await work.plan()).filter((line) => line.includes('delete'))).toEqual([]);
+      await work.apply();
+      await importMachines();
+      const [name] = (await work.tofu('output', '-raw', 'public_endpoint')).split(':');
+      expect(await readSpec()).toMatchObject({ certSANs: expect.arrayContaining([name]), cloud: { provider: 'aws' } });
+    },
+    isGuide,
+  );
 
-    it('add machines without a change to the others', async () => {
-      await edit({ control_plane_count: 5, worker_count: 5 });
-      const plan = await work.plan();
-      expect(plan.flatMap(({ actions }) => actions).filter((action) => action !== 'create')).toEqual([]);
-      expect(plan.map(({ address }) => address)).toEqual(
-        expect.arrayContaining(['cp4', 'cp5', 'worker4', 'worker5'].map((name) => `aws_instance.machine["${name}"]`)),
-      );
-      expect(await apply()).toMatchObject({ exitCode: 0 });
-    });
+  step('shrinks to the machines that it had', async () => {
+    await work.set({ control_plane_count: controlPlanes, worker_count: workers });
+    expect((await work.plan()).filter((line) => !(line.startsWith('delete ') && isOfAdded(line)))).toEqual([]);
+    await work.apply();
+    expect(await aws.inventory()).toMatchObject({ instances: first.instances, volumes: first.volumes });
+  });
 
-    it('cannot delete control planes that are protected, and leave them behind the load balancer', async () => {
-      await edit({ control_plane_count: 3, worker_count: 5 });
-      const { exitCode, all } = await apply();
-      expect(exitCode).toBe(1);
-      expect(all).toContain('OperationNotPermitted: aws_instance has disable_api_termination');
-      await edit({ control_plane_count: 5, worker_count: 5 });
-      // Their disks stay attached (skip_destroy), and only the record of it is made again.
-      const types = (await work.plan()).map(({ address, actions }) => [address.split('.')[0], ...actions]);
-      expect(types).toEqual([
-        ['aws_volume_attachment', 'create'],
-        ['aws_volume_attachment', 'create'],
-      ]);
-      expect(await apply()).toMatchObject({ exitCode: 0 });
-    });
-
-    it('delete them once the protection is off, and protect the others again', async () => {
-      expect(await apply({ deletion_protection: false })).toMatchObject({ exitCode: 0 });
-      await edit({ control_plane_count: 3, worker_count: 5 });
-      expect(await apply()).toMatchObject({ exitCode: 0 });
-      expect(await work.plan()).toEqual([]);
-      const { machines } = JSON.parse(await work.must(['output', '-json', 'quorate'])) as {
-        machines: readonly { readonly name: string; readonly role: string }[];
-      };
-      const names = machines.filter(({ role }) => role === 'control-plane').map(({ name }) => name);
-      expect(names).toEqual(['cp1', 'cp2', 'cp3']);
-      expect(await work.run(['destroy', '-auto-approve'])).toMatchObject({ exitCode: 1 });
-    });
-
-    it('destroy everything when that is wanted', async () => {
-      expect(await apply({ deletion_protection: false })).toMatchObject({ exitCode: 0 });
-      expect(await work.run(['destroy', '-auto-approve'])).toMatchObject({ exitCode: 0 });
-      expect(await work.must(['state', 'list'])).toBe('');
-    });
+  step('is destroyed, and nothing is left', async () => {
+    if (isGuide) {
+      const put = `client('s3').put_object(Bucket='${first.buckets?.[0]}', Key='backup', Body=b'version')`;
+      await boto(aws, put, put, `client('iam').create_access_key(UserName='${first.users?.[0]}')`);
+      // moto deletes users who have keys. AWS does not.
+      expect((await work.state())['aws_iam_user.backups[0]']).toMatchObject({ force_destroy: true });
+      await work.set({ deletion_protection: true });
+    }
+    for (const line of isGuide ? teardownOfTheGuide() : ['tofu destroy'])
+      await work.tofu(...line.split(' ').slice(1), '-auto-approve');
+    expect(await work.state()).toEqual({});
+    expect(Object.entries(await aws.inventory()).filter(([, ids]) => ids.length > 0)).toEqual([]);
   });
 });

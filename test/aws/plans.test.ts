@@ -6,7 +6,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { importOnce } from '../helpers/import-terraform.ts';
 import { hasProgram } from '../helpers/programs.ts';
-import { PROGRAMS } from './workspace.ts';
+import { PATH_WITH_TOOLS, PROGRAMS } from './emulator.ts';
 
 const CONFIGURATION = `
 variable "cloud_init" { default = "first" }
@@ -48,9 +48,9 @@ output "quorate" {
 const ALL = ['cp1', 'cp2', 'cp3', 'worker1', 'worker2'];
 
 describe.each(PROGRAMS)('a plan of %s', (program) => {
-  describe.skipIf(!hasProgram(program))('with', () => {
+  describe.skipIf(program !== 'tofu' && !hasProgram(program))('with', () => {
     let cwd = '';
-    const env = { CHECKPOINT_DISABLE: '1' };
+    const env = { CHECKPOINT_DISABLE: '1', PATH: PATH_WITH_TOOLS };
     const run = (...args: readonly string[]) => execa(program, args, { cwd, env, reject: false, stdin: 'ignore' });
     const take = async (args: readonly string[], has: readonly string[], flags?: object) => {
       await writeFile(join(cwd, 'read.json'), (await run(...args)).stdout);

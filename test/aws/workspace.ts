@@ -1,102 +1,129 @@
-// A copy of deploy/aws that OpenTofu and Terraform can apply here: a stand-in takes the place of the AWS provider.
-import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+// A copy of deploy/aws, and one of its examples as its user works with it: variables, tofu and quorate.
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { execa } from 'execa';
-import { findGo } from '../../src/artifacts/build/index.ts';
-import { goEnv } from '../../src/artifacts/build/tools.ts';
-import { runCommand } from '../../src/core/command.ts';
-import { silentContext } from '../../src/core/context.ts';
 import { ROOT } from '../support/cli.ts';
-import { DEADLINE_MS } from '../support/wait.ts';
+import type { Emulator, Ran } from './emulator.ts';
 
-/** That of the schema. */
-const VERSION = '6.66.0';
-/** Where each program looks for hashicorp/aws. */
-const REGISTRIES = { tofu: 'registry.opentofu.org', terraform: 'registry.terraform.io' } as const;
-export type Program = keyof typeof REGISTRIES;
-export const PROGRAMS = Object.keys(REGISTRIES) as readonly Program[];
+const MODULE = 'deploy/aws';
+const PLAN = 'test.tfplan';
 
-export interface Action {
-  /** aws_instance.machine["cp1"] */
+/** Attributes that moto does not keep, so that a plan wants to set them again. */
+const FORGOTTEN: Readonly<Record<string, readonly string[]>> = {
+  aws_ec2_subnet_cidr_reservation: ['description'],
+  aws_instance: ['vpc_security_group_ids', 'disable_api_termination'],
+  aws_s3_bucket: ['tags', 'tags_all'],
+  aws_vpc_security_group_egress_rule: ['description'],
+  aws_vpc_security_group_ingress_rule: ['description'],
+};
+
+type Values = Readonly<Record<string, unknown>>;
+
+interface ResourceChange {
   readonly address: string;
-  /** create, update, delete; two for a replacement. */
-  readonly actions: readonly string[];
+  readonly type: string;
+  readonly change: {
+    readonly actions: readonly string[];
+    readonly before: Values | null;
+    readonly after: Values | null;
+  };
 }
 
-export interface Workspace {
+export interface Example {
   readonly directory: string;
-  /** Runs `PROGRAM ARGS` in a folder of the module; never throws for an exit code. */
-  readonly run: (
-    args: readonly string[],
-    folder?: string,
-  ) => Promise<{ readonly exitCode: number; readonly all: string }>;
-  /** Runs it, and throws if it fails. Resolves to standard output. */
-  readonly must: (args: readonly string[], folder?: string) => Promise<string>;
-  /** What an apply with other inputs would do. */
-  readonly plan: (inputs?: Readonly<Record<string, unknown>>) => Promise<readonly Action[]>;
-  readonly remove: () => Promise<void>;
+  /** Runs `tofu ARGS`, and throws if it fails. Resolves to standard output. */
+  readonly tofu: (...args: readonly string[]) => Promise<string>;
+  /** Never throws for an exit code. */
+  readonly run: (...argv: readonly string[]) => Promise<Ran>;
+  readonly quorate: (...args: readonly string[]) => Promise<Ran>;
+  /** Changes these variables, and keeps the others. */
+  readonly set: (variables: Values) => Promise<void>;
+  /** Saves test.tfplan. Resolves to lines such as `create aws_instance.machine["worker4"]`, without moto's gaps. */
+  readonly plan: (...options: readonly string[]) => Promise<readonly string[]>;
+  /** Applies the saved plan. */
+  readonly apply: () => Promise<void>;
+  /** The values in the state, by address within the module. */
+  readonly state: () => Promise<Readonly<Record<string, Values>>>;
 }
 
-export async function openWorkspace(program: Program): Promise<Workspace> {
-  const top = await mkdtemp(join(tmpdir(), 'quorate-aws-'));
-  const directory = join(top, 'module');
-  await cp(join(ROOT, 'deploy/aws'), directory, {
-    recursive: true,
-    filter: (path) => !/\/\.terraform|\.tfstate/.test(path),
-  });
-  await buildProvider(join(top, 'providers', REGISTRIES[program], 'hashicorp/aws', VERSION));
-  // Without `direct`, they never ask a registry.
-  const configuration = join(top, 'tofurc');
-  await writeFile(
-    configuration,
-    `disable_checkpoint = true\nprovider_installation {\n  filesystem_mirror { path = "${join(top, 'providers')}" }\n}\n`,
-  );
-  const env = { TF_CLI_CONFIG_FILE: configuration, CHECKPOINT_DISABLE: '1', TF_IN_AUTOMATION: '1', NO_COLOR: '1' };
-  const run: Workspace['run'] = async (args, folder = '.') => {
-    const options = { cwd: join(directory, folder), env, reject: false, all: true, stdin: 'ignore' } as const;
-    const { exitCode = -1, all } = await execa(program, args, { ...options, timeout: DEADLINE_MS });
-    return { exitCode, all };
+interface Source {
+  /** Default: the working tree. */
+  readonly commit?: string | undefined;
+  readonly withoutExamples?: boolean;
+}
+
+/** Writes the module over the emulator's copy. Resolves to the copy's directory. */
+export async function copyModule({ directory }: Emulator, { commit, withoutExamples }: Source = {}): Promise<string> {
+  const copy = join(directory, MODULE);
+  if (commit === undefined) {
+    const isLeft = (path: string) =>
+      /\/\.terraform|\.tfstate/.test(path) || (withoutExamples && path.endsWith('/examples'));
+    await cp(join(ROOT, MODULE), copy, { recursive: true, filter: (path) => !isLeft(path) });
+  } else {
+    const archive = execa('git', ['archive', commit, MODULE], { cwd: ROOT, buffer: { stdout: false } });
+    await archive.pipe('tar', ['-xC', directory]);
+  }
+  // AWS takes the size from the image. moto wants one.
+  const bastion = await readFile(join(copy, 'bastion.tf'), 'utf8');
+  await writeFile(join(copy, 'bastion.tf'), bastion.replace(/^ {4}volume_type = "gp3"\n/m, '$&    volume_size = 8\n'));
+  return copy;
+}
+
+export async function openExample(aws: Emulator, name: string, commit?: string): Promise<Example> {
+  const directory = join(await copyModule(aws, { commit }), 'examples', name);
+  const provider = 'provider "aws" {\n  skip_metadata_api_check = true\n  s3_use_path_style = true\n}\n';
+  await writeFile(join(directory, 'moto_override.tf'), provider);
+  const tofu: Example['tofu'] = (...args) => aws.must(['tofu', ...args], directory);
+  let variables: Values = {};
+  const set: Example['set'] = (changed) => {
+    variables = { ...variables, ...changed };
+    return writeFile(join(directory, 'test.auto.tfvars.json'), JSON.stringify(variables));
   };
-  const must: Workspace['must'] = async (args, folder = '.') => {
-    const options = { cwd: join(directory, folder), env, stdin: 'ignore' } as const;
-    return (await execa(program, args, { ...options, timeout: DEADLINE_MS })).stdout;
-  };
+  await aws.must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', 'key'], directory);
+  const key = (await readFile(join(directory, 'key.pub'), 'utf8')).trim();
+  await set({ ssh_public_key: key, admin_cidrs: ['203.0.113.0/24'] });
+  await tofu('init');
   return {
-    directory,
-    run,
-    must,
-    plan: async (inputs = {}) => {
-      await must(['plan', '-input=false', '-out=test.tfplan', ...asOptions(inputs)]);
-      const { resource_changes: changes = [] } = JSON.parse(await must(['show', '-json', 'test.tfplan'])) as {
-        resource_changes?: readonly { readonly address: string; readonly change: Pick<Action, 'actions'> }[];
-      };
-      return changes
-        .map(({ address, change: { actions } }) => ({ address, actions }))
-        .filter(({ actions }) => !['no-op', 'read'].includes(actions.join()));
+    ...{ directory, tofu, set },
+    run: (...argv) => aws.run(argv, directory),
+    quorate: (...args) => aws.run([join(ROOT, 'quorate'), ...args], directory),
+    plan: async (...options) => {
+      await tofu('plan', `-out=${PLAN}`, ...options);
+      const plan = JSON.parse(await tofu('show', '-json', PLAN)) as { resource_changes: readonly ResourceChange[] };
+      return plan.resource_changes.flatMap(describeChange).sort();
     },
-    remove: () => rm(top, { recursive: true, force: true }),
+    apply: async () => void (await tofu('apply', PLAN)),
+    state: async () => resourcesIn(await readFile(join(directory, 'terraform.tfstate'), 'utf8')),
   };
 }
 
-export function asOptions(inputs: Readonly<Record<string, unknown>>): readonly string[] {
-  return Object.entries(inputs).map(([name, value]) => `-var=${name}=${value}`);
+/** An update is followed by the names of its attributes. */
+function describeChange({ address, type, change: { actions, before, after } }: ResourceChange): readonly string[] {
+  const line = `${actions.join('+')} ${address.replace('module.cluster.', '')}`;
+  if (['no-op', 'read'].includes(actions.join())) return [];
+  if (before === null || after === null) return [line];
+  const differing = Object.keys(after).filter((name) => !isDeepStrictEqual(before[name], after[name]));
+  const ours = differing.filter((name) => !FORGOTTEN[type]?.includes(name));
+  if (differing.length > 0 && ours.length === 0 && (actions.length === 1 || type.includes('reservation'))) return [];
+  return [actions.length === 1 ? `${line}: ${ours.join(', ')}` : line];
 }
 
-async function buildProvider(versionDirectory: string): Promise<void> {
-  const ctx = silentContext();
-  const go = (await findGo(ctx))?.path ?? 'go';
-  const env = goEnv(false);
-  const platform = join(versionDirectory, `${env.GOOS}_${env.GOARCH}`);
-  await mkdir(platform, { recursive: true });
-  const build = [
-    go,
-    'build',
-    '-mod=readonly',
-    '-trimpath',
-    '-o',
-    join(platform, `terraform-provider-aws_v${VERSION}`),
-    '.',
-  ];
-  await runCommand(ctx, build, { cwd: join(import.meta.dirname, 'provider'), env, timeoutMs: DEADLINE_MS });
+interface StoredResource {
+  readonly mode: string;
+  readonly type: string;
+  readonly name: string;
+  readonly instances: readonly { readonly index_key?: string | number; readonly attributes: Values }[];
+}
+
+function resourcesIn(state: string): Readonly<Record<string, Values>> {
+  const { resources } = JSON.parse(state) as { resources: readonly StoredResource[] };
+  const entries = resources
+    .filter(({ mode }) => mode === 'managed')
+    .flatMap(({ type, name, instances }) =>
+      instances.map(({ index_key: key, attributes }) => {
+        return [`${type}.${name}${key === undefined ? '' : `[${JSON.stringify(key)}]`}`, attributes] as const;
+      }),
+    );
+  return Object.fromEntries(entries);
 }
