@@ -158,8 +158,6 @@ describe.each(ROWS)('the example $example', { concurrent: true }, (row) => {
     if (isGuide) {
       const put = `client('s3').put_object(Bucket='${first.buckets?.[0]}', Key='backup', Body=b'version')`;
       await boto(aws, put, put, `client('iam').create_access_key(UserName='${first.users?.[0]}')`);
-      // moto deletes users who have keys. AWS does not.
-      expect((await work.state())['aws_iam_user.backups[0]']).toMatchObject({ force_destroy: true });
       await work.set({ deletion_protection: true });
     }
     for (const line of isGuide ? teardownOfTheGuide() : ['tofu destroy'])

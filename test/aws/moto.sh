@@ -9,4 +9,4 @@ mount --bind resolv.conf /etc/resolv.conf
 # S3 Control puts the account in front of the host name.
 echo '127.0.0.1 localhost 123456789012.localhost' >hosts
 mount --bind hosts /etc/hosts
-exec moto_server --host 127.0.0.1 --port "$1" >moto.log 2>&1
+exec python "$(dirname "$0")/server.py" --host 127.0.0.1 --port "$1" >moto.log 2>&1
