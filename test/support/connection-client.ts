@@ -1,4 +1,4 @@
-// A client that never retries and keeps no connection, so it sees every one that a load balancer sends to a closed port.
+// A client that never retries and reuses no connection, so it notices each one that is sent to a closed port.
 import https from 'node:https';
 
 export interface Connections {
@@ -12,7 +12,11 @@ const PER_SECOND = 20;
 /** Opens 20 connections a second to `host:port` until `stop`, which waits for the last of them. */
 export function startConnecting(endpoint: string): { stop(): Promise<Connections> } {
   const attempts: Promise<string | undefined>[] = [];
-  const timer = setInterval(() => attempts.push(connect(endpoint)), 1000 / PER_SECOND);
+  const startMs = performance.now();
+  const timer = setInterval(() => {
+    // Timers are late on a busy host, so it catches up.
+    while (attempts.length < ((performance.now() - startMs) / 1000) * PER_SECOND) attempts.push(connect(endpoint));
+  }, 1000 / PER_SECOND);
   return {
     stop: async () => {
       clearInterval(timer);
