@@ -83,6 +83,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
       machines.some(({ role }) => role === 'loadbalancer'),
   },
   {
+    setting: 'loadBalancer.detectionSeconds',
+    instead: 'shutdown-delay-duration in kube-apiserver-arg, which only a health check of /readyz notices',
+    isSet: ({ loadBalancer }) => loadBalancer.detectionSeconds !== undefined,
+  },
+  {
     setting: 'the port of controlPlaneEndpoint',
     instead: 'your load balancer, which passes it to port 6443',
     isSet: ({ endpoint }) => endpoint.port !== DEFAULTS.port,

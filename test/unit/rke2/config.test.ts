@@ -116,6 +116,7 @@ describe('settings that RKE2 has elsewhere', () => {
     const rich = makeSpec({
       overrides: {
         failover: 'fast',
+        loadBalancer: { type: 'external', detectionSeconds: 70 },
         apiServer: { auditPolicy: { rules: [] } },
         proxy: { http: 'http://proxy.example.com:3128' },
         machines: [{ ...(cp1 ?? expect.fail('has cp1')), kubelet: { maxPods: 200 } }, ...others],
@@ -125,6 +126,7 @@ describe('settings that RKE2 has elsewhere', () => {
       'apiServer',
       'kubelet',
       'failover',
+      'loadBalancer.detectionSeconds',
       'proxy',
     ]);
   });
