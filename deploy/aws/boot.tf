@@ -10,12 +10,17 @@ locals {
     service   = "kubelet.service"
   }
 
-  control_plane_user_data = { for name, machine in local.control_planes : name => templatefile(
-    "${path.module}/templates/etcd-disk.yaml.tftpl",
-    merge(local.etcd, { volume = replace(aws_ebs_volume.etcd[name].id, "-", "") }),
+  control_plane_user_data = { for name, machine in local.control_planes : name => join("", [
+    templatefile(
+      "${path.module}/templates/etcd-disk.yaml.tftpl",
+      merge(local.etcd, { volume = replace(aws_ebs_volume.etcd[name].id, "-", "") }),
+    ),
+    lookup(local.rke2_user_data, name, ""),
+  ]) }
+  worker_user_data = { for name, machine in local.workers : name => (
+    local.installs_rke2 ? "#cloud-config\n${local.rke2_user_data[name]}" : null
   ) }
-  worker_user_data = { for name, machine in local.workers : name => null }
 
-  control_plane_profile = one(aws_iam_instance_profile.cloud[*].name)
-  worker_profile        = null
+  control_plane_profile = local.installs_rke2 ? aws_iam_instance_profile.rke2["server"].name : one(aws_iam_instance_profile.cloud[*].name)
+  worker_profile        = local.installs_rke2 ? aws_iam_instance_profile.rke2["agent"].name : null
 }
