@@ -1,9 +1,10 @@
 #!/bin/sh
-# Installs what test/aws runs: OpenTofu and the AWS provider from conda-forge, and moto from PyPI. About 2 GB.
+# Installs what test/aws runs: OpenTofu, the AWS provider and the AWS CLI from conda-forge, and moto from PyPI. About 2 GB.
 set -eu
 
 tools=/var/cache/quorate/test-aws
 packages='opentofu=1.11.5 terraform-provider-aws=6.46.0'
+cli=2.36.47
 requirements=$(dirname "$0")/../test/aws/requirements.txt
 
 if [ "$(id -u)" -ne 0 ]; then
@@ -15,10 +16,10 @@ mkdir -p "$tools"
 # Several checkouts share the directory.
 exec 9>"$tools/lock"
 flock 9
-[ "$(cat "$tools/ready" 2>/dev/null)" != "$wanted" ] || exit 0
+[ "$(cat "$tools/ready" 2>/dev/null)" != "$wanted" ] || ! ls "$tools/awscli/conda-meta/awscli-$cli-"* >/dev/null 2>&1 || exit 0
 
 echo "setup: installing $packages and moto in $tools"
-rm -rf "$tools/ready" "$tools/venv" "$tools/conda" "$tools/downloads"
+rm -rf "$tools/ready" "$tools/venv" "$tools/conda" "$tools/awscli" "$tools/downloads"
 python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile --require-hashes -r "$requirements"
 
@@ -38,5 +39,8 @@ fi
 # shellcheck disable=SC2086 # one argument a package
 CONDA_PKGS_DIRS=$tools/downloads/packages micromamba create --yes --quiet --prefix "$tools/conda" \
   --override-channels --channel conda-forge $packages
+# Apart from the rest: it has a Python of its own, and the machines of the RKE2 test mount it.
+CONDA_PKGS_DIRS=$tools/downloads/packages micromamba create --yes --quiet --prefix "$tools/awscli" \
+  --override-channels --channel conda-forge "awscli=$cli"
 rm -rf "$tools/downloads"
 echo "$wanted" >"$tools/ready"
