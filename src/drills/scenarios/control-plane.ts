@@ -40,7 +40,7 @@ const apiServers: readonly Scenario[] = [
     name: 'api-server-terminate',
     title: 'One API server shuts down',
     description:
-      'SIGTERM: the API server reports that it is not ready, and serves for another 5 s (--shutdown-delay-duration). Load balancers then close their connections to it, so a request in flight may need a retry. What counts is how long retries fail, not how many requests do.',
+      'SIGTERM: the API server reports that it is not ready, and keeps serving for its --shutdown-delay-duration. Load balancers then close their connections to it, so a request in flight may need a retry. What counts is how long retries fail, not how many requests do.',
     proves: [ONE_FAILS],
     tags: ['ci'],
     faults: [signal(ONE_CONTROL_PLANE, 'kube-apiserver', 'TERM')],
