@@ -23,6 +23,7 @@ interface Row {
 const ROWS: readonly Row[] = [
   { example: 'development', controlPlanes: 1, workers: 2, cluster: 'dev' },
   { example: 'production', controlPlanes: 3, workers: 3, cluster: 'prod', isGuide: true },
+  { example: 'rke2', controlPlanes: 3, workers: 3 },
 ];
 
 /** The steps of one example follow each other, while the examples run side by side. */
