@@ -7,7 +7,7 @@ import type { Kind, RecordedPod } from '../../src/assess/recording.ts';
 import { mapLimit } from '../../src/core/concurrency.ts';
 import { type Case, randomCase, type Verdict, verdicts } from '../helpers/assess/random-cases.ts';
 import { HOSTNAME } from '../helpers/assess/recordings.ts';
-import { until } from '../support/wait.ts';
+import { DEADLINE_MS, until } from '../support/wait.ts';
 import { type ControlPlane, startControlPlane } from './control-plane.ts';
 
 const SEED = Number(process.env.SEED || 1);
@@ -15,8 +15,8 @@ const CASES = Number(process.env.CASES || 400);
 const PARALLEL = 8;
 /** Longer than the scheduler's longest backoff of ten seconds. */
 const QUIET_MS = 12_000;
-/** How long a pod that must be placed may stay pending while nothing else changes. */
-const STUCK_MS = 180_000;
+/** Marks the pods that are replacements or can be preempted. Polling all pods would take most of the CPU time. */
+const POLLED = 'polled';
 
 let plane: ControlPlane;
 beforeAll(async () => {
@@ -29,8 +29,10 @@ const quantities = (resources: Record<string, number> = {}) =>
     Object.entries(resources).map(([name, amount]) => [name, `${amount}${name === 'cpu' ? 'm' : ''}`]),
   );
 
-/** `favourite`: a node that the scheduler prefers for it. */
-function podObject(pod: RecordedPod, name: string, favourite?: string): V1Pod {
+const hasPriorities = ({ builder }: Case) => builder.items('pods').some(({ priority }) => priority);
+
+/** `favourite`: the node that the scheduler prefers for a replacement. */
+function podObject(pod: RecordedPod, name: string, isPolled: boolean, favourite?: string): V1Pod {
   const required = <T>(terms: T | undefined) => terms && { requiredDuringSchedulingIgnoredDuringExecution: terms };
   const requests = quantities(pod.requests);
   const gpu = requests['example.com/gpu'];
@@ -45,7 +47,12 @@ function podObject(pod: RecordedPod, name: string, favourite?: string): V1Pod {
     { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: pod.owner?.name ?? '', uid: '1', controller: true },
   ];
   return {
-    metadata: { name, namespace: pod.namespace, labels: pod.labels, ownerReferences },
+    metadata: {
+      name,
+      namespace: pod.namespace,
+      labels: { ...pod.labels, ...(isPolled && { [POLLED]: '' }) },
+      ownerReferences,
+    },
     spec: {
       containers: [container],
       nodeName: favourite === undefined ? pod.node : undefined,
@@ -71,7 +78,8 @@ function podObject(pod: RecordedPod, name: string, favourite?: string): V1Pod {
 const podsIn = (namespace: string | undefined) => `/api/v1/namespaces/${namespace}/pods`;
 
 /** Returns the objects as the API server has stored them. */
-async function create({ builder }: Case): Promise<KubernetesObject[]> {
+async function create(one: Case): Promise<KubernetesObject[]> {
+  const { builder } = one;
   const stored: KubernetesObject[] = [];
   const post = async (path: string, body: object) =>
     stored.push(await plane.request<KubernetesObject>('POST', path, body));
@@ -94,7 +102,11 @@ async function create({ builder }: Case): Promise<KubernetesObject[]> {
     await post(`/api/v1/namespaces/${namespace}/persistentvolumeclaims`, { metadata, spec });
   }
   for (const pod of builder.items('pods')) {
-    const made = await plane.request<V1Pod>('POST', podsIn(pod.namespace), podObject(pod, pod.name));
+    const made = await plane.request<V1Pod>(
+      'POST',
+      podsIn(pod.namespace),
+      podObject(pod, pod.name, hasPriorities(one)),
+    );
     stored.push({ ...made, status: { phase: 'Running', conditions } } as V1Pod);
   }
   return stored;
@@ -108,7 +120,7 @@ async function fail({ kind, nodes, evicted }: Case): Promise<void> {
       kind === 'drain'
         ? [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }]
         : ['NoSchedule', 'NoExecute'].map((effect) => ({ key: 'node.kubernetes.io/unreachable', effect }));
-    const taints = [...(spec?.taints ?? []), ...added];
+    const taints = [...(spec?.taints ?? []).filter(({ key }) => key !== added[0]?.key), ...added];
     await plane.request('PATCH', `/api/v1/nodes/${name}`, {
       spec: { taints, ...(kind === 'drain' && { unschedulable: true }) },
     });
@@ -131,7 +143,7 @@ async function replace(slot: Slot): Promise<void> {
   const left = builder.items('nodes').filter(({ name }) => !nodes.includes(name));
   const favourite = random.chance(60) ? left[0] : random.pick(left);
   slot.name = `r${random.below(1e9)}-${slot.pod.name}`;
-  await plane.request('POST', podsIn(slot.pod.namespace), podObject(slot.pod, slot.name, favourite?.name));
+  await plane.request('POST', podsIn(slot.pod.namespace), podObject(slot.pod, slot.name, true, favourite?.name));
 }
 
 interface Outcome {
@@ -148,7 +160,7 @@ const isBroken = (one: Outcome) =>
 async function settle(slots: readonly Slot[], outcomes: readonly Outcome[]): Promise<void> {
   let [last, since] = ['', Date.now()];
   const probe = async () => {
-    const { items } = await plane.request<{ items: V1Pod[] }>('GET', '/api/v1/pods');
+    const { items } = await plane.request<{ items: V1Pod[] }>('GET', `/api/v1/pods?labelSelector=${POLLED}`);
     const pods = new Map(items.map((pod) => [`${pod.metadata?.namespace}/${pod.metadata?.name}`, pod]));
     let isTried = true;
     for (const slot of slots) {
@@ -160,9 +172,9 @@ async function settle(slots: readonly Slot[], outcomes: readonly Outcome[]): Pro
     }
     const state = slots.map(({ name, node }) => `${name} ${node}`).join();
     if (state !== last) [last, since] = [state, Date.now()];
-    return isTried && Date.now() - since > (outcomes.some(isBroken) ? STUCK_MS : QUIET_MS) ? true : undefined;
+    return isTried && Date.now() - since > (outcomes.some(isBroken) ? DEADLINE_MS : QUIET_MS) ? true : undefined;
   };
-  await until('the scheduler has tried every pod', probe, { everyMs: 6000, deadlineMs: 1_800_000 });
+  await until('the scheduler has tried every pod', probe, { everyMs: 6000, deadlineMs: 5 * DEADLINE_MS });
 }
 
 function report(outcomes: readonly Outcome[]): string {
@@ -184,6 +196,7 @@ function report(outcomes: readonly Outcome[]): string {
     ),
     `placed although the model says that it does not return: ${rate('none')}`,
     `placed where the model says unknown: ${rate('maybe')}`,
+    ...returned.filter(({ verdict }) => verdict === 'none').map(({ what }) => `placed against the model: ${what}`),
   ].join('\n');
 }
 
@@ -203,7 +216,7 @@ it('the scheduler places every pod of which the model says that it returns', asy
     const moving = own.filter(({ pod }) => one.evicted.includes(pod));
     for (const [app, verdict] of verdicts(one, { ...recording, objects }))
       outcomes.push({ what: `${one.id} ${app}`, verdict, slots: moving.filter(({ pod }) => pod.labels.app === app) });
-    slots.push(...own);
+    slots.push(...(hasPriorities(one) ? own : moving));
     await fail(one);
     for (const slot of moving) await replace(slot);
   });

@@ -128,10 +128,12 @@ function edited(
   return { recording: { ...recording, objects }, moved };
 }
 
-/** The fixes that remove their impacts, both in the original failures and when the pods' new nodes fail. */
-function confirmed(cluster: Cluster, best: readonly Ranked[], options: Options): Set<Ranked> {
+type Check = 'passed' | 'failed' | 'unschedulable';
+
+/** A fix passes if it removes its impacts, both in the original failures and when the pods' new nodes fail. */
+function checkFixes(cluster: Cluster, best: readonly Ranked[], options: Options): Map<Ranked, Check> {
   const candidates = best.filter(({ remedy, against }) => remedy.edit && against.size > 0).slice(0, CHECKED_FIXES);
-  if (candidates.length === 0) return new Set();
+  if (candidates.length === 0) return new Map();
   const { recording, moved } = edited(
     cluster,
     candidates.map(({ remedy }) => remedy.edit as Edit),
@@ -140,9 +142,9 @@ function confirmed(cluster: Cluster, best: readonly Ranked[], options: Options):
   const results = new Map<string, Simulated>();
   const again = ({ kind, loss }: Simulation) =>
     cached(results, JSON.stringify([kind, loss]), () => simulate(fixed, { kind, loss }, options));
-  const holds = ({ remedy, against }: Ranked) => {
+  const check = ({ remedy, against }: Ranked): Check => {
     const edit = remedy.edit as Edit;
-    if (moved.has(edit) && moved.get(edit) === undefined) return false;
+    if (moved.has(edit) && moved.get(edit) === undefined) return 'unschedulable';
     const homes = (moved.get(edit) ?? [])
       .slice(0, CHECKED_FAILURES)
       .flatMap(({ name }) => (['node', 'drain'] as const).map((kind) => ({ kind, loss: { nodes: [name] } })));
@@ -155,11 +157,10 @@ function confirmed(cluster: Cluster, best: readonly Ranked[], options: Options):
         (mustServe
           ? isOutage(effect)
           : effect.outcome === 'stays-down' || effect.outcome === 'unknown' || effect.blocksDrain));
-    return [...[...against.keys()].slice(0, CHECKED_FAILURES), ...homes].every(
-      (simulation) => !counted(again(simulation)).some(isBad),
-    );
+    const repeated = [...[...against.keys()].slice(0, CHECKED_FAILURES), ...homes];
+    return repeated.some((simulation) => counted(again(simulation)).some(isBad)) ? 'failed' : 'passed';
   };
-  return new Set(candidates.filter(holds));
+  return new Map(candidates.map((one) => [one, check(one)]));
 }
 
 export function fixesFor(
@@ -169,12 +170,19 @@ export function fixesFor(
   options: Options,
 ): Fix[] {
   const ranked = rank(results, risks);
-  const simulated = confirmed(cluster, ranked, options);
+  const checks = checkFixes(cluster, ranked, options);
   return ranked.map((one) => {
-    const { edit: _, ...fix } = one.remedy;
+    const { edit: _, patch, ...fix } = one.remedy;
+    // A patch that would leave pods pending is not offered.
+    const offered = checks.get(one) === 'unschedulable' ? undefined : patch;
     const failures = [...one.against.values()].filter((effects) =>
       effects.some((effect) => isOutage(effect) || effect.blocksDrain),
     ).length;
-    return { ...fix, ...(simulated.has(one) && { simulated: true }), failures };
+    return {
+      ...fix,
+      ...(offered && { patch: offered }),
+      ...(checks.get(one) === 'passed' && { simulated: true }),
+      failures,
+    };
   });
 }

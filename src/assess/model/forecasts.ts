@@ -53,7 +53,11 @@ function unschedulable(group: Group, filter: FailedFilter, { kind }: Disruption)
       return staysDown(filter, 'its topology spread allows no other node that fits it', honorTaints(group));
     default: {
       const note = kind === 'loss' ? ', and pods on a lost node still count' : '';
-      return staysDown(filter, `pod ${filter} allows no other node that fits it${note}`, relax(`pod ${filter}`));
+      return staysDown(
+        filter,
+        `pod ${filter} allows no other node that fits it${note}`,
+        advice(filter, workload, `Make the pod ${filter} of ${name} preferred, not required`),
+      );
     }
   }
 }

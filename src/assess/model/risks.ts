@@ -194,8 +194,8 @@ function backupRisks(cluster: Cluster): RiskDraft[] {
   if (evidence !== 'known' || days <= BACKUP_DAYS) return [];
   const message = Number.isFinite(days)
     ? `the newest backup is ${days} days old`
-    : 'backups are scheduled, and none has succeeded';
-  return [warning('old-backup', message, { id: 'backup', title: 'Repair the scheduled backup' })];
+    : 'no scheduled backup has succeeded yet';
+  return [warning('old-backup', message, { id: 'backup', title: 'Make a backup, and check its schedule' })];
 }
 
 function webhookRisks(cluster: Cluster): RiskDraft[] {

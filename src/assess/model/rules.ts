@@ -171,7 +171,8 @@ function spreadConstraint(group: Group, spread: SpreadConstraint): Constraint {
     ['spread', keys, tolerations],
     (node) =>
       keys.every((key) => domainOf(node, key) !== undefined) &&
-      (tolerations === undefined || tolerates(node.taints, tolerations)),
+      // The policy reads only real taints, and not `spec.unschedulable`.
+      (tolerations === undefined || tolerates(node.recorded.taints ?? [], tolerations)),
   );
   const by = labelSelector ? [...requirementsOf(labelSelector), ...ownValues(spec.labels, 'In', matchLabelKeys)] : [];
   const { countedBy, ids } = indexOf(cluster);

@@ -87,9 +87,11 @@ function shortfall(hit: readonly Forecast[], lost: number, { serving }: Subject)
     undefined,
   );
   if (forecast === undefined) return undefined;
-  const left = serving > lost ? `${serving - lost} of ${serving} pods stay` : 'its budget keeps some pods';
-  const rest = forecast.outcome === 'unknown' ? 'the others may not return' : 'the others do not return';
-  const why = `${serving - lost === 1 ? left.replace('stay', 'stays') : left}, and ${rest}: ${forecast.why}`;
+  const left = serving - lost;
+  const remain =
+    left > 0 ? `${left} of ${serving} pods ${left === 1 ? 'remains' : 'remain'}` : 'its budget keeps some pods';
+  const verb = forecast.outcome === 'unknown' ? 'may' : lost === 1 ? 'does' : 'do';
+  const why = `${remain}, and ${lost === 1 ? 'the other' : 'the others'} ${verb} not return: ${forecast.why}`;
   return { outcome: 'keeps-serving', cause: forecast.cause, why, remedies: forecast.remedies };
 }
 

@@ -190,6 +190,9 @@ export function randomCase(seed: number, { priorities = true } = {}): Case {
   const setting = { id, random, apps, zones, hasPriorities: random.chance(20) && priorities };
   const builder = new Builder();
   addNodes(builder, setting);
+  // A controller adds this taint to a cordoned node. Some cases are recorded before it has done so.
+  for (const node of builder.items('nodes').filter(({ unschedulable }) => unschedulable && seed % 4 === 0))
+    node.taints = [...(node.taints ?? []), { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }];
   for (const suffix of ['a', 'b']) builder.add('namespaces', { name: `${id}-${suffix}`, labels: { case: id } });
   for (const app of apps) {
     const pod = randomPod(setting, app);
@@ -225,7 +228,7 @@ export function verdicts({ kind, nodes, evicted }: Case, recording: Recording): 
     if (impact === undefined) return 'all';
     if (impact.why.includes('only some of them')) return 'some';
     if (impact.outcome === 'returns') return 'all';
-    return impact.outcome === 'stays-down' || impact.why.includes('do not return') ? 'none' : 'maybe';
+    return impact.outcome === 'stays-down' || /do(es)? not return/.test(impact.why) ? 'none' : 'maybe';
   };
   const apps = new Set(evicted.map(({ labels }) => labels.app ?? ''));
   return new Map(

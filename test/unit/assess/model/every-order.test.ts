@@ -86,6 +86,7 @@ function nodeAllows({ builder }: Case, pod: RecordedPod, node: RecordedNode, run
     (!volume?.nodeAffinity || meetsTerms(node, volume.nodeAffinity)) &&
     (!zone || (volume?.labels?.[ZONE]?.split('__').includes(zone) ?? true));
   return (
+    !node.unschedulable &&
     hasRoom &&
     here.length < (node.allocatable.pods ?? 0) &&
     !clashes &&
@@ -98,7 +99,7 @@ function nodeAllows({ builder }: Case, pod: RecordedPod, node: RecordedNode, run
 /** For each workload, the fewest and the most pods that are placed once no pending pod fits anywhere. */
 function search(one: Case): Map<string, { fewest: number; most: number }> {
   const nodes = one.builder.items('nodes').map((node) => {
-    const isOff = one.nodes.includes(node.name) || node.unschedulable;
+    const isOff = one.nodes.includes(node.name);
     return { ...node, taints: [...(node.taints ?? []), ...(isOff ? [{ key: 'off', effect: 'NoSchedule' }] : [])] };
   });
   const before = one.builder.items('pods').flatMap((pod) => {

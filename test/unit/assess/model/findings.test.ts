@@ -104,7 +104,7 @@ describe('fixes', () => {
     ]);
   });
 
-  it('are not marked as simulated if the second replica does not fit', () => {
+  it('have no patch if the second replica does not fit', () => {
     const cluster = threeZones()
       .app('web', ['w1'], { requests: { cpu: 2000 } })
       .app('api', ['w1'], { requests: { cpu: 2000 } });
@@ -112,7 +112,10 @@ describe('fixes', () => {
       .app('big', ['w2'], { requests: { cpu: 4000 }, kind: 'DaemonSet' })
       .app('half', ['w3'], { requests: { cpu: 2000 }, kind: 'DaemonSet' });
     const spreads = assess(cluster.recording).fixes.filter(({ id }) => id.startsWith('spread/'));
-    expect(spreads.map(({ simulated }) => simulated)).toEqual([true, undefined]);
+    expect(spreads.map(({ simulated, patch }) => [simulated, patch?.type])).toEqual([
+      [true, 'strategic'],
+      [undefined, undefined],
+    ]);
   });
 
   it('never add a replica to a ReadWriteOnce volume', () => {
