@@ -105,7 +105,7 @@ site: site/.venv/.ready ## build the manual as a web site, which also works with
 pictures: site/node_modules/.ready ## draw the diagrams in docs/images from the sources in site/pictures
 	@node site/pictures.mjs
 
-screenshots: setup-tests ## render the dashboard and a drill report into docs/images
+screenshots: setup-tests ## render the dashboard, an assessment and a drill report into docs/images
 	@QUORATE_SCREENSHOTS=docs/images npx --no-install vitest run --project browser test/browser/screenshots.test.ts
 
 fmt: node_modules/.ready ## format the source code

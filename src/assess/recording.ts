@@ -72,8 +72,6 @@ export interface RecordedNode {
   osImage?: string;
   /** The scheme of `spec.providerID`, such as `aws`. */
   provider?: string;
-  /** Only the keys of the annotations. */
-  annotationKeys?: string[];
 }
 
 export interface PodAffinityTerm {
@@ -275,7 +273,7 @@ export interface Evidence {
   /** etcd's member list. `node` is the machine's name, even if the machine has no Node. */
   etcdMembers?: { name: string; node?: string; zone?: string; learner?: boolean; healthy?: boolean }[];
   /** From cluster.yaml. `nodes` are the candidates for the virtual IP; an external load balancer has none. */
-  endpoint?: { host: string; nodes?: string[]; failoverSeconds?: number };
+  endpoint?: { host: string; nodes?: string[] };
   /** By node: the host in its kubelet's kubeconfig. */
   kubeletApiHosts?: Record<string, string>;
   /** The addresses that host names resolve to on the operator's host. */

@@ -1,5 +1,6 @@
 // Splits saved output of kubectl into JSON or YAML documents. People append with >> and redirect with 2>&1.
 import { LineCounter, parseAllDocuments } from 'yaml';
+import { parseJson } from '../../core/text.ts';
 import { normalizeCharacters, yamlProblem } from '../../core/yaml-characters.ts';
 
 /** kubectl's lines on standard error, and the fences of a chat or an issue. */
@@ -21,6 +22,8 @@ export function* documentsIn(saved: string): Generator<unknown> {
 
 /** One value, or several in a row. Undefined if it is not JSON: then it may be YAML's flow style, or have comments. */
 function jsonValues(text: string): unknown[] | undefined {
+  const whole = parseJson(text);
+  if (whole !== undefined) return [whole];
   const values: unknown[] = [];
   let [depth, start] = [0, 0];
   for (const { 0: token, index } of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]/g)) {

@@ -87,12 +87,12 @@ function add(found: Found, value: unknown, inherited: KubernetesObject = {}): vo
   if (typeof value !== 'object') throw new Error('it is not JSON or YAML of Kubernetes objects; kubectl needs -o json');
   const document: Document = { ...inherited, ...value };
   const { apiVersion, kind, items, metadata } = document;
-  if (typeof kind !== 'string') {
+  // Drills store a recording without a kind.
+  if (apiVersion?.startsWith('quorate/') || 'recordedAt' in document) found.recordings.push(recordingIn(document));
+  else if (typeof kind !== 'string') {
     // kubectl writes the kind of a list after its items.
     throw new Error(items ? 'the list has no kind: the file is truncated' : 'it holds an object without a kind');
-  }
-  if (apiVersion?.startsWith('quorate/')) found.recordings.push(recordingIn(document));
-  else if (kind.endsWith('List') && items !== undefined) {
+  } else if (kind.endsWith('List') && items !== undefined) {
     if (metadata?.continue) throw new Error(`the ${kind} is only one page of a longer list`);
     const type = kind === 'List' ? {} : { apiVersion, kind: kind.replace(/List$/, '') };
     found.kinds.push(...[sourceOf(type)?.into ?? []].flat());
@@ -101,7 +101,8 @@ function add(found: Found, value: unknown, inherited: KubernetesObject = {}): vo
 }
 
 function recordingIn(document: Document): Recording {
-  if (document.kind !== RECORDING_KIND) throw new Error(`its kind is ${document.kind}; only --save writes a recording`);
+  if ((document.kind ?? RECORDING_KIND) !== RECORDING_KIND)
+    throw new Error(`its kind is ${document.kind}; only --save writes a recording`);
   if (Number(document.version) > RECORDING_VERSION) throw new Error('a newer release of quorate recorded it');
   return checked(RECORDING, document);
 }

@@ -16,7 +16,6 @@ export function recordNode({ metadata, spec, status }: k8s.V1Node): Kinds['nodes
     kubeletVersion: status?.nodeInfo?.kubeletVersion || undefined,
     osImage: status?.nodeInfo?.osImage || undefined,
     provider: /^([\w-]+):\/\//.exec(spec?.providerID ?? '')?.[1],
-    annotationKeys: some(Object.keys(metadata?.annotations ?? {}).sort()),
   };
   return [node];
 }

@@ -38,7 +38,7 @@ const [UNAUTHORIZED, FORBIDDEN, NOT_FOUND, GONE] = [401, 403, 404, 410];
 
 /**
  * Only sends GET requests. `connect` is called before each one, so it can renew credentials. A kind that cannot be read
- * is recorded as not seen. Throws API_UNREACHABLE if the first request fails, and KUBE_FAILED for refused credentials.
+ * is recorded as not seen. Throws API_UNREACHABLE, and KUBE_FAILED for rejected credentials.
  */
 export async function recordCluster(
   ctx: Context,
@@ -92,9 +92,12 @@ async function read(reader: Reader, source: Source): Promise<Items> {
       throwIfAborted(reader.ctx);
       const status = httpStatus(error);
       if (status === UNAUTHORIZED || hasCode(error, 'API_AUTH_FAILED')) throw error;
+      const isUnreachable = hasCode(error, 'API_UNREACHABLE');
       // A list whose continue token has expired without a successor starts again.
-      const mayPass = status === GONE || (status ?? 0) >= 500 || hasCode(error, 'API_UNREACHABLE');
-      if (!mayPass || attempt >= ATTEMPTS) return { seen: false, why: 'failed', detail: firstLine(messageOf(error)) };
+      if (attempt < ATTEMPTS && (isUnreachable || status === GONE || (status ?? 0) >= 500)) continue;
+      // Otherwise every remaining kind would wait for its own timeouts.
+      if (isUnreachable) throw error;
+      return { seen: false, why: 'failed', detail: firstLine(messageOf(error)) };
     }
   }
 }

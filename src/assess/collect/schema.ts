@@ -76,7 +76,6 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
       kubeletVersion: text,
       osImage: text,
       provider: text,
-      annotationKeys: texts,
     },
   ),
   pods: pod,
@@ -132,7 +131,7 @@ const evidence = fields(
   {
     certificates: z.array(fields({ name: text, notAfter: time, source }, { node: text })),
     etcdMembers: z.array(fields({ name: text }, { node: text, zone: text, learner: flag, healthy: flag })),
-    endpoint: fields({ host: text }, { nodes: texts, failoverSeconds: number }),
+    endpoint: fields({ host: text }, { nodes: texts }),
     kubeletApiHosts: labels,
     resolved: z.record(text, texts),
     backup: fields({ scheduled: flag }, { newest: time, unverified: flag }),

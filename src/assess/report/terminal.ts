@@ -6,7 +6,7 @@ import type { Impact, Scenario } from '../findings.ts';
 import * as words from './words.ts';
 
 /** How much is shown without --all. */
-const SHORT = { fixes: 3, losses: 6, drains: 3, impacts: 6, names: 6, lines: 8 };
+const SHORT = { fixes: 3, nodes: 5, zones: 3, drains: 3, impacts: 6, names: 4, lines: 8 };
 const ALL = Object.fromEntries(Object.keys(SHORT).map((name) => [name, Number.POSITIVE_INFINITY])) as typeof SHORT;
 /** A longer name pushes only its own row to the right. */
 const MAX_NAME_COLUMN = 40;
@@ -22,10 +22,20 @@ export function renderAssessment(assessment: words.Assessment, theme: Theme, sho
   const screen = { report: escapeControlCharacters(assessment), theme, limits: showsAll ? ALL : SHORT };
   const scenarios = words.joined(screen.report.scenarios);
   const ofKind = (wanted: Scenario['kind']): words.Shown[] => scenarios.filter(({ kind }) => kind === wanted);
+  const losses = scenarios.filter(words.isLoss);
   const blocks = [
     answer(screen),
     fixes(screen),
-    ...failures(screen, scenarios.filter(words.isLoss), screen.limits.losses),
+    ...failures(
+      screen,
+      losses.filter(({ names }) => names.length > 0),
+      screen.limits.nodes,
+    ),
+    ...failures(
+      screen,
+      losses.filter(({ names }) => names.length === 0),
+      screen.limits.zones,
+    ),
     ...failures(screen, ofKind('drain'), screen.limits.drains),
     ...failures(screen, ofKind('cold-start'), 1),
     risks(screen),

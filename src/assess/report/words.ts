@@ -32,21 +32,18 @@ export function listOf(names: readonly string[], word: string, limit: number = N
 /** The answer to the question, without a full stop. */
 export function headline({ losses: { total, outages, unknown }, scenarios, verdict }: Findings): string {
   const asked = scenarios.find(({ kind }) => kind === 'combination');
+  const caveat = verdict === 'unknown' ? ' that could be seen' : '';
   if (asked !== undefined) {
     const stopped = count(asked.impacts.filter(isOutage).length, 'service');
-    const answer =
-      outages > 0
-        ? `takes down ${stopped}`
-        : verdict === 'survives'
-          ? 'takes nothing down'
-          : 'takes nothing down that could be seen';
+    const rest = unknown > 0 ? 'has an unknown outcome' : `takes nothing down${caveat}`;
+    const answer = outages > 0 ? `takes down ${stopped}` : rest;
     return `Losing ${listOf(asked.names, 'and', 4)} ${answer}`;
   }
   if (total === 0) return 'No failure could be simulated';
   const all = count(total, 'single failure');
   if (outages > 0) return `${outages} of ${all} ${outages === 1 ? 'takes' : 'take'} something down`;
   if (unknown > 0) return `${unknown} of ${all} ${unknown === 1 ? 'has' : 'have'} an unknown outcome`;
-  return `None of ${all} takes anything down${verdict === 'unknown' ? ' that could be seen' : ''}`;
+  return `None of ${all} takes anything down${caveat}`;
 }
 
 /** What the headline leaves out, as sentences. */

@@ -1,15 +1,13 @@
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
-import { itemsOf } from '../../assess/collect/evidence.ts';
 import { RECORDING_KIND } from '../../assess/collect/files.ts';
 import { clusterRole } from '../../assess/collect/sources.ts';
 import type { Findings, Loss } from '../../assess/findings.ts';
 import { assess, assessLoss } from '../../assess/model/index.ts';
-import type { Recording } from '../../assess/recording.ts';
 import { PAGE_MARK, renderAssessmentHtml } from '../../assess/report/page.tsx';
 import { renderAssessment } from '../../assess/report/terminal.ts';
-import { type Assessment, listOf } from '../../assess/report/words.ts';
+import type { Assessment } from '../../assess/report/words.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
@@ -101,7 +99,6 @@ export async function run(session: Session, { options: flags }: Invocation<Asses
         save,
         `${JSON.stringify({ apiVersion: API_VERSION, kind: RECORDING_KIND, ...recording })}\n`,
       );
-    requireNamespaces(recording, namespaces ?? []);
     const options = { namespaces: namespaces && [...namespaces] };
     const findings = lose ? assessLoss(recording, lose, options) : assess(recording, options);
     const report: Assessment = { ...findings, serverVersion: recording.serverVersion, namespaces, kubectl };
@@ -125,19 +122,6 @@ function withSafeEvents(session: Session): Session {
 function printRole({ io, options }: Session): number {
   io.stdout.write(options.output === 'json' ? `${JSON.stringify(clusterRole(), null, 2)}\n` : writeYaml(clusterRole()));
   return 0;
-}
-
-/** A misspelt namespace would have no outage, and pass. */
-function requireNamespaces(recording: Recording, wanted: readonly string[]): void {
-  const objects = [...itemsOf(recording, 'pods'), ...itemsOf(recording, 'services')];
-  const known = new Set([
-    ...itemsOf(recording, 'namespaces').map(({ name }) => name),
-    ...objects.map((each) => each.namespace),
-  ]);
-  const missing = wanted.filter((name) => !known.has(name));
-  if (missing.length === 0) return;
-  const hint = `the namespaces that were seen: ${listOf([...known].sort(), 'and', 30) || 'none'}`;
-  throw new QuorateError('USAGE', `nothing was found in namespace ${listOf(missing, 'or')}`, { hint });
 }
 
 /** Replaces only what an earlier run wrote: `--save` is easily mistaken for `--from`. */

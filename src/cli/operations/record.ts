@@ -1,6 +1,7 @@
 // Chooses the cluster that `quorate assess` is about, and records it.
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
 import { itemsOf, withAddresses, withNodes } from '../../assess/collect/evidence.ts';
 import { readRecording } from '../../assess/collect/files.ts';
 import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
@@ -116,11 +117,13 @@ async function withProgress<T>(ctx: Context, name: string, work: (options: Recor
   const start = Date.now();
   const report = (state: 'running' | 'ok' | 'failed', detail?: string): void =>
     ctx.emit('condition.changed', {
-      condition: `the objects of ${name}`,
+      condition: `the objects of ${name} are read`,
       state,
       detail,
       elapsedMs: Date.now() - start,
     });
+  // Pages are garbage at once, and V8 would let the heap grow to four times what is in use.
+  setFlagsFromString('--heap-growing-percent=30');
   report('running');
   const result = await work({ onProgress: (objects) => report('running', `${count(objects, 'object')} so far`) });
   report('ok');

@@ -6,7 +6,8 @@ import { writeYaml } from '../../../src/core/yaml.ts';
 import { asList, pod, SECRET, shop, shopRecording } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
 
-const read = (saved: string | Buffer, ctx = recordingContext()) => readRecording(ctx, ['-'], Readable.from([Buffer.from(saved)]));
+const read = (saved: string | Buffer, ctx = recordingContext()) =>
+  readRecording(ctx, ['-'], Readable.from([Buffer.from(saved)]));
 const json = (value: unknown): string => `${JSON.stringify(value, null, 4)}\n`;
 const ALL = shop();
 const HALVES = [ALL.slice(0, 20), ALL.slice(20)].map(asList);
@@ -30,7 +31,9 @@ describe("kubectl's output", () => {
       'with standard error': `Warning: v1 Endpoints is deprecated\n${JSON_LIST}Error from server (Forbidden): no\n`,
       'from PowerShell': Buffer.from(`\uFEFF${YAML_LIST.replaceAll('\n', '\r\n')}`, 'utf16le'),
       'with null fields': JSON_LIST.replaceAll('"nodeName"', '"affinity": null, "volumeMode": null, "nodeName"'),
-      "with Knative's Service": json(asList([...ALL, { ...ALL[0], apiVersion: 'serving.knative.dev/v1', kind: 'Service' }])),
+      "with Knative's Service": json(
+        asList([...ALL, { ...ALL[0], apiVersion: 'serving.knative.dev/v1', kind: 'Service' }]),
+      ),
     }),
   )('is read as %s', async (_name, saved) => {
     const { objects, recordedAt } = await read(saved);
@@ -48,15 +51,17 @@ describe("kubectl's output", () => {
     const { objects } = await read(json(ALL.filter(({ metadata }) => metadata?.namespace !== 'kube-system')), ctx);
     expect([objects.pods, objects.budgets]).toMatchObject([{ namespaces: ['shop'] }, { namespaces: ['shop'] }]);
     expect(objects.nodes).not.toHaveProperty('namespaces');
-    expect(ctx.events).toMatchObject([{ code: 'warning', data: { text: expect.stringContaining('kubectl needs -A') } }]);
+    expect(ctx.events).toMatchObject([
+      { code: 'warning', data: { text: expect.stringContaining('kubectl needs -A') } },
+    ]);
   });
 });
 
 describe('other input', () => {
   const recording = { apiVersion: 'quorate/v1alpha1', kind: 'Recording', ...shopRecording() };
 
-  it('a recording is read as it was saved', async () => {
-    expect(await read(json(recording))).toEqual(shopRecording());
+  it('a recording is read as --save or a drill stored it', async () => {
+    for (const saved of [recording, shopRecording()]) expect(await read(json(saved))).toEqual(shopRecording());
   });
 
   it.each([
@@ -71,7 +76,10 @@ describe('other input', () => {
     ['Pod a/b: a field is missing or has the wrong type', json(pod('a/b', 'w1', {}, { volumes: 1 }))],
     ['its kind is Assessment', json({ ...recording, kind: 'Assessment' })],
     ['a newer release', json({ ...recording, version: 2 })],
-    ['objects.pods.items.0.name', json({ ...recording, objects: { pods: { seen: true, items: [{ namespace: 'a' }] } } })],
+    [
+      'objects.pods.items.0.name',
+      json({ ...recording, objects: { pods: { seen: true, items: [{ namespace: 'a' }] } } }),
+    ],
     ['a recording is a whole cluster', json(recording) + JSON_LIST],
   ])('is refused: %s', async (message, saved) => {
     const error = await read(saved).catch((thrown: unknown) => thrown);

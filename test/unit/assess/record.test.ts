@@ -11,7 +11,8 @@ import { healthyCluster } from '../../helpers/observed.ts';
 import { switchedOff } from '../../helpers/pictures.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
-const one = <K extends 'pods' | 'configMaps' | 'routes'>(kind: K, object: ApiObject) => itemsOf(shopRecording([object]), kind)[0];
+const one = <K extends 'pods' | 'configMaps' | 'routes'>(kind: K, object: ApiObject) =>
+  itemsOf(shopRecording([object]), kind)[0];
 
 describe('a recording', () => {
   it('holds none of the secrets that are planted in every kind of object', () => {
@@ -28,7 +29,11 @@ describe('a recording', () => {
 
   it('counts requests as the scheduler does', () => {
     const asks = (name: string, cpu: string, more = {}) => ({ name, resources: { requests: { cpu } }, ...more });
-    const initContainers = [asks('early', '1'), asks('sidecar', '300m', { restartPolicy: 'Always' }), asks('late', '900m')];
+    const initContainers = [
+      asks('early', '1'),
+      asks('sidecar', '300m', { restartPolicy: 'Always' }),
+      asks('late', '900m'),
+    ];
     const cpuOf = (spec: object) => one('pods', pod('a/b', 'w1', {}, { initContainers, ...spec }))?.requests?.cpu;
     expect(cpuOf({ containers: [asks('app', '100m')] })).toBe(1200);
     expect(cpuOf({ containers: [asks('app', '1'), asks('b', '1.1')], overhead: { cpu: '50m' } })).toBe(2450);
@@ -51,9 +56,11 @@ describe('a recording', () => {
   ])('has of %s only the host', (text, host) => expect(hostOf(text)).toBe(host));
 
   it('reads an IPv6 server of kube-proxy, and the extraArgs of kubeadm v1beta3', () => {
-    const map = (name: string, data: object) => one('configMaps', { kind: 'ConfigMap', metadata: { namespace: 'kube-system', name }, data });
+    const map = (name: string, data: object) =>
+      one('configMaps', { kind: 'ConfigMap', metadata: { namespace: 'kube-system', name }, data });
     expect(map('kube-proxy', { 'kubeconfig.conf': '    server: https://[fd00::1]:6443\n' })?.apiHost).toBe('fd00::1');
-    const ClusterConfiguration = 'apiServer:\n  extraArgs:\n    audit-log-maxage: 30\netcd:\n  external:\n    endpoints: [https://e1:2379]';
+    const ClusterConfiguration =
+      'apiServer:\n  extraArgs:\n    audit-log-maxage: 30\netcd:\n  external:\n    endpoints: [https://e1:2379]';
     const extraArgs = { 'kube-apiserver': { 'audit-log-maxage': '30' } };
     expect(map('kubeadm-config', { ClusterConfiguration })).toMatchObject({ etcdHosts: ['e1'], extraArgs });
   });
@@ -68,7 +75,9 @@ describe('a recording', () => {
 
 describe('recording from a server', () => {
   const status = (code: number, more = {}): ApiAnswer => ({ status: code, body: { message: `HTTP ${code}`, ...more } });
-  const pods = (name: string, next?: string): ApiAnswer => ({ body: { items: [pod(`a/${name}`, 'w1')], metadata: { continue: next } } });
+  const pods = (name: string, next?: string): ApiAnswer => ({
+    body: { items: [pod(`a/${name}`, 'w1')], metadata: { continue: next } },
+  });
   const namesIn = (recording: Recording) => itemsOf(recording, 'pods').map(({ name }) => name);
 
   /** Every list that `answer` leaves out is empty, and the server has no Gateway API. */
@@ -80,7 +89,8 @@ describe('recording from a server', () => {
     return recordCluster(ctx, async () => api.kube, { namespaces: ['a', 'b'] });
   }
 
-  const inTurn = (answers: ApiAnswer[]) => (request: ApiRequest) => (request.path === '/api/v1/pods' ? answers.shift() : undefined);
+  const inTurn = (answers: ApiAnswer[]) => (request: ApiRequest) =>
+    request.path === '/api/v1/pods' ? answers.shift() : undefined;
 
   it('waits when it is throttled, and goes on from the token that replaces an expired one', async () => {
     const throttled = { status: 429, body: {}, headers: { 'retry-after': '0' } };
@@ -113,14 +123,21 @@ describe('recording from a server', () => {
   });
 
   it('tells a missing API group from one in a version that it cannot read', async () => {
-    const { objects } = await record(({ path }) => (/^\/apis\/(batch|policy\/v1)/.test(path) ? status(404) : undefined));
+    const { objects } = await record(({ path }) =>
+      /^\/apis\/(batch|policy\/v1)/.test(path) ? status(404) : undefined,
+    );
     expect(objects).toMatchObject({ cronJobs: { seen: true }, routes: { seen: true }, budgets: { why: 'failed' } });
   });
 
   it('reads routes of an older Gateway API, with backends in other namespaces', async () => {
     const backendRefs = [{ name: 'web' }, { name: 'pay', namespace: 'b' }, { name: 'files', kind: 'Bucket' }];
-    const route = { metadata: { namespace: 'a', name: 'r' }, spec: { parentRefs: [{ name: 'edge' }], rules: [{ backendRefs }] } };
-    const recording = await record(({ path }) => (path.endsWith('v1beta1/httproutes') ? { body: { items: [route] } } : undefined));
+    const route = {
+      metadata: { namespace: 'a', name: 'r' },
+      spec: { parentRefs: [{ name: 'edge' }], rules: [{ backendRefs }] },
+    };
+    const recording = await record(({ path }) =>
+      path.endsWith('v1beta1/httproutes') ? { body: { items: [route] } } : undefined,
+    );
     expect(itemsOf(recording, 'routes')).toMatchObject([{ backends: ['a/web', 'b/pay'], gateways: ['a/edge'] }]);
   });
 });
