@@ -81,11 +81,13 @@ function application(kind: string, key: string, nodes: readonly string[], spec: 
   const template = { metadata: { labels }, spec: { containers: [container], ...spec } };
   const workload = { spec: { replicas: nodes.length, selector: { matchLabels: labels }, template } };
   const isSet = kind === 'StatefulSet';
-  const owner = isSet ? ownedBy(kind, name) : ownedBy('ReplicaSet', `${name}-5d9c7`);
+  const metadata = isSet
+    ? { labels, ...ownedBy(kind, name) }
+    : { labels: { ...labels, 'pod-template-hash': '5d9c7' }, ...ownedBy('ReplicaSet', `${name}-5d9c7`) };
   return [
     object('apps/v1', kind, key, workload),
     ...(isSet ? [] : [object('apps/v1', 'ReplicaSet', `${key}-5d9c7`, workload, ownedBy(kind, name))]),
-    ...nodes.map((at, index) => pod(`${key}${isSet ? '' : '-5d9c7'}-${index}`, at, { labels, ...owner }, spec)),
+    ...nodes.map((at, index) => pod(`${key}${isSet ? '' : '-5d9c7'}-${index}`, at, metadata, spec)),
     object('v1', 'Service', key, { spec: { selector: labels, ports: [{ port: 80 }] } }),
   ];
 }
