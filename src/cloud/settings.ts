@@ -1,5 +1,5 @@
-// Carries changes of a module's output `cluster_yaml` over to a cluster.yaml that people edit too. A comment in the file
-// records the module's last settings, so that Terraform's changes can be told from theirs.
+// Carries changes of a module's output `cluster_yaml` over to a cluster.yaml that people edit too. A comment in the
+// file records the module's last settings, so that Terraform's changes can be told from theirs.
 import { isDeepStrictEqual } from 'node:util';
 import { type Edit, insertLines, parseYamlData, valueAt, withValues } from '../spec/edit.ts';
 import { type Fields, isMap, ownValue } from '../spec/values.ts';

@@ -1,5 +1,7 @@
 // User-owned machines, reached with OpenSSH. quorate cannot power them on or off.
 
+export { hostNameOf } from './host-name.ts';
+
 import { Semaphore } from '../../core/semaphore.ts';
 import type { MachineDriver } from '../machine.ts';
 import { Connection } from './connection.ts';

@@ -1,4 +1,4 @@
-// The calls in pkg/providers of kubernetes/cloud-provider-aws at 63ec440c, but those for routes, which are switched off.
+// The calls in pkg/providers of kubernetes/cloud-provider-aws at 63ec440c, without those for routes.
 const EC2 = `AuthorizeSecurityGroupIngress CreateSecurityGroup CreateTags DeleteSecurityGroup DeleteTags
   DescribeAvailabilityZones DescribeInstanceTopology DescribeInstances DescribeNetworkInterfaces DescribeRouteTables
   DescribeSecurityGroups DescribeSubnets DescribeVpcs ModifyInstanceAttribute RevokeSecurityGroupIngress`;
