@@ -1,12 +1,12 @@
 // User-owned machines, reached with OpenSSH. quorate cannot power them on or off.
 
-export { hostNameOf } from './host-name.ts';
-
 import { Semaphore } from '../../core/semaphore.ts';
 import type { MachineDriver } from '../machine.ts';
 import { Connection } from './connection.ts';
 import { sshMachine } from './ssh-machine.ts';
 import { socketPath, sshTarget } from './target.ts';
+
+export { hostNameOf } from './host-name.ts';
 
 /** ssh processes in parallel, over all machines; each takes a few MB. */
 const MAX_PROCESSES = 32;
