@@ -18,7 +18,12 @@ export const SERIAL_LANE = 'one-at-a-time';
 export const SERVING_LANE = 'serving-certificates';
 
 /** `reverts`: a file whose manual changes are overwritten. `warning`: printed once, above the plan. */
-export type StepDetail = string | { readonly text: string; readonly reverts: string } | { readonly warning: string };
+export type StepDetail =
+  | string
+  | { readonly text: string; readonly reverts: string }
+  | { readonly warning: string }
+  /** A Service that the step's drain interrupts. Without `text`, it has no line of its own. */
+  | { readonly text?: string; readonly interrupts: string };
 
 /** One unit of work. It must be idempotent, because a run can be killed halfway. */
 export interface Step<T = unknown> {

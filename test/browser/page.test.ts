@@ -31,6 +31,18 @@ describe('the page', () => {
     await page.context().close();
   });
 
+  it('shows what single failures do to workloads, next to the quorum', async () => {
+    const { page, served } = await open('healthy');
+    const line = page.locator('.hero .workloads');
+    expect(await line.textContent()).toBe(
+      'Workloads 2 of 10 single failures take something down: shop/db. For causes and fixes, run quorate assess.',
+    );
+    const assessment = { verdict: 'unknown', text: 'Unknown: the API is unreachable' } as const;
+    served.source.tell({ type: 'picture', data: { ...served.source.current(), assessment } });
+    await line.getByText('Unknown: the API is unreachable.').waitFor();
+    await page.context().close();
+  });
+
   it('shows what comes from a cluster as text, whatever is in it', async () => {
     const { page, complaints } = await open('hostile', { viewport: { width: 360, height: 740 } });
     await page.locator('.log').waitFor();

@@ -30,7 +30,11 @@ export function listOf(names: readonly string[], word: string, limit: number = N
 }
 
 /** The answer to the question, without a full stop. */
-export function headline({ losses: { total, outages, unknown }, scenarios, verdict }: Findings): string {
+export function headline({
+  losses: { total, outages, unknown },
+  scenarios,
+  verdict,
+}: Pick<Findings, 'losses' | 'scenarios' | 'verdict'>): string {
   const asked = scenarios.find(({ kind }) => kind === 'combination');
   const caveat = verdict === 'unknown' ? ' that could be seen' : '';
   if (asked !== undefined) {

@@ -20,7 +20,7 @@ export interface PlannedPhase {
   readonly steps: readonly PlannedStep[];
 }
 
-interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings'> {}
+interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'interrupts'> {}
 
 /** Pure. Throws the errors of refuseImpossibleChanges, and of phases that must not touch a machine. */
 export function makePlan(
@@ -56,14 +56,16 @@ export async function explainPlan(
     try {
       const more = (await step.explain?.(ctx, { fleet, kube })) ?? [];
       const parts = more.map((detail) => (typeof detail === 'string' ? { text: detail } : detail));
-      const lines = parts.flatMap((part) => ('text' in part ? [part.text] : []));
+      const lines = parts.flatMap((part) => ('text' in part ? (part.text ?? []) : []));
       const reverts = parts.flatMap((part) => ('reverts' in part ? [part.reverts] : []));
       const warnings = parts.flatMap((part) => ('warning' in part ? [part.warning] : []));
+      const interrupts = parts.flatMap((part) => ('interrupts' in part ? [part.interrupts] : []));
       return {
         ...step,
         ...(lines.length === 0 ? {} : { details: [...(step.details ?? []), ...lines] }),
         ...(reverts.length === 0 ? {} : { reverts }),
         ...(warnings.length === 0 ? {} : { warnings }),
+        ...(interrupts.length === 0 ? {} : { interrupts }),
       };
     } catch (error) {
       if (hasCode(error, 'ABORTED')) throw error;
@@ -87,6 +89,8 @@ export interface PlanStep {
   readonly reverts?: readonly string[];
   /** What the step would break, such as pods that a new Pod Security level refuses. */
   readonly warnings?: readonly string[];
+  /** The Services that lose all their endpoints when the step drains its node, as `namespace/name`. */
+  readonly interrupts?: readonly string[];
   /** The step stops a control plane component or changes etcd membership, so it must pass the quorum gate. */
   readonly disruptive: boolean;
   /** What the gate will count: `3 voters, 1 planned down, tolerance left 0`. */
@@ -116,7 +120,7 @@ export function planReport(spec: ClusterSpec, observed: Observed, planned: reado
   const phases = planned.map(({ phase, steps }) => ({
     id: phase.id,
     title: phase.title,
-    steps: steps.map(({ id, machine, title, why, details, reverts, warnings, disruption }) => ({
+    steps: steps.map(({ id, machine, title, why, details, reverts, warnings, interrupts, disruption }) => ({
       id,
       machine,
       title,
@@ -124,6 +128,7 @@ export function planReport(spec: ClusterSpec, observed: Observed, planned: reado
       details,
       reverts,
       warnings,
+      interrupts,
       disruptive: disruption !== undefined,
       ...(disruption === undefined ? {} : { quorum: countVotes(disruption) }),
     })),

@@ -1,7 +1,9 @@
 import type { V1Pod } from '@kubernetes/client-node';
+import { forecastDrain } from '../../assess/drains.ts';
 import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
+import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 const SHOWN = 8;
@@ -10,8 +12,19 @@ export async function explainDrain(
   ctx: Context,
   tools: Pick<Toolbox, 'kube'>,
   node: string,
-): Promise<readonly string[]> {
-  return movingLines(await podsOnNode(await tools.kube(ctx), node));
+): Promise<readonly StepDetail[]> {
+  const kube = await tools.kube(ctx);
+  const moving = movingLines(await podsOnNode(kube, node));
+  if (moving.length === 0) return [];
+  const { interrupts, blockers, unknown } = await forecastDrain(ctx, kube, node);
+  const more = interrupts.length - SHOWN;
+  return [
+    ...moving,
+    ...blockers.slice(0, SHOWN),
+    ...interrupts.map(({ service, text }, at) => ({ interrupts: service, ...(at < SHOWN && { text }) })),
+    ...(more > 0 ? [`interrupts ${count(more, 'more Service')}`] : []),
+    ...(unknown === undefined ? [] : [{ warning: unknown }]),
+  ];
 }
 
 /** The plan's lines for the pods that a drain evicts, and the pods that would block the drain. */

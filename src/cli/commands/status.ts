@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
@@ -19,7 +20,7 @@ interface StatusFlags {
 export const command: CommandDefinition = {
   kind: 'Status',
   description:
-    'Shows how many more failures the cluster survives, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, and works while machines are down. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
+    'Shows how many more failures the cluster survives, how many single failures would take a workload down, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, and works while machines are down. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
   examples: [
     ['quorate status', ''],
     ['quorate status --watch', 'while you break something'],
@@ -30,13 +31,21 @@ export const command: CommandDefinition = {
   isInteractive: ({ watch }: StatusFlags) => watch === true,
 };
 
+/** Beyond these, listing all pods would slow the command down. */
+const ASSESSED_MACHINES = 100;
+const ASSESSMENT_LIMITS = { objects: 5_000, extraMs: 1_000 };
+
 /** Observes the whole cluster, and changes nothing. */
 export async function status(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<ClusterStatus> {
   const fleet = openFleet(ctx, spec, options);
-  const observed = await inspect(ctx, fleet);
+  const observing = inspect(ctx, fleet);
+  const assessing =
+    spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, observing, ASSESSMENT_LIMITS);
+  const observed = await observing;
   const key = await uncopiedKey(spec, observed);
   const { situations } = await examineMachines(ctx, fleet, observed);
-  return { ...statusReport(spec, observed), situations, ...(key === undefined ? {} : { backupKey: key }) };
+  const assessment = await assessing;
+  return { ...statusReport(spec, observed), assessment, situations, ...(key === undefined ? {} : { backupKey: key }) };
 }
 
 export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {

@@ -1,3 +1,4 @@
+import { interruptionWarning } from '../../assess/drains.ts';
 import type { PlanReport, PlanStep } from '../../change/engine/plan.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { count } from '../../core/terminal/format.ts';
@@ -35,7 +36,11 @@ function withoutSteps({ skipped }: PlanReport, refusedUntil: string | undefined)
 /** Warnings before the confirmation: manual changes that are lost, and what the plan would break. */
 export function planWarnings({ phases }: Pick<PlanReport, 'phases'>): readonly string[] {
   const steps = phases.flatMap((phase) => phase.steps);
-  return [...revertedText(steps), ...new Set(steps.flatMap(({ warnings = [] }) => warnings))];
+  return [
+    ...revertedText(steps),
+    ...interruptionWarning(steps.flatMap(({ interrupts = [] }) => interrupts)),
+    ...new Set(steps.flatMap(({ warnings = [] }) => warnings)),
+  ];
 }
 
 /** The warning about manually changed files that the plan overwrites, if there are any. */

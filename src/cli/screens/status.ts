@@ -1,4 +1,5 @@
 // Draws the status of a cluster.
+import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
 import { describePendingJoins } from '../../cluster/pending-joins.ts';
@@ -17,6 +18,8 @@ import { uncopiedKeyLines } from './uncopied-key.ts';
 export interface ClusterStatus extends StatusReport {
   /** Most severe first; empty if the cluster is healthy. */
   readonly situations: readonly Situation[];
+  /** What single failures do to workloads. */
+  readonly assessment?: AssessmentSummary;
   /** The backup key, while this host has the only copy. */
   readonly backupKey?: UncopiedKey;
 }
@@ -37,6 +40,7 @@ export function renderStatus(report: ShownStatus, theme: Theme): string {
   const sections = [
     headline(report, theme),
     section('Quorum', [quorumLine(report, theme)], theme),
+    section('Workloads', workloadLines(report, theme), theme),
     section('To fix', wayOutLines(report, theme), theme),
     ...(report.news ?? []).map(({ title, lines }) => section(title, lines, theme)),
     section('Endpoint', [endpointLine(report, theme)], theme),
@@ -73,6 +77,13 @@ function quorumLine({ quorum, machines }: StatusReport, { style }: Theme): strin
     return `${style.yellow('survives no failure')}: ${[have, toCome, why].filter(Boolean).join('; ')}`;
   }
   return `${style.green(`survives ${count(quorum.survives, 'more failure')}`)}: ${have}`;
+}
+
+function workloadLines({ assessment, endpoint }: ShownStatus, { style }: Theme): string[] {
+  if (assessment === undefined) return [];
+  const text = `${assessment.text.charAt(0).toLowerCase()}${assessment.text.slice(1)}`;
+  if (assessment.verdict === 'survives') return [style.green(text)];
+  return [`${style.yellow(text)}${endpoint.ready ? '; run: quorate assess' : ''}`];
 }
 
 function endpointLine({ endpoint }: StatusReport, { style }: Theme): string {

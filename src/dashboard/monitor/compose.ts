@@ -20,6 +20,7 @@ export function buildClusterState(spec: ClusterSpec, observed: Observed, alerts?
 /** Values that change constantly. They do not count as a change; the charts show them. */
 const RESTLESS = [
   'takenAtMs',
+  'recordedAt',
   'renewedAgoMs',
   'ageMs',
   'raftIndex',

@@ -1,5 +1,6 @@
 // The read model of the dashboard and `status --watch`. Plain data, sent to browsers as JSON.
 
+import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { RunSummary } from '../../change/engine/run-report.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
 import type { StatusReport } from '../../cluster/status.ts';
@@ -10,6 +11,8 @@ export interface ClusterState {
   /** When `status.quorum.survives` last changed; absent if it has not changed since the watcher started. */
   readonly survivesSinceMs?: number;
   readonly status: StatusReport;
+  /** What single failures do to workloads. */
+  readonly assessment?: AssessmentSummary;
   /** Load balancers; empty with an external one. */
   readonly balancers: readonly string[];
   /** Problems and their fixes, the most severe first. */

@@ -1,11 +1,13 @@
 // Keeps a picture of a cluster fresh at little cost: a full inspection each minute and after each change, and cheap
 // probes in between (docs/guides/dashboard.md has the costs). Components that are down never throw.
 
+import { API_DOWN } from '../../assess/summary.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
+import { type AssessmentWatch, watchAssessment } from './assessment.ts';
 import { buildClusterState, stateFingerprint } from './compose.ts';
 import { watchAlerts } from './links/alerts.ts';
 import { watchApi } from './links/api.ts';
@@ -63,6 +65,7 @@ class Watcher {
   #machines: ReturnType<typeof watchMachines>;
   #api: ReturnType<typeof watchApi>;
   #alerts: ReturnType<typeof watchAlerts>;
+  #assessment: AssessmentWatch;
   #whole: Observed;
   #wholeAtMs = Date.now();
   #isObserving = false;
@@ -83,12 +86,14 @@ class Watcher {
     this.#machines = watchMachines(ctx, fleet, () => this.#showSoon());
     this.#api = watchApi(ctx, fleet);
     this.#alerts = watchAlerts(ctx, fleet);
-    this.picture = buildClusterState(fleet.spec, whole);
+    this.#assessment = watchAssessment(ctx, fleet, () => this.#showSoon());
+    this.picture = this.#compose(whole);
     this.#essence = stateFingerprint(this.picture);
   }
 
   begin(): void {
     void this.#api.renew();
+    this.#assessment.ask(this.#whole);
     this.runs = followRuns(this.#fleet.spec.name, this.listeners.tell);
     this.#timer = setInterval(() => void this.#onBeat(), BEAT_MS);
   }
@@ -106,6 +111,7 @@ class Watcher {
     if (isDue(SAMPLE_BEATS)) void this.#api.askLease().then(() => this.#showSoon());
     if (isDue(NODES_BEATS)) void this.#api.askNodes();
     if (isDue(ALERTS_BEATS)) this.#alerts.ask();
+    this.#assessment.ask(this.#whole);
     await this.#machines.ask(isDue(SAMPLE_BEATS));
     this.#show(isDue(REFRESH_BEATS));
     const sinceMs = Date.now() - this.#wholeAtMs;
@@ -119,11 +125,15 @@ class Watcher {
     return { ...samples, leaderSeenMs: this.#leaderSeenMs };
   }
 
+  #compose(observed: Observed): ClusterState {
+    const assessment = observed.kube === undefined ? API_DOWN : this.#assessment.latest();
+    return { ...buildClusterState(this.#fleet.spec, observed, this.#alerts.latest()), assessment };
+  }
+
   /** Notifies listeners when something has changed, or always with `isRefresh`. */
   #show(isRefresh = false): void {
     if (this.#ctx.signal.aborted) return;
-    const { spec } = this.#fleet;
-    const picture = buildClusterState(spec, mergeSamples(spec, this.#whole, this.#samples()), this.#alerts.latest());
+    const picture = this.#compose(mergeSamples(this.#fleet.spec, this.#whole, this.#samples()));
     if (picture.status.quorum.survives !== this.picture.status.quorum.survives) this.#survivesSinceMs = Date.now();
     const since = this.#survivesSinceMs;
     this.picture = { ...picture, ...(since === undefined ? {} : { survivesSinceMs: since }) };

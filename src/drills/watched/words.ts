@@ -1,5 +1,6 @@
 // The predicted and the measured outage of a watched application, as all reports write them.
 import type { Duration } from '../../assess/findings.ts';
+import { count } from '../../core/terminal/format.ts';
 import type { Comparison, DrillRunReport, WatchedResult } from '../judging/report-model.ts';
 
 export interface WatchedRow {
@@ -48,8 +49,9 @@ function predictedText({ predicted: { outcome, stops, seconds, degradedSeconds }
 }
 
 function measuredText({ measured }: WatchedResult): string {
-  const { outcome, outageMs, laterOutageMs, faultMs, isStillDown, lastFailureMs } = measured;
-  const errors = lastFailureMs === undefined ? '' : `, errors for ${seconds(Math.max(lastFailureMs, 1000))}`;
+  const { outcome, outageMs, laterOutageMs, faultMs, isStillDown, failed, lastFailureMs } = measured;
+  const errors =
+    lastFailureMs === undefined ? '' : `, ${count(failed, 'error')} in ${seconds(Math.max(lastFailureMs, 1000))}`;
   const text = {
     'keeps-serving': `kept serving${errors}`,
     returns: `returned after ${seconds(outageMs)}`,

@@ -1,7 +1,11 @@
 // The recorded states, by name: for tests in a browser, for screenshots, and for whoever works on the page.
+
+import { type AssessmentSummary, summarize } from '../../../src/assess/summary.ts';
+import { silentContext } from '../../../src/core/context.ts';
 import type { Connections } from '../../../src/dashboard/monitor/connections.ts';
 import type { Activity, Alert, ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { threeZones } from '../assess/recordings.ts';
 import { blockedConnections, hostileConnections } from './connections.ts';
 import { healthyModel, type Model, pictureOf, switchedOff, withoutQuorum } from './pictures.ts';
 
@@ -19,6 +23,12 @@ const stateOf = (model: Model, more: Partial<ClusterState> = {}): State => ({
   picture: { ...pictureOf(model), ...more },
 });
 
+/** Of a cluster in which one Service has a single pod. */
+function assessmentOf(service: string): Promise<AssessmentSummary> {
+  const { recording } = threeZones().node('w4', 'a').app(service, ['w1']);
+  return summarize(silentContext(), { ...recording, recordedAt: new Date().toISOString() });
+}
+
 /** Words that break a page which takes them for more than text. */
 export const HOSTILE = {
   image: '<img src=x onerror="window.hacked=1">',
@@ -29,7 +39,7 @@ export const HOSTILE = {
 
 /** How each state is made. */
 export const STATES = {
-  healthy: async () => stateOf(await healthyModel({ workers: 4 })),
+  healthy: async () => stateOf(await healthyModel({ workers: 4 }), { assessment: await assessmentOf('db') }),
   'one-down': async () => {
     const model = switchedOff(await healthyModel({ workers: 4 }), 'cp1');
     const picture = pictureOf(model);
@@ -127,9 +137,10 @@ async function hostile(): Promise<State> {
     runbookUrl: 'javascript:window.hacked=1',
   };
   const warning = { id: 'x', title: HOSTILE.script, detail: HOSTILE.long, state: 'failed' as const };
+  const assessment = await assessmentOf(`${HOSTILE.image}${HOSTILE.long}`);
   return {
     spec,
-    picture: { ...picture, status: { ...picture.status, warnings: [warning] }, alerts: [alert] },
+    picture: { ...picture, status: { ...picture.status, warnings: [warning] }, alerts: [alert], assessment },
     activity: [{ t: picture.takenAtMs, run: 'x', text: HOSTILE.image, level: 'error' }],
     connections: (nowMs) => hostileConnections(nowMs, Object.values(HOSTILE)),
   };

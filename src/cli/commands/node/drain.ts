@@ -1,4 +1,5 @@
 import { Argument, Option } from 'commander';
+import { forecastDrain, interruptionWarning } from '../../../assess/drains.ts';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
@@ -21,7 +22,7 @@ import { nodesNamed } from './scheduling.ts';
 export const command: CommandDefinition = {
   kind: 'NodeDrain',
   description:
-    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). Pods without a controller are refused unless you pass --force. It asks first, and warns if etcd could lose its quorum with one of the machines down.',
+    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
   examples: [
     ['quorate node drain worker1', 'ask first'],
     ['quorate node drain worker1 --yes --timeout 5m', 'in a script'],
@@ -97,12 +98,20 @@ export async function run(
   const report = await drainNodes(ctx, tools, names, {
     ...options,
     ...(timeoutMs === undefined ? {} : { deadlineMs: unscaled(timeoutMs) }),
-    confirm: (nodes, risk) =>
-      risk === undefined
-        ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`)
-        : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { warnings: [risk] }),
+    confirm: async (nodes, risk) => {
+      const warnings = await serviceWarnings(ctx, tools.kube, nodes);
+      await (risk === undefined
+        ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`, { warnings })
+        : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { warnings: [...warnings, risk] }));
+    },
   });
   return { data: report, text: (theme) => renderDrain(report, theme) };
+}
+
+async function serviceWarnings(ctx: Context, kube: KubeClient, nodes: readonly string[]): Promise<string[]> {
+  const forecasts = await Promise.all(nodes.map((node) => forecastDrain(ctx, kube, node)));
+  const services = forecasts.flatMap(({ interrupts }) => interrupts.map(({ service }) => service));
+  return [...interruptionWarning(services), ...new Set(forecasts.flatMap(({ unknown }) => unknown ?? []))];
 }
 
 export function renderDrain({ nodes, durationMs }: NodeDrainReport, { style, glyphs }: Theme): string {

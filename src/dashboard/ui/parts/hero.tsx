@@ -20,6 +20,7 @@ export function HealthBanner({ picture }: { readonly picture: ClusterState }) {
         <p class="detail">
           {detail} <Since picture={picture} />
         </p>
+        <Workloads picture={picture} />
         {way !== undefined && (
           <div class="way">
             <p class="happened">{formatSentence(way.title)}</p>
@@ -48,6 +49,27 @@ function Since({ picture: { survivesSinceMs } }: { readonly picture: ClusterStat
   const now = useNow();
   if (survivesSinceMs === undefined) return null;
   return <span class="since">Unchanged for {age(now - survivesSinceMs)}.</span>;
+}
+
+/** An assessment of a large cluster is repeated rarely, so an old one shows its age. */
+const FRESH_MS = 120_000;
+
+function Workloads({ picture: { assessment, takenAtMs } }: { readonly picture: ClusterState }) {
+  if (assessment === undefined) return null;
+  const { verdict, text, recordedAt } = assessment;
+  const ageMs = recordedAt === undefined ? 0 : takenAtMs - Date.parse(recordedAt);
+  return (
+    <p class={`workloads ${verdict}`}>
+      <b>Workloads</b> <span>{formatSentence(text)}</span>
+      {ageMs > FRESH_MS && ` Assessed ${age(ageMs)} ago.`}
+      {verdict === 'at-risk' && (
+        <>
+          {' '}
+          For causes and fixes, run <code>quorate assess</code>.
+        </>
+      )}
+    </p>
+  );
 }
 
 /** Tells screen readers about changes, at once if the cluster stops serving. */

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
 import { rollStep } from '../../../../src/change/machine/roll-machine.ts';
+import { smallApi } from '../../../helpers/assess/small-api.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
@@ -12,8 +13,12 @@ import { makeSpec } from '../../../helpers/spec.ts';
 /** One that replaces containerd or the kubelet. */
 const CHANGE: MachineChange = { binaries: [], parts: [], isResumed: true, details: [] };
 const POD = {
-  metadata: { name: 'web-1', namespace: 'default', ownerReferences: [{ kind: 'ReplicaSet', controller: true }] },
-  spec: { nodeName: 'cp1' },
+  metadata: {
+    name: 'web-1',
+    namespace: 'default',
+    ownerReferences: [{ kind: 'ReplicaSet', name: 'web', controller: true }],
+  },
+  spec: { nodeName: 'cp1', containers: [] },
 };
 
 it.each([
@@ -22,7 +27,7 @@ it.each([
 ])('pods %s', async (_what, workers, lines) => {
   const spec = makeSpec({ controlPlanes: 1, workers });
   const ctx = recordingContext();
-  const api = await startApi(ctx, () => ({ body: { kind: 'PodList', items: [POD] } }));
+  const api = await startApi(ctx, smallApi({ pods: [POD] }));
   const [machine] = spec.machines;
   const input =
     fileGroupInput(spec, await healthyCluster(spec), machine ?? expect.fail('cp1')) ?? expect.fail('answers');

@@ -72,7 +72,7 @@ describe('the plan', () => {
     const observed = withFacts('cp2', ({ files }) => ({ files: { ...files, [path]: edited } }));
     const text: Readonly<Record<string, string>> = { [path]: '--v=4\n', [writtenCopyPath(path)]: '--v=2\n' };
     const machine = () => ({ readFile: async (_ctx: Context, file: string) => Buffer.from(text[file] ?? '') });
-    const fleet = { spec, machine } as unknown as Fleet;
+    const fleet = { spec, machine, leaving: [] } as unknown as Fleet;
     const planned = await explainPlan(silentContext(), fleet, makePlan(spec, observed));
     const report = planReport(spec, observed, planned);
     expect(report.phases.flatMap((phase) => phase.steps)).toMatchObject([{ id: 'cp2/roll', reverts: [path] }]);

@@ -79,6 +79,11 @@ it('shows a healthy cluster, and curves of it', async () => {
   );
 });
 
+it('adds the verdict on workloads when it is ready', async () => {
+  await until(({ assessment }) => assessment?.losses !== undefined);
+  expect(watch.current().assessment?.losses?.total).toBeGreaterThanOrEqual(10);
+});
+
 it('shows a control plane that has lost its power within 3 s, and the new leader as soon as there is one', async () => {
   const { spec, driver } = players;
   const [cp1] = spec.machines;

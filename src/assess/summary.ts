@@ -1,0 +1,97 @@
+// The model's verdict on single failures, for `status` and the dashboard. It never delays or fails them.
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { EMPTY_OBSERVATION, type Observed } from '../cluster/observe/observed.ts';
+import type { Context } from '../core/context.ts';
+import { messageOf } from '../core/errors.ts';
+import { scaledTimeout } from '../core/scaled-timeout.ts';
+import { escapeControlCharacters } from '../core/terminal/escape.ts';
+import { firstLine } from '../core/text.ts';
+import { throwIfAborted } from '../core/wait.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import { evidenceOf, recordOwnCluster } from './collect/own-cluster.ts';
+import type { Findings, Tally } from './findings.ts';
+import { indexCluster } from './model/cluster.ts';
+import { everyFailure, type Simulated, scenarioOf, simulate, tally } from './model/failures.ts';
+import { unknownsOf } from './model/limits.ts';
+import type { Recording } from './recording.ts';
+import { headline, isOutage, listOf, shortSubject } from './report/words.ts';
+
+/** About the loss of each node and each zone. Drains, risks and fixes are left to `quorate assess`. */
+export interface AssessmentSummary {
+  readonly verdict: Findings['verdict'];
+  /** One line, safe for a terminal. */
+  readonly text: string;
+  /** Both are absent if the cluster was not assessed. */
+  readonly losses?: Tally;
+  readonly recordedAt?: string;
+}
+
+export function notAssessed(why: string): AssessmentSummary {
+  return { verdict: 'unknown', text: escapeControlCharacters(`Unknown: ${firstLine(why)}`) };
+}
+
+export const API_DOWN: AssessmentSummary = notAssessed('the API is unreachable');
+const NAMED = 4;
+
+/** Lets the event loop run between failures. Throws ABORTED. */
+export async function summarize(ctx: Pick<Context, 'signal'>, recording: Recording): Promise<AssessmentSummary> {
+  const cluster = indexCluster(recording);
+  const results: Simulated[] = [];
+  for (const failure of everyFailure(cluster).filter(({ kind }) => kind === 'node' || kind === 'zone')) {
+    await nextTurn();
+    throwIfAborted(ctx);
+    results.push(simulate(cluster, failure, {}));
+  }
+  const losses = tally(results);
+  const unseen = unknownsOf(cluster).find(({ kind }) => kind !== undefined);
+  if (losses.outages === 0 && unseen !== undefined) return notAssessed(unseen.message);
+  const verdict = losses.outages > 0 ? 'at-risk' : losses.unknown > 0 || losses.total === 0 ? 'unknown' : 'survives';
+  const outages = results.flatMap((result) => scenarioOf(cluster, result).impacts.filter(isOutage));
+  const worstFirst = [...outages.filter(({ outcome }) => outcome === 'stays-down'), ...outages];
+  const names = listOf([...new Set(worstFirst.map(shortSubject))], 'and', NAMED);
+  const text = `${headline({ losses, verdict, scenarios: [] })}${names && `: ${names}`}`;
+  return { verdict, text: escapeControlCharacters(text), losses, recordedAt: recording.recordedAt };
+}
+
+export interface Limits {
+  /** A cluster with more objects is not assessed. */
+  readonly objects: number;
+  /** How long the assessment may go on after the observation has ended. */
+  readonly extraMs: number;
+}
+
+/** Reads the API while `observing` is in progress. Whatever goes wrong, the verdict is unknown: this never throws. */
+export async function assessBeside(
+  ctx: Context,
+  fleet: Fleet,
+  observing: Promise<Observed>,
+  { objects, extraMs }: Limits,
+): Promise<AssessmentSummary> {
+  const stop = new AbortController();
+  const own = { ...ctx, emit: () => {}, signal: AbortSignal.any([ctx.signal, stop.signal]) };
+  // The first reason counts, and nothing waits for the requests to notice it.
+  const stopped = new Promise<AssessmentSummary>((resolve) =>
+    stop.signal.addEventListener('abort', () => resolve(stop.signal.reason)),
+  );
+  const onProgress = (count: number): void => {
+    if (count > objects) stop.abort(TOO_LARGE);
+  };
+  const onObserved = ({ kube }: Observed): void => {
+    if (kube === undefined) stop.abort(API_DOWN);
+    else scaledTimeout(extraMs).signal.addEventListener('abort', () => stop.abort(TOO_SLOW));
+  };
+  const assess = async (): Promise<AssessmentSummary> => {
+    const recording = await recordOwnCluster(own, fleet, EMPTY_OBSERVATION, { onProgress });
+    const evidence = { ...recording.evidence, ...evidenceOf(fleet.spec, await observing) };
+    return summarize(own, { ...recording, evidence });
+  };
+  const observed = observing.then(onObserved, () => stop.abort(API_DOWN));
+  const summary = await Promise.race([stopped, assess().catch((error) => notAssessed(messageOf(error)))]);
+  await observed;
+  // Ends the requests that are still in progress.
+  stop.abort(summary);
+  return stop.signal.reason === API_DOWN ? API_DOWN : summary;
+}
+
+export const TOO_LARGE: AssessmentSummary = notAssessed('the cluster is too large for a quick assessment');
+const TOO_SLOW = notAssessed('the assessment did not finish in time');

@@ -1,0 +1,38 @@
+// The API of two nodes. The Service shop/web has one pod on w1; shop/cart has one on each node.
+import type { ApiAnswer, ApiRequest } from '../kube-server.ts';
+
+const node = (name: string) => ({
+  metadata: { name, labels: { 'kubernetes.io/hostname': name } },
+  spec: {},
+  status: { allocatable: { cpu: '4', pods: '110' }, conditions: [{ type: 'Ready', status: 'True' }] },
+});
+
+export const podOn = (app: string, nodeName: string) => ({
+  metadata: {
+    ...{ name: `${app}-${nodeName}`, namespace: 'shop', labels: { app } },
+    ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: app, controller: true }],
+  },
+  spec: { nodeName, containers: [{ name: app, image: app }] },
+  status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+});
+
+export const serviceOf = (app: string) => ({ metadata: { name: app, namespace: 'shop' }, spec: { selector: { app } } });
+
+/** `lists` replaces objects by their resource name; a number is the status of an error. */
+export function smallApi(lists: Readonly<Record<string, readonly object[] | number>> = {}) {
+  const all: typeof lists = {
+    nodes: ['w1', 'w2'].map(node),
+    pods: [podOn('web', 'w1'), podOn('cart', 'w1'), podOn('cart', 'w2')],
+    services: ['web', 'cart'].map(serviceOf),
+    ...lists,
+  };
+  return ({ path, query }: ApiRequest): ApiAnswer => {
+    if (path === '/version') return { body: { gitVersion: 'v1.37.3' } };
+    if (path.includes('/configmaps/')) return undefined;
+    const found = all[path.split('/').at(-1) ?? ''] ?? [];
+    if (typeof found === 'number') return { status: found, body: { kind: 'Status', message: 'refused' } };
+    const onNode = /^spec\.nodeName=(.*)/.exec(query.get('fieldSelector') ?? '')?.[1];
+    const items = found.filter((one) => !onNode || (one as ReturnType<typeof podOn>).spec.nodeName === onNode);
+    return { body: { kind: 'List', metadata: {}, items } };
+  };
+}
