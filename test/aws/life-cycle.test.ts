@@ -158,7 +158,9 @@ describe.each(ROWS)('the example $example', { concurrent: true }, (row) => {
   step('is destroyed, and nothing is left', async () => {
     if (isGuide) {
       const put = `client('s3').put_object(Bucket='${first.buckets?.[0]}', Key='backup', Body=b'version')`;
-      await boto(aws, put, put, `client('iam').create_access_key(UserName='${first.users?.[0]}')`);
+      // The bucket's policy wants TLS, which moto does not serve here. The next apply writes the policy again.
+      const allow = `client('s3').delete_bucket_policy(Bucket='${first.buckets?.[0]}')`;
+      await boto(aws, allow, put, put, `client('iam').create_access_key(UserName='${first.users?.[0]}')`);
       await work.set({ deletion_protection: true });
     }
     for (const line of isGuide ? teardownOfTheGuide() : ['tofu destroy'])
