@@ -73,8 +73,8 @@ export async function writeAptSources(codename: string, directory: string): Prom
 }
 
 /**
- * Like writeAptSources, for every system of HOST_SYSTEMS. Sources of other systems may be disabled for this host. Throws
- * HOST_UNFIT if /etc/apt has none.
+ * Like writeAptSources, for every system of HOST_SYSTEMS. Sources of other systems may be disabled for this host.
+ * Throws HOST_UNFIT if /etc/apt has none.
  */
 export async function writeSystemAptSources(
   system: string,

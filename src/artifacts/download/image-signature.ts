@@ -31,7 +31,7 @@ const listsSchema = z.object({ layers: entriesSchema, manifests: entriesSchema }
 type Found = { readonly claim: Buffer; readonly signature: KeylessSignature } | { readonly attestation: Buffer };
 
 /**
- * Returns who signed the digest; undefined if the image is used unsigned. Throws the error of `discardedDownloadError` for an
+ * Returns who signed the digest; undefined if the image is used unsigned. Throws `discardedDownloadError` for an
  * invalid signature, SIGNATURE_MISSING, InterruptedError, ABORTED.
  */
 export async function verifyImageSignature(

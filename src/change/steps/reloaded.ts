@@ -18,8 +18,8 @@ import type { Toolbox } from '../toolbox.ts';
 const RELOAD_DEADLINE_MS = 150_000;
 
 /**
- * `onUnresponsive`: whether to wait for ports that do not respond. 'let be' skips them, as when all certificates have expired.
- * Throws WAIT_TIMED_OUT.
+ * `onUnresponsive`: whether to wait for ports that do not respond. 'let be' skips them, as when all certificates have
+ * expired. Throws WAIT_TIMED_OUT.
  */
 export async function awaitReloaded(
   ctx: Context,
