@@ -13,8 +13,8 @@ import type { Evidence, RecordedCertificate, Recording } from '../recording.ts';
 import { type RecordOptions, recordCluster } from './record.ts';
 
 /**
- * For `status`, `plan`, the dashboard and drills. Reads the API; all else comes from `observed`, so no command runs on a
- * machine if `kube` is given. Throws API_UNREACHABLE, KUBE_FAILED.
+ * For `status`, `plan`, the dashboard and drills. Reads the API; all else comes from `observed`, so no command runs on
+ * a machine if `kube` is given. Throws API_UNREACHABLE, KUBE_FAILED.
  */
 export async function recordOwnCluster(
   ctx: Context,
