@@ -1,5 +1,5 @@
 // DHCP gives a machine another address.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFailed } from 'vitest';
 import { ADDRESSES, addressOf, CLUSTER_FILE, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
 import { expectHealthy, useSharedCluster } from '../support/health.ts';
 import { kubectl } from '../support/kubectl.ts';
@@ -10,11 +10,12 @@ useSharedCluster();
 
 const NEW = addressOf(77);
 
-describe.each([
-  ['w1', 3],
-  ['cp2', 1],
-] as const)('%s has another address', (name, index) => {
+const MACHINES = ['cp1', 'cp2', 'cp3', 'w1', 'w2'] as const;
+
+describe.each(['w1', 'cp2'] as const)('%s has another address', (name) => {
   it('recover and plan name the same way back, and it works', async () => {
+    // `up` cannot repair this, so the next file builds a new cluster.
+    onTestFailed(async () => void (await mustRun(['down', '--yes', '-f', CLUSTER_FILE])));
     await mustOnMachine(
       name,
       `sysctl -qw net.ipv4.conf.host0.promote_secondaries=1
@@ -27,7 +28,11 @@ ip address delete ${ADDRESSES[name]}/24 dev host0`,
     expect(plan.stdout).toContain(`write ${NEW} ${way}`);
     expect(plan.stdout).not.toContain('nothing to change');
 
-    const edited = await variant((document) => document.setIn(['spec', 'machines', index, 'address'], NEW));
+    // A local machine without an address takes the first free one, so all are written.
+    const edited = await variant((document) => {
+      for (const [index, machine] of MACHINES.entries())
+        document.setIn(['spec', 'machines', index, 'address'], machine === name ? NEW : ADDRESSES[machine]);
+    });
     expect((await quorate(['up', '--yes', '-f', edited])).stderr).toContain(`quorate machine replace ${name}`);
     await mustRun(['machine', 'replace', name, '--yes', '-f', edited]);
     await expectHealthy(edited);
