@@ -17,7 +17,7 @@ export interface Hit {
 
 const unknown = (cause: string, why: string): Prediction => ({ outcome: 'unknown', cause, why });
 
-/** `record` is called only if the model covers the faults. A drill goes on without a prediction, so this never throws. */
+/** Calls `record` only if the model covers the faults. Never throws: a drill can run without a prediction. */
 export async function predictWatched(
   spec: ClusterSpec,
   watches: readonly Watch[],

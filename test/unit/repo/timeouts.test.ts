@@ -52,6 +52,7 @@ describe('timeouts follow the time factor', () => {
         'src/cluster/hubble/observe.ts': 'when to report the state of a stream',
         'src/cluster/kube/tokens.ts': 'the lifetime of a token',
         'src/doctor/host/disk-latency.ts': 'the duration of a measurement',
+        'src/dashboard/monitor/assessment.ts': 'a pause, not a timeout',
         'src/machines/ssh/connection.ts': 'when to check a connection again',
       }),
     ).toEqual([]);
@@ -69,6 +70,7 @@ describe('timeouts follow the time factor', () => {
         'src/dashboard/server/event-stream.ts': 'a pause',
         'src/drills/history/recorder.ts': 'a pause',
         'src/drills/probes/': 'drills judge outages by them',
+        'src/drills/watched/probes.ts': 'drills measure outages by them',
       }),
     ).toEqual([]);
   });
