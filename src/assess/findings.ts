@@ -27,7 +27,7 @@ export interface Duration {
 
 /** What a failure does to one thing. */
 export interface Impact {
-  /** A Service, a workload that no Service selects, or kind `Cluster` with the name `API`, `Endpoint`, `Nodes` or `Pods`. */
+  /** A Service, a workload without a Service, or kind `Cluster` with the name API, Endpoint, Nodes or Pods. */
   subject: ObjectName;
   /** Set if the cluster itself needs the subject. */
   role?: 'api' | 'dns' | 'pod-network' | 'webhook';
@@ -105,7 +105,7 @@ export interface NotModelled {
 
 export interface ControlPlane {
   distribution: 'quorate' | 'kubeadm' | 'kubespray' | 'k3s' | 'rke2' | 'k0s' | 'talos' | 'managed' | 'unknown';
-  /** `outside`: on machines that are no nodes, such as a provider's. */
+  /** `outside`: on machines that are not nodes, such as a provider's. */
   location: 'nodes' | 'outside' | 'unknown';
   /** Machines that run an API server. */
   apiServers: string[];

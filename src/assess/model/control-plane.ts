@@ -75,7 +75,7 @@ function apiOutage(cluster: Cluster, lost: Lost): Forecast | undefined {
   const hasUnplaced =
     datastore === 'etcd' ? etcd.some(isUnplaced) || servers.every(isUnplaced) : datastore !== 'single';
   if (lost.zones.length > 0 && hasUnplaced)
-    return unknown('zone-not-seen', 'the control plane has machines that are no nodes, and their zones are not known');
+    return unknown('zone-not-seen', 'the control plane has machines that are not nodes, and their zones are not known');
   return undefined;
 }
 

@@ -18,7 +18,7 @@ const NEEDED: Readonly<Record<Kind, readonly [string, string]>> = {
   daemonSets: ['DaemonSets', 'their annotations'],
   cronJobs: ['CronJobs', 'whether one makes backups'],
   services: ['Services', 'which Services stop; workloads stand in for them'],
-  endpointSlices: ['EndpointSlices', 'API servers that are no pods'],
+  endpointSlices: ['EndpointSlices', 'API servers that are not pods'],
   ingresses: ['Ingresses', 'which of them stop with a Service'],
   routes: ['Gateway API routes', 'which of them stop with a Service'],
   claims: ['PersistentVolumeClaims', 'whether pods with volumes can move'],
@@ -52,14 +52,6 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
   const { distribution, location, datastore, instances } = layoutOf(cluster);
   if (distribution === 'managed') return [];
   const { evidence } = cluster.recording;
-  const clients = clientsOf(cluster);
-  const hosts = [
-    ...new Set(
-      clients.filter(({ target, kind }) => target.kind === 'unseen' && kind !== 'pods').map(({ host }) => host),
-    ),
-  ];
-  const hasKubelets =
-    clients.some(({ kind }) => kind === 'kubelets') || evidence?.kubeletApiHosts || balancesLocally(cluster);
   const backup = backupEvidence(cluster);
   const all: [unknown, string, string][] = [
     [
@@ -80,17 +72,7 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
     [
       instances.etcd.some(({ node, zone }) => !node && !zone),
       'etcd',
-      'Some etcd members are no nodes. Not known: their health and zones',
-    ],
-    [
-      hosts.length > 0,
-      'endpoint',
-      `The API is reached at ${hosts.join(', ')}. Not known: whether that address survives the loss of a machine`,
-    ],
-    [
-      !hasKubelets && instances['kube-apiserver'].length > 1,
-      'endpoint',
-      'Not known: the address at which kubelets reach the API',
+      'Some etcd members are not nodes. Not known: their health and zones',
     ],
     [
       !instances['kube-controller-manager'].some(({ flags }) => flags),
@@ -100,7 +82,7 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
     [
       !evidence?.certificates?.some(({ source }) => source === 'machine'),
       'certificates',
-      'The certificate files were not seen. Not known: when those expire that no API server presents',
+      'The certificate files were not seen. Not known: the expiry of certificates that no API server presents',
     ],
     [
       backup === 'default',
@@ -117,8 +99,30 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
   return all.filter(([applies]) => applies).map(([, code, message]) => ({ code, message }));
 }
 
+function unseenEndpoint(cluster: Cluster): Unknown[] {
+  const { distribution, instances } = layoutOf(cluster);
+  if (distribution === 'managed') return [];
+  const { evidence } = cluster.recording;
+  const clients = clientsOf(cluster);
+  const hosts = [
+    ...new Set(
+      clients.filter(({ target, kind }) => target.kind === 'unseen' && kind !== 'pods').map(({ host }) => host),
+    ),
+  ];
+  const hasKubelets =
+    clients.some(({ kind }) => kind === 'kubelets') || evidence?.kubeletApiHosts || balancesLocally(cluster);
+  const messages: string[] = [];
+  if (hosts.length > 0)
+    messages.push(
+      `The API is reached at ${hosts.join(', ')}. Not known: whether that address survives the loss of a machine`,
+    );
+  if (!hasKubelets && instances['kube-apiserver'].length > 1)
+    messages.push('Not known: the address at which kubelets reach the API');
+  return messages.map((message) => ({ code: 'endpoint', message }));
+}
+
 export function unknownsOf(cluster: Cluster): Unknown[] {
-  return [...unseenKinds(cluster), ...unseenControlPlane(cluster)];
+  return [...unseenKinds(cluster), ...unseenEndpoint(cluster), ...unseenControlPlane(cluster)];
 }
 
 const ALWAYS: readonly (readonly [string, string])[] = [
@@ -155,7 +159,7 @@ export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => b
     ['schedulers', 'Other schedulers', workloads(({ spec }) => spec.schedulerName)],
     [
       'pod-features',
-      'Resource claims, scheduling hooks, pod groups, ephemeral volumes and inline disks',
+      'Resource claims, scheduling gates, pod groups, ephemeral volumes and inline disks',
       workloads(({ spec }) => spec.uses?.length),
     ],
     [

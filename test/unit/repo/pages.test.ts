@@ -21,12 +21,17 @@ import { ROOT, sourcesBelow } from './sources.ts';
 /** Options that pages name alone although they belong to other programs. */
 const OF_OTHERS = [
   '--allow-git=root',
+  '--etcd-servers',
   '--etcd-servers=https://127.0.0.1:2379',
   '--force-new-cluster',
   '--ignore-scripts=false',
   '--initial-cluster',
   '--initial-cluster-state',
   '--initial-cluster-state=existing',
+  '--leader-elect-*',
+  '--node-eviction-rate',
+  '--node-monitor-grace-period',
+  '--node-monitor-period',
   '--previous',
   '--privileged',
   '--snapshot-count',
