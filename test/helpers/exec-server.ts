@@ -34,14 +34,17 @@ interface SocketServer {
   handleUpgrade(request: object, socket: Duplex, head: Buffer, ready: (socket: Socket) => void): void;
 }
 
-/** The copy that the Kubernetes client uses. */
-const ofClient = createRequire(createRequire(import.meta.url).resolve('@kubernetes/client-node'));
-const { WebSocketServer } = ofClient('ws') as { WebSocketServer: new (options: object) => SocketServer };
+/** From the Kubernetes client's copy of ws. Loaded on use: the bundled benchmarks have no node_modules. */
+function createSocketServer(options: object): SocketServer {
+  const ofClient = createRequire(createRequire(import.meta.url).resolve('@kubernetes/client-node'));
+  const { WebSocketServer } = ofClient('ws') as { WebSocketServer: new (options: object) => SocketServer };
+  return new WebSocketServer(options);
+}
 
 const [STDIN, STDOUT, STDERR, STATUS, CLOSE] = [0, 1, 2, 3, 255];
 
 export function serveExec(server: Server, program: Program): void {
-  const sockets = new WebSocketServer({ noServer: true, handleProtocols: () => 'v5.channel.k8s.io' });
+  const sockets = createSocketServer({ noServer: true, handleProtocols: () => 'v5.channel.k8s.io' });
   server.on('upgrade', (request, stream, head) => {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost');
     const [, pod = ''] = /\/pods\/([^/]+)\/exec$/.exec(pathname) ?? [];
