@@ -34,6 +34,12 @@ export function useSharedCluster(): void {
     // A test that turns the cluster into another one removes it; the next file builds it again.
     if (!(await clustersOnHost()).includes(CLUSTER)) return;
     await mustRun(['up', '--yes', '-f', CLUSTER_FILE]);
+    // A scheduled backup may have been due during a test's fault.
+    const { backups } = JSON.parse(
+      (await quorate(['status', '-o', 'json', '-f', CLUSTER_FILE])).stdout,
+    ) as StatusReport;
+    for (const { machine } of backups.failures)
+      await mustRun(['etcd', 'snapshot', 'save', '--machine', machine, '-f', CLUSTER_FILE]);
     await expectHealthy();
   });
 }

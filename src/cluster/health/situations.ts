@@ -4,6 +4,7 @@ import { scaled } from '../../core/time-factor.ts';
 import { inactiveUnitsOn } from '../../node/catalogue.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { clusterBackups } from '../observe/backup-attempts.ts';
 import type { Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { changedAddresses } from './address.ts';
@@ -57,6 +58,7 @@ export type SituationId =
   | 'changed-by-hand'
   | 'no-pod-network'
   | 'addon-broken'
+  | 'backups-failing'
   | 'api-server-trouble'
   | 'no-leader-elected';
 
@@ -96,6 +98,7 @@ export function situationsOf(
     noPodNetwork,
     drift,
     brokenAddons,
+    failedBackups,
   ];
   const isExplained = ({ machine }: Situation) =>
     machine !== undefined && causes.some((one) => one.machine === machine);
@@ -248,6 +251,17 @@ const lostOthers: SituationRule = (spec, observed) => {
       return [{ ...about, found: [`${name} does not answer`], does, command: `quorate machine replace ${name}` }];
     });
 };
+
+/** A backup that was due during an outage stays failed until that machine's next one, hours later. */
+const failedBackups: SituationRule = (spec, { machines, takenAtMs }) =>
+  clusterBackups(spec, machines, takenAtMs).failures.map(({ machine, error }) => ({
+    id: 'backups-failing',
+    machine,
+    title: `the last backup of ${machine} failed`,
+    found: [error],
+    does: 'makes a new backup there; fix the cause first if it still holds',
+    command: `quorate etcd snapshot save --machine ${machine}`,
+  }));
 
 function unique(machines: readonly MachineSpec[]): readonly MachineSpec[] {
   return [...new Set(machines)];

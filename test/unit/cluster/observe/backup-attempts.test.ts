@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { backupsRecent } from '../../../../src/cluster/health/health.ts';
+import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { clusterBackups } from '../../../../src/cluster/observe/backup-attempts.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
@@ -141,4 +142,12 @@ describe('backups of a cluster', () => {
     const machines = { cp1: {}, cp2: undefined };
     expect(clusterBackups(spec, machines, healthy.takenAtMs)).toEqual({ failures: [], running: [] });
   });
+});
+
+it('recover repeats a backup that failed during an outage, on the same machine', () => {
+  const failed: BackupState = { lastAttempt: hoursAgo(1), outcome: 'failed', error: 'no etcd member responds' };
+  const observed = told({ cp1: { backup: made(0.5) }, cp2: { backup: failed } });
+  expect(situationsOf(spec, observed).filter(({ id }) => id === 'backups-failing')).toMatchObject([
+    { command: 'quorate etcd snapshot save --machine cp2', found: ['no etcd member responds'] },
+  ]);
 });
