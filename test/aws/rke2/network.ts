@@ -90,8 +90,11 @@ async function writeSharedFiles(shared: string, servers: readonly string[]): Pro
 
 /** `servers`: the addresses behind the load balancer. */
 export async function openNetwork(aws: Emulator, servers: readonly string[]): Promise<Network> {
-  const image = (await findImagePart('rootfs', await ensureBaseImage(silentContext(), 'bookworm'))) ?? '';
+  const original = (await findImagePart('rootfs', await ensureBaseImage(silentContext(), 'bookworm'))) ?? '';
   const directory = await mkdtemp('/dev/shm/quorate-rke2-');
+  // quorate moves the original when a cluster on this host is created or removed.
+  const image = join(directory, 'image');
+  await execa('cp', ['--archive', original, image]);
   const shared = join(directory, 'shared');
   await writeSharedFiles(shared, servers);
   await aws.must(['ip', 'route', 'delete', 'local', '10.0.0.0/16', 'dev', 'lo']);
