@@ -13,7 +13,8 @@ const FAMILY_WORDS: Record<keyof typeof FAMILIES, string> = {
   'drill-unknown': 'a drill is inconclusive',
   artifact: 'components or a backup are missing or damaged',
   machine: 'a local machine could not be created, started or stopped',
-  incomplete: 'done, except on unreachable machines; run the same command again when they are back. For `quorate assess`: something could not be checked',
+  incomplete:
+    'done, except on unreachable machines; run the same command again when they are back. For `quorate assess`: something could not be checked',
   aborted: 'stopped by Ctrl-C, by `--timeout`, or because you answered no',
 };
 

@@ -29,7 +29,7 @@ export function cipherOfIdentity(identity: string): Cipher {
   throw new QuorateError('SEALING_KEY_UNUSABLE', 'the key is neither an age identity nor a private key in PEM');
 }
 
-/** Ignores identities of other ciphers. Throws the errors of Cipher.unseal. */
+/** Ignores identities of other ciphers. Throws the errors of Cipher.decrypt. */
 export async function decryptArchive(ctx: Context, cipher: Cipher, decryption: Decryption): Promise<void> {
   const identities = decryption.identities.flatMap(cipher.identitiesIn);
   if (identities.length === 0) throw lockedArchiveError(decryption, 'this host has no identity for the archive');

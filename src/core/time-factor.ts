@@ -1,4 +1,4 @@
-// One factor for every timeout. waitFor, runCommand, patience and timeoutSignal apply it, so callers pass plain values.
+// One factor for every timeout. waitFor, runCommand, scaledTimeout and timeoutSignal apply it, not callers.
 import { QuorateError } from './errors.ts';
 
 export const TIME_FACTOR_VARIABLE = 'QUORATE_TIME_FACTOR';

@@ -95,7 +95,7 @@ export function keyOf({ namespace, name }: { namespace?: string; name: string })
 
 let memoCount = 0;
 
-/** Like `perObject`, but the cluster or group holds the value: a lookup in a WeakMap takes several times as long. */
+/** Like `memoizeByObject`, but the cluster or group holds the value: a WeakMap lookup is several times slower. */
 export function memo<K extends { readonly memos: unknown[] }, V extends NonNullable<unknown>>(
   compute: (key: K) => V,
 ): (key: K) => V {

@@ -134,7 +134,7 @@ async function requireOwnFile(option: string, path: string, mark: string): Promi
   );
   if (head === '' || head.includes(mark)) return;
   const hint = 'choose another path, or delete the file';
-  throw new QuorateError('FILE_EXISTS', `${option}: ${path} exists, and ${option} did not write it`, { hint });
+  throw new QuorateError('FILE_EXISTS', `${option}: ${path} exists and is not output of quorate assess`, { hint });
 }
 
 async function write({ ctx }: Session, path: string, content: string): Promise<void> {
