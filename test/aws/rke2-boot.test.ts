@@ -83,6 +83,25 @@ async function bootInOrder(steps: readonly string[]): Promise<void> {
   }
 }
 
+// First: later resets create the secrets again under other ARNs, and an apply would replace them.
+describe('a cluster that grows by its counts', () => {
+  it('has the configuration of `quorate render rke2`, and its tokens only in AWS and in files of root', async () => {
+    const added = ['cp4', 'cp5', 'worker4', 'worker5'];
+    await cluster.boot(...MACHINES);
+    await finish(...MACHINES);
+    await cluster.example.set({ control_plane_count: 5, worker_count: 5 });
+    await cluster.example.tofu('apply', '-auto-approve');
+    cluster.state = await cluster.example.state();
+    await cluster.hold('cp4', 'cp5');
+    await cluster.boot(...added);
+    await joinOneAtATime(['cp4', 'cp5']);
+    await finish(...added);
+    expect(await founders()).toEqual(['cp1 founds']);
+    await expectRenderedConfiguration([...MACHINES, ...added]);
+    await expectTokens([...MACHINES, ...added]);
+  });
+});
+
 describe('six machines that boot in random order', () => {
   it.each(SEEDS)('have exactly one founder, also after the first server is replaced: seed %s', async (seed) => {
     const steps = shuffled([...MACHINES, 'founder may finish', '6443 opens'], seed);
@@ -273,21 +292,3 @@ async function expectRenderedConfiguration(names: readonly string[]): Promise<vo
     expect(Buffer.byteLength(cluster.valueOfInstance(name, 'user_data'))).toBeLessThan(16_384);
   }
 }
-
-describe('a cluster that grows by its counts', () => {
-  it('has the configuration of `quorate render rke2`, and its tokens only in AWS and in files of root', async () => {
-    const added = ['cp4', 'cp5', 'worker4', 'worker5'];
-    await cluster.boot(...MACHINES);
-    await finish(...MACHINES);
-    await cluster.example.set({ control_plane_count: 5, worker_count: 5 });
-    await cluster.example.tofu('apply', '-auto-approve');
-    cluster.state = await cluster.example.state();
-    await cluster.hold('cp4', 'cp5');
-    await cluster.boot(...added);
-    await joinOneAtATime(['cp4', 'cp5']);
-    await finish(...added);
-    expect(await founders()).toEqual(['cp1 founds']);
-    await expectRenderedConfiguration([...MACHINES, ...added]);
-    await expectTokens([...MACHINES, ...added]);
-  });
-});

@@ -21,6 +21,7 @@ export class Cluster {
   readonly network: Network;
   readonly instances: Instances;
   state: State;
+  private hasBooted = false;
 
   private constructor(example: Example, network: Network, state: State) {
     this.example = example;
@@ -81,7 +82,7 @@ export class Cluster {
     for (const name of [...RECORDS, 'events']) await rm(this.path(name), { recursive: true, force: true });
     for (const name of RECORDS) await mkdir(this.path(name));
     for (const id of ['cluster', 'turn']) await this.table('DeleteItem', { Key: { id: { S: id } } });
-    for (const Name of [this.secretName('server'), this.secretName('agent')]) {
+    for (const Name of this.hasBooted ? [this.secretName('server'), this.secretName('agent')] : []) {
       const deletion = { SecretId: Name, ForceDeleteWithoutRecovery: true };
       await this.request('secretsmanager', 'secretsmanager.DeleteSecret', deletion);
       await this.request('secretsmanager', 'secretsmanager.CreateSecret', { Name });
@@ -91,6 +92,7 @@ export class Cluster {
   }
 
   async boot(...names: readonly string[]): Promise<void> {
+    this.hasBooted = true;
     for (const name of names) {
       const instance: Instance = {
         address: this.valueOfInstance(name, 'private_ip'),
