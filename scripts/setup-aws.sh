@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs what test/aws runs: OpenTofu, the AWS provider and the AWS CLI from conda-forge, and moto from PyPI. About 2 GB.
+# Installs about 2 GB for test/aws: OpenTofu, the AWS provider and the AWS CLI from conda-forge, and moto from PyPI.
 set -eu
 
 tools=/var/cache/quorate/test-aws

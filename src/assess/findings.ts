@@ -1,5 +1,5 @@
 // The result of the model, which is also the output of `quorate assess -o json`.
-// Every string may hold names from the cluster: whoever shows it must escape it.
+// Every string may hold names from the cluster: renderers must escape it.
 
 import type { Kind } from './recording.ts';
 

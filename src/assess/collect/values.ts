@@ -40,8 +40,8 @@ export function resourcesOf(quantities: Readonly<Record<string, string | number>
 export function hostOf(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined;
   const text = value.trim();
-  const authority = /^[\da-f:.]*:[\da-f.]*:[\da-f:.]*$/i.test(text) ? `[${text}]` : text;
-  const url = text.includes('://') ? text : `https://${authority}`;
+  const hostPort = /^[\da-f:.]*:[\da-f.]*:[\da-f:.]*$/i.test(text) ? `[${text}]` : text;
+  const url = text.includes('://') ? text : `https://${hostPort}`;
   const host = URL.canParse(url) ? bareHost(new URL(url)) : '';
   return /^[\w.:-]+$/.test(host) ? host : undefined;
 }
