@@ -54,6 +54,8 @@ export interface Phase<T = unknown> {
   readonly needs?: readonly ObservedPart[];
   /** The machine that the phase removes. It may come back with another address. */
   readonly retires?: string;
+  /** Absent: every cluster. phases/index.ts sets it from the owner of the part that the phase changes. */
+  readonly appliesTo?: (spec: ClusterSpec) => boolean;
   /** The phase is skipped for a new cluster. */
   readonly needsRunningCluster?: true;
   /**
@@ -61,4 +63,8 @@ export interface Phase<T = unknown> {
    * a machine (PKI_CONFLICT, …).
    */
   plan(spec: ClusterSpec, observed: Observed, results?: readonly unknown[]): readonly Step<T>[];
+}
+
+export function isPhaseDue({ appliesTo, needsRunningCluster }: Phase, spec: ClusterSpec, isNew: boolean): boolean {
+  return !(needsRunningCluster && isNew) && (appliesTo?.(spec) ?? true);
 }

@@ -131,6 +131,11 @@ export const ERRORS = {
     meaning: 'a changed field is immutable in a running cluster',
     hint: 'restore the old value, or build a new cluster under another name',
   },
+  ADOPTED_CLUSTER: {
+    family: 'precondition',
+    meaning: 'the cluster is adopted, and its level does not allow the command or change',
+    hint: 'see docs/guides/adopt.md for what quorate does with an adopted cluster',
+  },
   VERSION_SKEW: {
     family: 'precondition',
     meaning:

@@ -15,6 +15,16 @@ export interface Cidr {
 const OCTET = '(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
 export const IPV4_PATTERN: RegExp = new RegExp(`^(${OCTET}\\.){3}${OCTET}$`);
 export const CIDR_PATTERN: RegExp = new RegExp(`^(${OCTET}\\.){3}${OCTET}/(3[0-2]|[12]?[0-9])$`);
+const CIDR = CIDR_PATTERN.source.slice(1, -1);
+const CIDR_V6 = '[0-9a-fA-F]*:[0-9a-fA-F:]*/[0-9]{1,3}';
+/** An IPv4 network, perhaps with an IPv6 network before or after it. */
+export const DUAL_STACK_PATTERN: RegExp = new RegExp(`^(${CIDR}(,${CIDR_V6})?|${CIDR_V6},${CIDR})$`);
+
+/** The halves of `10.244.0.0/16,fd00::/56`. */
+export function splitFamilies(text: string): { readonly v4?: string; readonly v6?: string } {
+  const parts = text.split(',').map((part) => part.trim());
+  return { v4: parts.find((part) => CIDR_PATTERN.test(part)), v6: parts.find((part) => part.includes(':')) };
+}
 
 export function parseIPv4(text: string): number | undefined {
   if (!IPV4_PATTERN.test(text)) return undefined;

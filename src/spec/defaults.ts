@@ -1,6 +1,8 @@
 /** Defaults of cluster.yaml. Home and office networks rarely use these subnets. */
 export const DEFAULTS = {
   port: 6443,
+  /** For quorate's load balancer in an adopted cluster: kubeadm's API servers hold their port on every address. */
+  adoptedPort: 8443,
   certSANs: ['localhost', '127.0.0.1'],
   podSubnet: '10.42.0.0/16',
   serviceSubnet: '10.43.0.0/16',
@@ -39,3 +41,14 @@ export const NODE_CIDR_PREFIX_LENGTH = 24;
 
 /** The name is embedded in other names: directories, cgroups, kubeconfig contexts. */
 export const MAX_CLUSTER_NAME = 32;
+
+interface EndpointSettings {
+  readonly adopted?: { readonly apiServerPort?: number | null } | null;
+  readonly loadBalancer?: { readonly type?: string | null } | null;
+}
+
+/** The port of a controlPlaneEndpoint that has none. */
+export function defaultEndpointPort({ adopted, loadBalancer }: EndpointSettings): number {
+  if (adopted === undefined) return DEFAULTS.port;
+  return loadBalancer?.type === 'external' ? (adopted?.apiServerPort ?? DEFAULTS.port) : DEFAULTS.adoptedPort;
+}

@@ -9,7 +9,9 @@ const MIB = 2 ** 20;
  */
 export function clusterFileText(spec: ClusterSpec): string {
   const { authority, port, name, vip } = spec.endpoint;
-  const { podSubnet, serviceSubnet, dnsDomain, cni, cilium } = spec.networking;
+  const { dnsDomain, cni, cilium, podSubnetV6, serviceSubnetV6 } = spec.networking;
+  const podSubnet = [spec.networking.podSubnet, podSubnetV6 ?? []].flat().join(',');
+  const serviceSubnet = [spec.networking.serviceSubnet, serviceSubnetV6 ?? []].flat().join(',');
   const { schedule, retention, recipients, directory, s3 } = spec.etcd.snapshots;
   const { enabled, alertmanagerConfig, runbookBaseURL } = spec.monitoring;
   const { featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy } = spec;
@@ -18,6 +20,7 @@ export function clusterFileText(spec: ClusterSpec): string {
     kind: 'Cluster',
     metadata: { name: spec.name },
     spec: {
+      adopted: spec.adopted,
       kubernetesVersion: spec.kubernetesVersion,
       controlPlaneEndpoint: name === undefined ? authority : `${name}:${port}`,
       certSANs: [...spec.certSANs],

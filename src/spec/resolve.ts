@@ -1,38 +1,34 @@
 // From a checked cluster.yaml to the frozen ClusterSpec that all other code reads.
 import { assignAddresses, gatewayOf, machineNetworkOf } from './addresses.ts';
-import { formatCidr, nthAddress, parseCidr, parseIPv4 } from './cidr.ts';
+import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './cidr.ts';
 import { resolveSettings, stringifyArgs } from './component-settings.ts';
-import { DEFAULTS } from './defaults.ts';
+import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
-import type { CiliumSettings, ClusterSpec, DriverKind, Endpoint, MachineSpec } from './types.ts';
+import type { CiliumSettings, ClusterSpec, DriverKind, Endpoint, MachineSpec, Networking } from './types.ts';
 import { withVPrefix } from './versions.ts';
 
 /** Fills in everything that can be derived. Only for files without problems. */
 export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
-  const endpoint = resolveEndpoint(spec.controlPlaneEndpoint, spec.loadBalancer.virtualIP);
-  const network = endpoint.vip === undefined ? undefined : machineNetworkOf(endpoint.vip);
-  const services = parseCidr(spec.networking.serviceSubnet);
+  const written = resolveEndpoint(spec);
+  const network = written?.vip === undefined ? undefined : machineNetworkOf(written.vip);
   const addresses = assignAddresses(
     spec.machines.map((machine) => ({ ...machine, driver: driverOf(machine), sshHost: machine.ssh?.host })),
     network,
-    endpoint.vip,
+    written?.vip,
   );
+  const endpoint = directEndpoint(spec, written, addresses) ?? (written as Endpoint);
   const hasLocal = spec.machines.some((machine) => machine.local !== undefined);
   return deepFreeze(
     withoutUndefined({
       name: metadata.name,
+      adopted: spec.adopted,
       kubernetesVersion: withVPrefix(spec.kubernetesVersion),
       endpoint,
       certSANs: endpoint.name === undefined ? spec.certSANs : [...new Set([...spec.certSANs, endpoint.name])],
-      networking: {
-        ...spec.networking,
-        cilium: spec.networking.cni === 'cilium' ? resolveCilium(spec.networking.cilium) : undefined,
-        apiServiceIP: (services && nthAddress(services, 1)) ?? '',
-        dnsServiceIP: (services && nthAddress(services, 10)) ?? '',
-      },
+      networking: resolveNetworking(spec.networking),
       loadBalancer: {
-        type: spec.loadBalancer.type,
+        type: endpoint.isDirect ? 'external' : spec.loadBalancer.type,
         preferLocal: spec.loadBalancer.preferLocal || undefined,
         detectionSeconds: spec.loadBalancer.detectionSeconds,
       },
@@ -59,14 +55,48 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
   );
 }
 
+function resolveNetworking(networking: ClusterFile['spec']['networking']): Networking {
+  const [pods, services] = [splitFamilies(networking.podSubnet), splitFamilies(networking.serviceSubnet)];
+  const cidr = parseCidr(services.v4 ?? '');
+  return {
+    ...networking,
+    ...{
+      podSubnet: pods.v4 ?? '',
+      podSubnetV6: pods.v6,
+      serviceSubnet: services.v4 ?? '',
+      serviceSubnetV6: services.v6,
+    },
+    cilium: networking.cni === 'cilium' ? resolveCilium(networking.cilium) : undefined,
+    apiServiceIP: (cidr && nthAddress(cidr, 1)) ?? '',
+    dnsServiceIP: (cidr && nthAddress(cidr, 10)) ?? '',
+  };
+}
+
 /** Cilium splits lists at spaces. */
 function resolveCilium({ extraConfig, ...settings }: ClusterFile['spec']['networking']['cilium'] = {}): CiliumSettings {
   const entries = Object.entries(extraConfig ?? {}).map(([key, value]) => [key, [value].flat().join(' ')]);
   return { ...DEFAULTS.cilium, ...settings, extraConfig: extraConfig && Object.fromEntries(entries) };
 }
 
-function resolveEndpoint(text: string, virtualIP: string | undefined): Endpoint {
-  const { host: written, port = DEFAULTS.port } = splitEndpoint(text);
+/** An adopted cluster's endpoint is absent, or is the API server of one control plane. */
+function directEndpoint(
+  { adopted, machines, loadBalancer }: ClusterFile['spec'],
+  written: Endpoint | undefined,
+  addresses: readonly (string | undefined)[],
+): Endpoint | undefined {
+  if (adopted === undefined) return undefined;
+  const own = addresses.filter((_, index) => machines[index]?.role === 'control-plane');
+  const port = adopted.apiServerPort ?? DEFAULTS.port;
+  const host = written?.host ?? own[0] ?? '';
+  const isOwn = loadBalancer.type === 'external' && written?.port === port && own.includes(host);
+  if (written !== undefined && !isOwn) return undefined;
+  return { host, port, authority: `${host}:${port}`, url: `https://${host}:${port}`, isDirect: true };
+}
+
+function resolveEndpoint(spec: ClusterFile['spec']): Endpoint | undefined {
+  if (spec.controlPlaneEndpoint === undefined) return undefined;
+  const { virtualIP } = spec.loadBalancer;
+  const { host: written, port = defaultEndpointPort(spec) } = splitEndpoint(spec.controlPlaneEndpoint);
   const isAddress = parseIPv4(written) !== undefined;
   const vip = isAddress ? written : virtualIP;
   const host = vip ?? written;

@@ -4,8 +4,9 @@
 import * as z from 'zod';
 import { MAX_TIME_FACTOR } from '../core/time-factor.ts';
 import { MIN_SHUTDOWN_DELAY_SECONDS } from './balancer-timing.ts';
-import { IPV4_PATTERN } from './cidr.ts';
+import { DUAL_STACK_PATTERN, IPV4_PATTERN } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
+import { adopted } from './schema/adopted.ts';
 import { cilium } from './schema/cilium.ts';
 import { cloud } from './schema/cloud.ts';
 import { components } from './schema/components.ts';
@@ -92,6 +93,7 @@ const loadBalancer = z.strictObject({
 });
 
 const spec = z.strictObject({
+  adopted,
   kubernetesVersion: fieldDocs(
     patternString(syntax.KUBERNETES_VERSION, 'is not a Kubernetes release (vMAJOR.MINOR.PATCH)'),
     'Version of Kubernetes on all machines.',
@@ -167,8 +169,26 @@ export const clusterSchema = z.strictObject({
   spec: fieldDocs(spec, 'Specification of the cluster.', { kubernetesVersion: 'v1.37.3' }),
 });
 
+const dualStack = () =>
+  patternString(DUAL_STACK_PATTERN, 'is not an IPv4 network, or a pair of IPv4 and IPv6 networks');
+
+/** For files with spec.adopted: it accepts what kubeadm accepts. */
+export const adoptedSchema = clusterSchema.extend({
+  spec: spec.extend({
+    controlPlaneEndpoint: spec.shape.controlPlaneEndpoint.optional(),
+    networking: networking
+      .extend({
+        podSubnet: dualStack().default(DEFAULTS.podSubnet),
+        serviceSubnet: dualStack().default(DEFAULTS.serviceSubnet),
+        cni: networking.shape.cni.unwrap().default('none'),
+      })
+      .prefault({}),
+    machines: z.array(machine.extend({ name: patternString(syntax.SUBDOMAIN, 'is not a valid node name').max(253) })),
+  }),
+});
+
 /** cluster.yaml as written, without defaults. */
-export type ClusterInput = z.input<typeof clusterSchema>;
+export type ClusterInput = z.input<typeof adoptedSchema>;
 /** cluster.yaml with its defaults. */
-export type ClusterFile = z.output<typeof clusterSchema>;
+export type ClusterFile = z.output<typeof adoptedSchema>;
 export type MachineFile = ClusterFile['spec']['machines'][number];

@@ -4,7 +4,7 @@ import type { SpecDocument } from './document.ts';
 import { assignment, exampleFix, formatFix, removalFix, typeFix } from './fixes.ts';
 import { findFieldPaths, schemaAt } from './json-schema.ts';
 import { type Finding, formatPath, invalid, type SpecPath, unsupported } from './problem.ts';
-import { type ClusterFile, type ClusterInput, clusterSchema } from './schema.ts';
+import { adoptedSchema, type ClusterFile, type ClusterInput, clusterSchema } from './schema.ts';
 import { didYouMean } from './suggest.ts';
 import { ADDRESS_PATTERNS, hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
 import { isMap, ownValue } from './values.ts';
@@ -34,7 +34,7 @@ export function checkSchema(source: Source): Shape {
     const finding = invalid([], 'the file is empty', 'write a commented one with: quorate init');
     return { findings: [finding], draft: {} };
   }
-  const result = clusterSchema.safeParse(value);
+  const result = (ownValue(value, ['spec', 'adopted']) === undefined ? clusterSchema : adoptedSchema).safeParse(value);
   if (result.success) return { findings: [], draft: value as ClusterDraft, file: result.data };
   const { issues } = result.error;
   const findings = issues.flatMap((issue) => findingsOf(issue, source));

@@ -7,7 +7,7 @@ export const LABEL_NAME: RegExp = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 /** kubernetes.io, "Labels and Selectors". May be empty. */
 export const LABEL_VALUE: RegExp = /^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$/;
 /** RFC 1123 subdomain, without the length limit. */
-const SUBDOMAIN: RegExp = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
+export const SUBDOMAIN: RegExp = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 /** host or host:port */
 export const ENDPOINT: RegExp = /^[A-Za-z0-9.-]+(:[0-9]{1,5})?$/;
 /** https://HOST[:PORT] */

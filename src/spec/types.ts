@@ -17,7 +17,7 @@ export interface Taint {
 }
 
 export interface MachineSpec {
-  /** Also the host name, node name and etcd member name. */
+  /** The node name. In a cluster that quorate built, also the host name and etcd member name. */
   readonly name: string;
   readonly role: Role;
   readonly zone?: string;
@@ -50,6 +50,8 @@ export interface Endpoint {
   readonly vip?: string;
   /** A DNS name for the virtual IP. Only user kubeconfigs contain it. */
   readonly name?: string;
+  /** An adopted cluster has no load balancer: host and port are those of one control plane's API server. */
+  readonly isDirect?: true;
 }
 
 /** The URL for users: with the DNS name, if the cluster has one. */
@@ -78,6 +80,9 @@ export type ManagedPodNetwork = 'flannel' | 'cilium';
 export interface Networking {
   readonly podSubnet: string;
   readonly serviceSubnet: string;
+  /** The IPv6 halves of an adopted dual-stack cluster. */
+  readonly podSubnetV6?: string;
+  readonly serviceSubnetV6?: string;
   readonly dnsDomain: string;
   /** Which pod network quorate brings: node/cni.ts. */
   readonly cni: ManagedPodNetwork | 'none';
@@ -170,8 +175,21 @@ export interface CloudSpec {
   readonly volumes?: boolean;
 }
 
+export type AdoptionLevel = 'operate' | 'manage';
+
+/** A cluster that kubeadm built. Read it through owners.ts. */
+export interface Adoption {
+  /** UID of the namespace kube-system. */
+  readonly id: string;
+  /** `sha256:…` of the CA's public key, which stays when the CA certificate is renewed. */
+  readonly ca: string;
+  readonly level: AdoptionLevel;
+  readonly apiServerPort?: number;
+}
+
 export interface ClusterSpec extends ComponentSettings {
   readonly name: string;
+  readonly adopted?: Adoption;
   /** With the v: v1.36.3. */
   readonly kubernetesVersion: string;
   readonly endpoint: Endpoint;

@@ -7,7 +7,7 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { errorData, failureOutcome, messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
-import type { Phase, Step } from '../step.ts';
+import { isPhaseDue, type Phase, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 import { refuseImpossibleChanges } from './guard.ts';
@@ -47,7 +47,7 @@ export async function applyPhases(
   let parts: readonly ObservedPart[] | undefined = ['etcd', 'kube'];
   const isNew = clusterView(fleet.spec, initial).life === 'new';
   for (const phase of phases) {
-    if (phase.needsRunningCluster && isNew) continue;
+    if (!isPhaseDue(phase, fleet.spec, isNew)) continue;
     throwIfAborted(ctx);
     const needed = phase.needs ?? [];
     // Observe missing parts first: an unobserved part would look as if it were down.

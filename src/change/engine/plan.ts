@@ -11,7 +11,7 @@ import { hasCode } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
 import { PHASES } from '../phases/index.ts';
-import type { Disruption, Phase, Step } from '../step.ts';
+import { type Disruption, isPhaseDue, type Phase, type Step } from '../step.ts';
 import { refuseImpossibleChanges } from './guard.ts';
 
 /** A phase that has something to do. */
@@ -33,7 +33,7 @@ export function makePlan(
   const spec = withPreviousNetwork(wanted, observed);
   const isNew = clusterView(spec, observed).life === 'new';
   return phases
-    .filter(({ needsRunningCluster }) => !isNew || !needsRunningCluster)
+    .filter((phase) => isPhaseDue(phase, spec, isNew))
     .map((phase) => ({ phase, steps: phase.plan(spec, observed) }))
     .filter(({ steps }) => steps.length > 0);
 }

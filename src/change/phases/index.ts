@@ -1,3 +1,4 @@
+import { hasLevel, type Level, type Owner, ownerOf, type Part } from '../../spec/owners.ts';
 import type { Phase } from '../step.ts';
 import { announceChange } from './announce-change.ts';
 import { changePodNetwork } from './change-pod-network.ts';
@@ -7,6 +8,7 @@ import { formCluster } from './form-cluster.ts';
 import { joinControlPlanes } from './join-control-planes.ts';
 import { prepareHost } from './prepare-host.ts';
 import { prepareMachines } from './prepare-machines.ts';
+import { recordCluster } from './record-cluster.ts';
 import { removeMachines } from './remove-machines.ts';
 import { rollControlPlanes } from './roll-control-planes.ts';
 import { rollWorkers } from './roll-workers.ts';
@@ -14,25 +16,54 @@ import { startControlPlane } from './start-control-plane.ts';
 import { startMachines } from './start-machines.ts';
 import { wipeForeign, withoutForeign } from './wipe-foreign.ts';
 
+/** The phases run only in clusters where `owner` owns `part`, and that have `level`. */
+function where(part: Part, owner: Owner, level: Level, phases: readonly Phase[]): readonly Phase[] {
+  return phases.map((phase) => ({
+    ...phase,
+    appliesTo: (spec) => ownerOf(spec, part) === owner && hasLevel(spec, level) && (phase.appliesTo?.(spec) ?? true),
+  }));
+}
+
+const ours = (part: Part, ...phases: readonly Phase[]) => where(part, 'quorate', 'operate', phases);
+const besideKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'kubeadm', 'operate', phases);
+const throughKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'kubeadm', 'manage', phases);
+
+/** What quorate adds to a kubeadm cluster: marks, tools and timers. These phases restart nothing. */
+export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm();
+
 /**
  * What brings a cluster in line with cluster.yaml, in order. Machines are added before others are removed, and the
  * control plane changes before workers do.
  */
 export const PHASES: readonly Phase[] = [
-  prepareHost,
-  startMachines,
-  announceChange,
-  prepareMachines,
-  startControlPlane,
-  joinControlPlanes,
-  rollControlPlanes,
-  formCluster,
-  rollWorkers,
-  removeMachines,
-  changePodNetwork,
-  denyByDefault,
-  finishChange,
+  ...ours('host', prepareHost, startMachines),
+  ...ADOPTION_PHASES,
+  ...ours('record', announceChange),
+
+  // kubeadm's configuration
+  ...throughKubeadm(),
+
+  // The endpoint
+  ...throughKubeadm(),
+
+  // Joins
+  ...throughKubeadm(),
+
+  // DNS on several nodes
+  ...throughKubeadm(),
+
+  // Upgrades
+  ...throughKubeadm(),
+
+  ...ours('pki', prepareMachines),
+  ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes),
+  ...ours('cluster-objects', formCluster),
+  ...ours('kubelet', rollWorkers),
+  ...ours('host', removeMachines),
+  ...ours('pod-network', changePodNetwork, denyByDefault),
+  ...ours('cluster-objects', finishChange),
+  ...besideKubeadm(recordCluster),
 ];
 
 /** What `quorate up` does. */
-export const UP_PHASES = { phases: [wipeForeign], expected: withoutForeign, rest: PHASES } as const;
+export const UP_PHASES = { phases: ours('host', wipeForeign), expected: withoutForeign, rest: PHASES } as const;

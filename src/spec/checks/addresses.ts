@@ -139,14 +139,17 @@ function addressProblem(view: SpecView, address: string, isHost: boolean): strin
   return inside === undefined || isReported ? undefined : `is inside the ${inside}`;
 }
 
-function specialAddress({ machineNetwork, gateway, vip }: SpecView, address: string): string | undefined {
+function specialAddress(view: SpecView, address: string): string | undefined {
+  const { machineNetwork, gateway, vip, spec } = view;
   if (machineNetwork !== undefined) {
     const network = formatCidr(machineNetwork);
     if (address === formatIPv4(machineNetwork.first)) return `the network address of ${network}`;
     if (address === formatIPv4(machineNetwork.last)) return `the broadcast address of ${network}`;
     if (address === gateway) return `this host's own address in ${network}, the machines' gateway`;
   }
-  return address === vip ? 'the virtual IP' : undefined;
+  // kubeadm accepts a machine's own address as the endpoint.
+  const mayBeMachine = spec.adopted !== undefined && isExternalLoadBalancer(view);
+  return address === vip && !mayBeMachine ? 'the virtual IP' : undefined;
 }
 
 /** Suggests each free address only once, from the network of the invalid address. */

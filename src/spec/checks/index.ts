@@ -1,6 +1,7 @@
 import type { Finding } from '../problem.ts';
 import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
+import { ADOPTED_CHECKS } from './adopted.ts';
 import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
@@ -43,5 +44,5 @@ const CHECKS: readonly Check[] = [
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */
 export function checkSemantics(draft: ClusterDraft, today?: string): readonly Finding[] {
   const view = viewOf(draft, today);
-  return CHECKS.flatMap((check) => [...check(view)]);
+  return (view.spec.adopted === undefined ? CHECKS : ADOPTED_CHECKS).flatMap((check) => [...check(view)]);
 }

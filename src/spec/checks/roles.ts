@@ -172,5 +172,6 @@ function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }:
 }
 
 export function isExternalLoadBalancer({ spec }: SpecView): boolean {
-  return spec.loadBalancer?.type === 'external';
+  const hasNoEndpoint = spec.adopted !== undefined && spec.controlPlaneEndpoint === undefined;
+  return spec.loadBalancer?.type === 'external' || hasNoEndpoint;
 }

@@ -1,7 +1,7 @@
 // What the checks need to know about a file that may be unfinished.
 import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
 import { type Cidr, parseIPv4 } from '../cidr.ts';
-import { DEFAULTS } from '../defaults.ts';
+import { defaultEndpointPort } from '../defaults.ts';
 import type { Finding, SpecPath } from '../problem.ts';
 import type { ClusterInput } from '../schema.ts';
 import type { ClusterDraft, Draft } from '../shape.ts';
@@ -55,7 +55,7 @@ export const PREFER_LOCAL_FIELD: SpecPath = ['spec', 'loadBalancer', 'preferLoca
 
 export function viewOf(draft: ClusterDraft, today?: string): SpecView {
   const spec = draft?.spec ?? {};
-  const endpoint = endpointOf(spec.controlPlaneEndpoint);
+  const endpoint = endpointOf(spec);
   const isNamed = endpoint !== undefined && parseIPv4(endpoint.host) === undefined;
   const address = isNamed ? spec.loadBalancer?.virtualIP : endpoint?.host;
   const vip = typeof address === 'string' && parseIPv4(address) !== undefined ? address : undefined;
@@ -84,9 +84,10 @@ export function viewOf(draft: ClusterDraft, today?: string): SpecView {
   };
 }
 
-function endpointOf(text: string | null | undefined): SpecView['endpoint'] {
+function endpointOf(spec: SpecDraft): SpecView['endpoint'] {
+  const text = spec.controlPlaneEndpoint;
   if (typeof text !== 'string') return undefined;
-  const { host, port = DEFAULTS.port } = splitEndpoint(text);
+  const { host, port = defaultEndpointPort(spec) } = splitEndpoint(text);
   return { host, port };
 }
 

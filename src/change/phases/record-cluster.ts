@@ -1,0 +1,10 @@
+import type { Phase } from '../step.ts';
+import { recordSteps } from '../steps/record.ts';
+
+/** Ends a change of an adopted cluster. finishChange does this for a cluster that quorate built. */
+export const recordCluster: Phase = {
+  id: 'record-cluster',
+  title: 'Record the cluster',
+  needs: ['kube'],
+  plan: (spec, observed) => (observed.kube === undefined ? [] : recordSteps(spec, observed, observed.kube.record)),
+};
