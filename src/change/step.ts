@@ -58,6 +58,8 @@ export interface Phase<T = unknown> {
   readonly appliesTo?: (spec: ClusterSpec) => boolean;
   /** The phase is skipped for a new cluster. */
   readonly needsRunningCluster?: true;
+  /** Read-only checks that need queries, before the confirmation of a plan with steps of this phase. Throws. */
+  precheck?(ctx: Context, tools: Toolbox, observed: Observed): Promise<void>;
   /**
    * Pure. `results`: what earlier steps have returned. Empty when there is nothing to do. Throws when it must not touch
    * a machine (PKI_CONFLICT, …).
