@@ -15,6 +15,7 @@ export const DEFAULTS = {
   ciliumClusterName: 'default',
   /** Enough for two health checks 10 s apart, and their timeout. */
   detectionSeconds: 30,
+  maxUnavailable: '10%',
   sshUser: 'root',
   sshPort: 22,
 } as const;

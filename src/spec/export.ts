@@ -39,6 +39,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       cloud: spec.cloud,
       failover: spec.failover,
       timeFactor: spec.timeFactor,
+      rollingUpdate: spec.rollingUpdate,
       // Clusters created before the monitoring field existed store this text on their control planes without the field.
       monitoring:
         enabled || alertmanagerConfig || runbookBaseURL ? { enabled, alertmanagerConfig, runbookBaseURL } : undefined,

@@ -36,6 +36,8 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       cloud: spec.cloud,
       failover: spec.failover,
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
+      rollingUpdate: spec.rollingUpdate,
+      powerOffCommand: spec.powerOffCommand,
       monitoring: spec.monitoring,
       ...resolveSettings(spec),
       // Copied to each control plane, so that labels and taints follow from the machine alone.

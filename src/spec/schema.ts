@@ -13,6 +13,7 @@ import { components } from './schema/components.ts';
 import { etcd } from './schema/etcd.ts';
 import { cidr, fieldDocs, label, patternString, text } from './schema/field.ts';
 import { machine } from './schema/machine.ts';
+import { maintenance } from './schema/maintenance.ts';
 import { proxy } from './schema/proxy.ts';
 import { registries } from './schema/registries.ts';
 import { security } from './schema/security.ts';
@@ -128,6 +129,7 @@ const spec = z.strictObject({
       'A change restarts the control planes one at a time, and the add-ons. See docs/troubleshooting/slow-machines.md.',
     3,
   ),
+  ...maintenance,
   monitoring: fieldDocs(monitoring.prefault({}), 'Metrics and alerts of the cluster.', { enabled: true }),
   ...components,
   security: fieldDocs(security.optional(), 'What pods may do.', { podSecurity: { enforce: 'baseline' } }),

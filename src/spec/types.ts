@@ -212,6 +212,10 @@ export interface ClusterSpec extends ComponentSettings {
   readonly failover: 'default' | 'fast';
   /** Absent if the factor is 1. */
   readonly timeFactor?: number;
+  /** Read it through change/machine/worker-lanes.ts. */
+  readonly rollingUpdate?: { readonly maxUnavailable?: number | string };
+  /** argv for the operator's host. It may name credentials, so it is not exported. */
+  readonly powerOffCommand?: readonly string[];
   readonly monitoring: MonitoringSpec;
   readonly security?: SecuritySpec;
   /** Programs use Go's validated cryptographic module. */

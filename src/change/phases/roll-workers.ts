@@ -6,11 +6,9 @@ import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types
 import { fileGroupInput } from '../files/node-groups.ts';
 import { machineChange } from '../machine/machine-change.ts';
 import { rollStep } from '../machine/roll-machine.ts';
+import { inWorkerLanes } from '../machine/worker-lanes.ts';
 import type { Phase, Step } from '../step.ts';
 import { hasJoined } from '../steps/join-worker.ts';
-
-/** A tenth of the workers are changed at the same time. */
-const SHARE = 10;
 
 /**
  * Drains, changes and uncordons workers, some at a time. After the control plane, because no kubelet may be newer
@@ -21,16 +19,8 @@ export const rollWorkers: Phase = {
   title: 'Change the workers in batches',
   needs: ['kube'],
   needsRunningCluster: true,
-  plan: (spec, observed) => {
-    const workers = machinesOf(spec, 'worker');
-    const size = Math.max(1, Math.floor(workers.length / SHARE));
-    let next = 0;
-    return workers.flatMap((machine) => {
-      const steps = stepsOf(spec, observed, machine, `batch-${next % size}`);
-      if (steps.length > 0) next += 1;
-      return steps;
-    });
-  },
+  plan: (spec, observed) =>
+    inWorkerLanes(spec, machinesOf(spec, 'worker'), (machine, lane) => stepsOf(spec, observed, machine, lane)),
 };
 
 function stepsOf(spec: ClusterSpec, observed: Observed, machine: MachineSpec, lane: string): Step[] {
