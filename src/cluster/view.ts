@@ -5,6 +5,7 @@ import { QuorateError } from '../core/errors.ts';
 import { findByName, memoizeByObject } from '../core/per-object.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
+import { EMPTY_LAYOUT } from '../node/layout.ts';
 import { FORMED_PATH, STAND_IN_DIR } from '../node/paths.ts';
 import { KUBELET_CONF_PATH } from '../pki/names.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, machinesOf } from '../spec/types.ts';
@@ -197,6 +198,7 @@ function bareFacts(machine: MachineSpec): MachineFacts {
     binaries: {},
     backends: {},
     packages: [],
+    layout: EMPTY_LAYOUT,
     hasEtcdData: false,
     running: [],
   };

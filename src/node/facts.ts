@@ -1,4 +1,5 @@
 // What is known about a machine.
+import type { AdoptedMark, Layout } from './layout.ts';
 
 /** Installed programs by path, as JSON. */
 export const BINARIES_STAMP = '/usr/local/share/quorate/binaries.json';
@@ -133,6 +134,9 @@ export interface MachineFacts {
   readonly packages: readonly string[];
   /** Name of the cluster that the machine belongs to. */
   readonly cluster?: string;
+  /** The cluster that adopted the machine. */
+  readonly adopted?: AdoptedMark;
+  readonly layout: Layout;
   /** Absent once the machine belongs to a cluster of quorate. */
   readonly foreign?: readonly ForeignData[];
   /**

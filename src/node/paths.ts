@@ -5,6 +5,8 @@
 export const UNITS_DIR = '/etc/systemd/system';
 /** quorate's scripts. */
 export const SCRIPTS_DIR = '/usr/local/lib/quorate';
+/** quorate's own binaries on adopted hosts, outside PATH. */
+export const TOOLS_DIR = `${SCRIPTS_DIR}/bin`;
 
 /** Static pods of a control plane. */
 export const MANIFESTS_DIR = '/etc/kubernetes/manifests';
@@ -48,6 +50,8 @@ export const FORMER_SETTINGS_PATH = '/var/lib/quorate/kernel-settings';
 
 /** Name of the cluster that the machine belongs to. */
 export const CLUSTER_PATH = '/etc/quorate/cluster';
+/** Marks a host of an adopted cluster (layout.ts). Releases that cannot adopt ignore it, and see a foreign host. */
+export const ADOPTED_PATH = '/etc/quorate/adopted';
 /** The complete cluster.yaml, on every control plane and in every backup. */
 export const CLUSTER_FILE_PATH = '/etc/quorate/cluster.yaml';
 /** The machines of the cluster: `name address`, one a line. */

@@ -5,6 +5,7 @@ import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 import { NEEDS_RESTART_TO_RELOAD } from '../pki/serving.ts';
 import { BINARIES_STAMP, PINNED_LABEL } from './facts.ts';
 import * as paths from './paths.ts';
+import layoutAwk from './scripts/layout.awk';
 import certificates from './scripts/lib/certificates.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
 import deleteTrees from './scripts/lib/delete.sh';
@@ -13,6 +14,7 @@ import etcdSandbox from './scripts/lib/etcd-sandbox.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
 import kernel from './scripts/lib/kernel.sh';
+import layout from './scripts/lib/layout.sh';
 import lease from './scripts/lib/lease.sh';
 import lock from './scripts/lib/lock.sh';
 import metrics from './scripts/lib/metrics.sh';
@@ -30,6 +32,7 @@ const CONSTANTS: ScriptConstants = {
   ...paths,
   BINARIES_STAMP,
   PINNED_LABEL,
+  LAYOUT_AWK: layoutAwk.replace(/^ *#.*\n/gm, ''),
   LOCK_STALE_SECONDS,
   READ_AT_START: Object.entries(NEEDS_RESTART_TO_RELOAD)
     .map((words) => words.join(' '))
@@ -44,6 +47,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'flannel-address': flannelAddress,
   foreign,
   kernel,
+  layout,
   lease,
   lock,
   metrics,

@@ -18,6 +18,7 @@ import { exporter } from '../../src/node/components/node-exporter.ts';
 import { staticPodDigests, staticPods } from '../../src/node/components/static-pods.ts';
 import type { MachineFacts } from '../../src/node/facts.ts';
 import { textFile } from '../../src/node/file.ts';
+import { EMPTY_LAYOUT } from '../../src/node/layout.ts';
 import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/alertmanager.ts';
 import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
@@ -224,6 +225,7 @@ function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
     ),
     backends: {},
     packages: machine.driver === 'ssh' ? [] : HOST_PACKAGES,
+    layout: EMPTY_LAYOUT,
     hasEtcdData: false,
     running: [],
   };

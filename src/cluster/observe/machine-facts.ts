@@ -15,6 +15,7 @@ import type {
   UnitState,
 } from '../../node/facts.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
+import { parseAdoptedMark, parseLayout } from '../../node/layout.ts';
 import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
 import { type InspectionRequest, inspectionEnvironment, parseInspection } from './inspect-host.ts';
@@ -140,6 +141,8 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(of('foreign').length === 0
       ? {}
       : { foreign: of('foreign').map(([name = '', place = '']) => ({ name, place })) }),
+    ...(of('adopted').length === 0 ? {} : { adopted: parseAdoptedMark(fromBase64(of('adopted')[0]?.[0] ?? '')) }),
+    layout: parseLayout(of('layout')),
     hasEtcdData: facts['etcd-data'] === 'yes',
     isEtcdDiskAway: facts['etcd-disk'] === 'away' || undefined,
     ...renewalOf(of('renewal')[0]?.[0]),

@@ -5,6 +5,7 @@
 # Every quorate command runs this on every machine, so it uses shell builtins where it can.
 . lib/etcd-disk.sh
 . lib/foreign.sh
+. lib/layout.sh
 . lib/programs.sh
 
 fact() { printf 'fact\t%s\t%s\n' "$1" "$2"; }
@@ -38,6 +39,10 @@ while read -r a b _ _ hard _; do [ "$a $b" = 'Max open' ] && fact nofile "$hard"
 [ -f /sys/fs/cgroup/cgroup.controllers ] && fact cgroup v2 || fact cgroup v1
 [ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH"
 foreign
+encoded adopted "$ADOPTED_PATH"
+discover_layout
+print_layout
+is_built_by_quorate || ETCD_DATA_DIR=$(layout_value member.data "$ETCD_DATA_DIR")
 
 # A member whose disk was wiped exits with this message: the leader expects entries that it had acknowledged (raft,
 # commitTo). Its new log does not count as data.
@@ -49,7 +54,7 @@ has_lost_log() {
     tail -c 20000 "$(ls -t /var/log/pods/kube-system_etcd-*/etcd/*.log | head -n 1)"
   fi 2>/dev/null | grep -qF 'Was the raft log corrupted, truncated, or lost?'
 }
-for wal in /var/lib/etcd/member/wal/*.wal; do
+for wal in "$ETCD_DATA_DIR"/member/wal/*.wal; do
   [ -e "$wal" ] || break
   # Only the first segment of a log has this name.
   case $wal in */0000000000000000-0000000000000000.wal) has_lost_log && break ;; esac

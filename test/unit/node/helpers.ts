@@ -15,6 +15,7 @@ import { shellProfile } from '../../../src/node/components/shell-profile.ts';
 import { staticPods } from '../../../src/node/components/static-pods.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import type { RenderedFile } from '../../../src/node/file.ts';
+import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
 import { rootDisk } from '../../helpers/disks.ts';
 import { filesFrom, nodeInput } from '../../helpers/files.ts';
@@ -49,6 +50,7 @@ export function makeFacts(fields: Partial<MachineFacts> = {}): MachineFacts {
     backends: {},
     running: [],
     packages: [],
+    layout: EMPTY_LAYOUT,
     hasEtcdData: false,
     ...fields,
   };
