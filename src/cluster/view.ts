@@ -8,8 +8,10 @@ import type { MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT } from '../node/layout.ts';
 import { FORMED_PATH, STAND_IN_DIR } from '../node/paths.ts';
 import { KUBELET_CONF_PATH } from '../pki/names.ts';
+import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { memberOf } from './etcd/members.ts';
+import { placeMembers } from './etcd/placement.ts';
 import type { ObservedNode } from './kube/types.ts';
 import { countVotes, leaderId, type MemberView, type Quorum, viewMembers } from './members.ts';
 import type { Observed } from './observe/observed.ts';
@@ -80,14 +82,14 @@ const viewsOf = memoizeByObject((observed: Partial<Observed>) =>
 function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
   const { machines: seen = {}, leaving = [], etcd = { members: [], alarms: [] }, kube } = observed;
   const machines = [...spec.machines, ...leaving.filter(({ name }) => findByName(spec.machines, name) === undefined)];
-  const members = viewMembers(etcd, machines);
+  const members = viewMembers(placeMembers(spec, etcd, seen), machines);
   const leader = members.find(({ id }) => id === leaderId(etcd));
   const quorum = countVotes(members, etcdMachines(spec).length);
   const unseen = etcdMachines(spec).filter(({ name }) => {
     const machine = seen[name];
     return machine !== undefined && machine.facts === undefined && machine.state !== 'absent';
   });
-  const hasFormed = hasServed(spec, seen);
+  const hasFormed = !isOurs(spec, 'etcd') || hasServed(spec, seen);
   const hasData = Object.values(seen).some(({ facts }) => facts?.hasEtcdData);
   const life = observed.etcd ? 'running' : hasData || hasFormed ? 'down' : unseen.length > 0 ? 'unknown' : 'new';
 

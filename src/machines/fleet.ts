@@ -1,5 +1,7 @@
 import { QuorateError } from '../core/errors.ts';
+import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, type DriverKind, type MachineSpec } from '../spec/types.ts';
+import { withDiscoveredEtcdctl } from './etcdctl.ts';
 import type { Machine, MachineDriver, MachineProvider } from './machine.ts';
 
 /** The machines of a cluster. */
@@ -32,9 +34,11 @@ export function createFleet(
   wipeForeign: readonly string[] = [],
 ): Fleet {
   const all = withLeavingMachines(spec, leaving);
-  const machines = new Map(
-    all.machines.map((machine) => [machine.name, driverOf(machine.driver).machine(spec, machine)]),
-  );
+  const open = (machine: MachineSpec): Machine => {
+    const reached = driverOf(machine.driver).machine(spec, machine);
+    return isOurs(spec, 'etcd') ? reached : withDiscoveredEtcdctl(reached);
+  };
+  const machines = new Map(all.machines.map((machine) => [machine.name, open(machine)]));
   const machine = (name: string): Machine => {
     const found = machines.get(name);
     if (found) return found;

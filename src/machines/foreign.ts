@@ -1,5 +1,7 @@
 // Another Kubernetes or etcd on a host, which scripts/lib/foreign.sh finds.
+
 import type { ForeignData, MachineFacts } from '../node/facts.ts';
+import { EMPTY_LAYOUT } from '../node/layout.ts';
 
 const CLUSTER_UNITS = ['containerd.service', 'kubelet.service', 'etcd.service'];
 
@@ -14,6 +16,7 @@ export function withoutForeignFacts({ cluster: _cluster, ...facts }: MachineFact
     images: [],
     binaries: {},
     backends: {},
+    layout: EMPTY_LAYOUT,
     hasEtcdData: false,
     running: [],
   };

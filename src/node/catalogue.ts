@@ -1,7 +1,7 @@
 // Everything that quorate puts on machines. To add something, write a component and list it here: it is then planned,
 // observed, rolled back, reset, part of `quorate health`, and documented in docs/reference/machines.md.
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
-import { type Component, driftOf, unitPath } from './component.ts';
+import { type Component, driftOf, runsThere, unitPath } from './component.ts';
 import { csrApproval } from './components/approval.ts';
 import { backup } from './components/backup.ts';
 import { containerd } from './components/containerd.ts';
@@ -51,6 +51,11 @@ export const CATALOGUE: readonly Component[] = [
 /** Components that are changed together on a running machine, and rolled back together. */
 export const ROLLING_UPDATE_COMPONENTS: readonly Component[] = CATALOGUE.filter(({ change }) => change === 'rolled');
 
+/** The components that quorate puts on a machine. */
+export function componentsOn(spec: ClusterSpec, machine: MachineSpec): readonly Component[] {
+  return CATALOGUE.filter((component) => runsThere(component, spec, machine));
+}
+
 /** Every file that a component may write. */
 export function pathsOf(component: Component): readonly string[] {
   return component.files.map(({ path }) => path);
@@ -72,7 +77,7 @@ export function allUnitsOf(component: Component): readonly string[] {
 
 /** Units that are inactive or disabled. Timers that are not installed yet do not count. */
 export function inactiveUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
-  const wanted = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(({ units = [] }) => units);
+  const wanted = componentsOn(spec, machine).flatMap(({ units = [] }) => units);
   const isExpected = (unit: string) => unit.endsWith('.service') || facts.files[unitPath(unit)] !== undefined;
   const isIdle = (unit: string) => facts.units[unit]?.state !== 'active' || !facts.units[unit]?.enabled;
   return wanted.filter((unit) => isIdle(unit) && isExpected(unit));

@@ -1,5 +1,7 @@
 // The form of the catalogue's entries (catalogue.ts), and the files that a machine gets from one.
+
 import type { RegistryAccess } from '../artifacts/download/registry-access.ts';
+import { isOurs, type Part } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec, type Role } from '../spec/types.ts';
 import type { MachineFacts } from './facts.ts';
 import type { FileEffect, RenderedFile } from './file.ts';
@@ -70,6 +72,8 @@ interface ChosenFiles {
 export interface Component {
   /** Suffix of the component's step ids: `kubelet`. */
   readonly id: string;
+  /** A cluster gets the component only if quorate owns this part of it. */
+  readonly part: Part;
   /** For the plan: `write kubelet configuration (2 files)`. */
   readonly what: string;
   /** For the reference page: what it is for. */
@@ -101,9 +105,15 @@ export interface Component {
 /** A file, and the unit that has to notice when it changes. */
 export type WatchedFile = { readonly path: string } & Pick<FileEffect, 'restarts' | 'reloads'>;
 
+/** Whether quorate puts a component on a machine. Ask this, not `runsOn`, which ignores who owns the part. */
+export function runsThere({ part, runsOn }: Component, spec: ClusterSpec, machine: MachineSpec): boolean {
+  return isOurs(spec, part) && runsOn.has(spec, machine);
+}
+
 /** The files that a machine gets from a component; none where it does not run. */
-export function filesOf({ runsOn, files, chosen, units = [] }: Component, input: NodeInput): readonly RenderedFile[] {
-  if (!runsOn.has(input.whole, input.machine)) return [];
+export function filesOf(component: Component, input: NodeInput): readonly RenderedFile[] {
+  if (!runsThere(component, input.whole, input.machine)) return [];
+  const { files, chosen, units = [] } = component;
   return [...files, ...(chosen?.files(input.spec) ?? [])].flatMap((template) => {
     const content = template.content(input);
     if (content === undefined) return [];
@@ -114,12 +124,12 @@ export function filesOf({ runsOn, files, chosen, units = [] }: Component, input:
 }
 
 export function driftOf(
-  { runsOn, drift }: Component,
+  component: Component,
   spec: ClusterSpec,
   machine: MachineSpec,
   facts: MachineFacts,
 ): readonly string[] {
-  return drift !== undefined && runsOn.has(spec, machine) ? drift(spec, machine, facts) : [];
+  return runsThere(component, spec, machine) ? (component.drift?.(spec, machine, facts) ?? []) : [];
 }
 
 /** Makes a file private: cluster.yaml is copied to machines, and its proxy URLs can contain passwords. */

@@ -157,6 +157,13 @@ export function parseLayout(records: Records): Layout {
   };
 }
 
+/** Parses the output of print_layout. Other lines are ignored. */
+export function parseLayoutText(text: string): Layout {
+  return parseLayout(
+    text.split('\n').flatMap((line) => (line.startsWith('layout\t') ? [line.split('\t').slice(1)] : [])),
+  );
+}
+
 /** The layout of a machine without Kubernetes and etcd. */
 export const EMPTY_LAYOUT: Layout = parseLayout([]);
 

@@ -123,6 +123,17 @@ export function caHash(pem: string): string {
   return `sha256:${createHash('sha256').update(spki).digest('hex')}`;
 }
 
+/** Whether a certificate of a CA bundle has this caHash. A damaged one has none. */
+export function hasCaHash(bundle: string, hash: string): boolean {
+  return certificatesIn(bundle).some((pem) => {
+    try {
+      return caHash(pem) === hash;
+    } catch {
+      return false;
+    }
+  });
+}
+
 /** The certificates of a PEM text. A CA bundle holds two during a rotation. */
 export function certificatesIn(pem: string): readonly string[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g) ?? [];

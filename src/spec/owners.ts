@@ -1,5 +1,7 @@
 // Who owns each part of a cluster. Only this file decides from spec.adopted; other code asks it.
+
 import { QuorateError } from '../core/errors.ts';
+import { API_SERVER_PORT } from './ports.ts';
 import type { Adoption, AdoptionLevel, ClusterSpec } from './types.ts';
 
 /** quorate: renders and changes it. kubeadm: writes it, when quorate or the owner runs kubeadm. owner: nobody else. */
@@ -52,6 +54,11 @@ export function isOurs(spec: ClusterSpec, part: Part): boolean {
 /** What identifies an adopted cluster, for marks and guards. Undefined for a cluster that quorate built. */
 export function identityOf({ adopted }: ClusterSpec): Pick<Adoption, 'id' | 'ca'> | undefined {
   return adopted && { id: adopted.id, ca: adopted.ca };
+}
+
+/** The port of the API servers on the control planes. */
+export function apiServerPortOf({ adopted }: ClusterSpec): number {
+  return adopted?.apiServerPort ?? API_SERVER_PORT;
 }
 
 /** built: quorate built the cluster. Each level includes the earlier ones. */

@@ -4,7 +4,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
-import { type Component, driftOf, filesOf, type NodeInput } from '../../node/component.ts';
+import { type Component, driftOf, filesOf, type NodeInput, runsThere } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
@@ -42,8 +42,8 @@ export function fileGroupInput(
 }
 
 export function fileGroupOf(component: Component, input: FileGroupInput): ManagedFiles {
-  const { id, what, runsOn, units = [], watches = [] } = component;
-  const isWanted = runsOn.has(input.whole, input.machine);
+  const { id, what, units = [], watches = [] } = component;
+  const isWanted = runsThere(component, input.whole, input.machine);
   const files = filesOf(component, input);
   const retired = component.retires ? leftovers(component, input.facts, files) : unchosen(component, input);
   return {

@@ -2,7 +2,7 @@
 // tested with the configuration of another. Pure.
 import type { BinaryArtifact } from '../../artifacts/types.ts';
 import { ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
-import type { Component } from '../../node/component.ts';
+import { type Component, runsThere } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import { etcdService } from '../../node/components/etcd-service.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
@@ -36,7 +36,7 @@ export function machineChange(input: FileGroupInput): MachineChange | undefined 
   const { spec, machine, facts } = input;
   const isResumed = facts.files[LAST_GOOD_MARK] !== undefined;
   const binaries = missingBinaries(spec, machine, facts);
-  const parts = ROLLING_UPDATE_COMPONENTS.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap(
+  const parts = ROLLING_UPDATE_COMPONENTS.filter((component) => runsThere(component, spec, machine)).flatMap(
     (component): ChangedPart[] => {
       const work = diffFileGroup(facts, fileGroupOf(component, input));
       const { programs, units = [] } = component;

@@ -111,6 +111,7 @@ async function rollMachine(ctx: Context, tools: Toolbox, input: FileGroupInput, 
     remote,
     formerState(input),
     change.binaries.map(({ installPath }) => installPath),
+    input.spec,
   );
   const apply = () => applyOrRollBack(ctx, tools, input, change, { reset, former, mustUncordon });
   const isBalanced = machine.role === 'control-plane' && stopsControlPlane(change);

@@ -1,4 +1,5 @@
 // Removes a cluster from a machine. Disks that quorate made are deleted; other hosts keep their packages.
+
 import { dirname } from 'node:path';
 import { commandError } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
@@ -10,6 +11,7 @@ import { KNOWN_DIRECTORY_ENTRIES } from '../../node/known-entries.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import wipe from '../../node/scripts/wipe-machine.sh';
+import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
 const WIPE_DEADLINE_MS = 600_000;
@@ -58,6 +60,8 @@ const WIPE_SCRIPT = renderScript(wipe, {
  * Returns false, with a warning, if the machine does not answer.
  */
 export async function wipeMachine(ctx: Context, fleet: Fleet, machine: MachineSpec): Promise<boolean> {
+  // The script deletes the runtime's and the kubelet's files, which an adopted cluster's owner installed.
+  requireLevel(fleet.spec, 'built', `wiping ${machine.name}`, 'to remove what quorate added: quorate release');
   if (fleet.provider) {
     await fleet.provider.destroy(ctx, fleet.spec, machine);
     ctx.emit('machine.changed', { machine: machine.name, state: 'destroyed' });

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
-import type { Component } from '../../node/component.ts';
+import { type Component, runsThere } from '../../node/component.ts';
 import { haproxy } from '../../node/components/haproxy.ts';
 import { keepalived } from '../../node/components/keepalived.ts';
 import { nginx } from '../../node/components/nginx.ts';
@@ -27,7 +27,7 @@ export function balancerSteps(
 ): Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
-  const runs = (component: Component) => component.runsOn.has(input.whole, machine);
+  const runs = (component: Component) => runsThere(component, input.whole, machine);
   const { type } = spec.loadBalancer;
   const about =
     type === 'external' ? localApiServerRouting : { id: 'load-balancer', what: `${type} and keepalived configuration` };
@@ -43,13 +43,13 @@ export function balancerSteps(
 /** True if the machine is not a load balancer, or all of its load balancer units are active. */
 export function isLoadBalancerReady(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
   const units = observed.machines[machine.name]?.facts?.units ?? {};
-  const wanted = BALANCERS.filter(({ runsOn }) => runsOn.has(spec, machine)).flatMap((component) => component.units);
+  const wanted = BALANCERS.filter((one) => runsThere(one, spec, machine)).flatMap((component) => component.units);
   return wanted.every((unit = '') => units[unit]?.active);
 }
 
 /** HAProxy on a dedicated machine needs the CA certificate. Control planes have it, and NGINX does not inspect TLS. */
 function caSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
-  if (!haproxy.runsOn.has(spec, machine) || machine.role === 'control-plane') return [];
+  if (!runsThere(haproxy, spec, machine) || machine.role === 'control-plane') return [];
   const seen = facts.files[CA_CERT_PATH]?.sha256;
   const right = controlPlanes(spec)
     .map(({ name }) => observed.machines[name]?.facts?.files[CA_CERT_PATH]?.sha256)

@@ -1,4 +1,4 @@
-import type { Component } from '../../node/component.ts';
+import { type Component, runsThere } from '../../node/component.ts';
 import { controllerManagerMetrics, schedulerMetrics } from '../../node/components/metrics-sockets.ts';
 import { componentSteps, type FileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
@@ -10,7 +10,7 @@ const SOCKETS = [controllerManagerMetrics, schedulerMetrics] as const;
  * versions listen on all addresses.
  */
 export function metricsSocketSteps(input: FileGroupInput, lane: string = input.machine.name): Step[] {
-  const runs = ({ runsOn }: Component) => runsOn.has(input.whole, input.machine);
+  const runs = (component: Component) => runsThere(component, input.whole, input.machine);
   return [
     ...SOCKETS.flatMap((component) => (runs(component) ? [] : componentSteps(input, [component], component, lane))),
     ...componentSteps(input, SOCKETS.filter(runs), { id: 'metrics-sockets', what: 'sockets for metrics' }, lane),

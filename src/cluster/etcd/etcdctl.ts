@@ -1,34 +1,22 @@
 // Runs etcdctl on the machine (ADR 0004): etcd's ports are open only to peers and API servers, and this works over SSH.
 // Member IDs have 64 bits, so they are kept as the hexadecimal strings that etcdctl prints.
+
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled, scaledFlags } from '../../core/time-factor.ts';
+import { BUILT_ENDPOINT, BUILT_ETCDCTL } from '../../machines/etcdctl.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import etcdStatus from '../../node/scripts/etcd-status.sh';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 
-const PKI = '/etc/kubernetes/pki/etcd';
 const COMMAND_TIMEOUT_MS = 15_000;
 const CONNECT_TIMEOUT_MS = 1_500;
 
-/** With the certificates kubeadm makes for health checks. */
-const ETCDCTL = [
-  'env',
-  '-u',
-  'ETCDCTL_ENDPOINTS',
-  'etcdctl',
-  `--cacert=${PKI}/ca.crt`,
-  `--cert=${PKI}/healthcheck-client.crt`,
-  `--key=${PKI}/healthcheck-client.key`,
-  '--dial-timeout=2s',
-  '--command-timeout=5s',
-];
-
-/** argv of etcdctl against the machine's own member. */
+/** argv of etcdctl against the machine's own member, for Machine.exec. Inside a script, use PORTABLE_ETCDCTL. */
 export function etcdctl(...args: readonly string[]): readonly string[] {
-  return scaledFlags([...ETCDCTL, '--endpoints=https://127.0.0.1:2379', ...args]);
+  return scaledFlags([...BUILT_ETCDCTL, '--dial-timeout=2s', '--command-timeout=5s', BUILT_ENDPOINT, ...args]);
 }
 
 export function readEtcd(ctx: Context, machines: readonly Machine[]): Promise<ObservedEtcd> {
@@ -56,7 +44,6 @@ export async function queryAnyMember<T>(
 /** argv that prints the status of each reachable member at `urls`, like `etcdctl endpoint status -w json`. */
 export function endpointStatusArgv(urls: readonly string[]): readonly string[] {
   const script = renderScript(etcdStatus, {
-    ETCDCTL: scaledFlags(ETCDCTL).join(' '),
     CONNECT_SECONDS: scaled(CONNECT_TIMEOUT_MS) / 1000,
   });
   return ['sh', '-c', script, 'status', ...urls];

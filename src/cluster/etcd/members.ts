@@ -2,8 +2,8 @@
 import type { ObservedMember } from './types.ts';
 
 /** `address`: IPv4. */
-export function isMemberAt({ peerURLs }: Pick<ObservedMember, 'peerURLs'>, address: string): boolean {
-  return peerURLs.some((url) => url.includes(`//${address}:`));
+export function isMemberAt(member: Pick<ObservedMember, 'peerURLs' | 'address'>, address: string): boolean {
+  return member.address === address || member.peerURLs.some((url) => url.includes(`//${address}:`));
 }
 
 /** Finds a machine's member by address, then by name, because the address may have changed. */
@@ -27,7 +27,7 @@ export function memberName(
 }
 
 /** Finds a member by its id, its name, its address, or the name of its machine. */
-export function findMember<M extends Pick<ObservedMember, 'name' | 'id' | 'peerURLs'>>(
+export function findMember<M extends Pick<ObservedMember, 'name' | 'ownName' | 'id' | 'peerURLs'>>(
   members: readonly M[],
   machines: readonly { readonly name: string; readonly address: string }[],
   word: string,
@@ -37,7 +37,7 @@ export function findMember<M extends Pick<ObservedMember, 'name' | 'id' | 'peerU
   return (
     members.find(({ id }) => id === word.toLowerCase().replace(/^0+/, '')) ??
     members.find((member) => address !== undefined && isMemberAt(member, address)) ??
-    members.find(({ name }) => name === word) ??
+    members.find(({ name, ownName }) => name === word || ownName === word) ??
     members.find((member) => isMemberAt(member, word))
   );
 }

@@ -3,10 +3,10 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine, shellJoin } from '../../core/text.ts';
 import { scaledFlags } from '../../core/time-factor.ts';
+import { PORTABLE_ETCDCTL } from '../../machines/etcdctl.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { VALUE_PREFIXES_AWK } from '../../node/etcd-keys.ts';
 import { LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from './deadline.ts';
-import { etcdctl } from './etcdctl.ts';
 
 /** argv that counts the values under `keyPrefix`. `client`: etcdctl's argv without a subcommand. */
 export function countPrefixesArgv(client: readonly string[], keyPrefix: string): readonly string[] {
@@ -21,7 +21,11 @@ export async function countByEncryption(
   machine: Machine,
   keyPrefix: string,
 ): Promise<ReadonlyMap<string, number>> {
-  const { stdout, stderr } = await machine.exec(ctx, countPrefixesArgv(etcdctl(), keyPrefix), LARGE_REQUEST_OPTIONS);
+  const { stdout, stderr } = await machine.exec(
+    ctx,
+    countPrefixesArgv(PORTABLE_ETCDCTL, keyPrefix),
+    LARGE_REQUEST_OPTIONS,
+  );
   const counts = parseCounts(stdout);
   if (counts !== undefined) return counts;
   throw new QuorateError(

@@ -4,7 +4,12 @@
  */
 export interface ObservedMember {
   readonly id: string;
+  /** In an adopted cluster, placeMembers makes it the machine's name. */
   readonly name: string;
+  /** Its name in etcd, if that differs from `name`. */
+  readonly ownName?: string;
+  /** Its machine's address, if placeMembers found the machine. */
+  readonly address?: string;
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
   readonly isLearner: boolean;

@@ -79,7 +79,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
       const leftMs = startMs + scaled(deadlineMs) - Date.now();
       if (kube === undefined || kube.isBroken())
         kube = await awaitKube(ctx, fleet, unscaled(Math.min(scaled(API_WAIT_MS), leftMs)));
-      const state = await readKubeState(kube);
+      const state = await readKubeState(kube, spec);
       const workloads = isLate() ? await workloadProblems(kube, state.workloads) : {};
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);
       const observed = {

@@ -1,7 +1,7 @@
 // Finds configuration that works now but will break at the machine's next reboot.
 import { join, relative } from 'node:path/posix';
 import { shellJoin, shellQuote } from '../../core/text.ts';
-import { CATALOGUE, pathsOf } from '../../node/catalogue.ts';
+import { componentsOn, pathsOf } from '../../node/catalogue.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
@@ -27,7 +27,7 @@ const commentOut = ({ file, number }: ConfigLine) => ['sed', '-i', '--follow-sym
 
 /** Components read their files only at startup, so a change takes effect at the next boot. */
 const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = [] } }) => {
-  const changed = CATALOGUE.filter(({ runsOn }) => runsOn.has(spec, machine))
+  const changed = componentsOn(spec, machine)
     .flatMap(pathsOf)
     .filter((path) => files[WRITTEN_DIR + path] && files[WRITTEN_DIR + path]?.sha256 !== files[path]?.sha256);
   return [...deletedBinaries, ...changed].map((path) =>

@@ -5,7 +5,7 @@ import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { apiServerPortOf } from '../../spec/owners.ts';
 import { type Address, probeTcp } from './connects.ts';
 import { openTunnel } from './tunnel.ts';
 
@@ -61,16 +61,12 @@ export function needsTunnel(ctx: Context, fleet: Fleet): Promise<boolean> {
 }
 
 /** Undefined if no API server answers at all. */
-async function probeDirectAccess(ctx: Context, { controlPlanes }: Fleet): Promise<boolean | undefined> {
-  const places = controlPlanes.map(({ address }) => ({ host: address, port: API_SERVER_PORT }));
+async function probeDirectAccess(ctx: Context, { spec, controlPlanes }: Fleet): Promise<boolean | undefined> {
+  const port = apiServerPortOf(spec);
+  const places = controlPlanes.map(({ address }) => ({ host: address, port }));
   if (await anyWorks(ctx, DIRECT_MS, places, (own, place) => probeTcp(place, own.signal))) return false;
   const isServed = await anyWorks(ctx, OVER_SSH_MS, controlPlanes, (own, machine) =>
-    machine.exec(own, [
-      'socat',
-      '-u',
-      'OPEN:/dev/null',
-      `TCP:${machine.address}:${API_SERVER_PORT},connect-timeout=${scaled(2)}`,
-    ]),
+    machine.exec(own, ['socat', '-u', 'OPEN:/dev/null', `TCP:${machine.address}:${port},connect-timeout=${scaled(2)}`]),
   );
   return isServed ? true : undefined;
 }

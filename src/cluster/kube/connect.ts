@@ -1,49 +1,16 @@
 import type { Context } from '../../core/context.ts';
-import { messageOf, QuorateError } from '../../core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { apiServerPortOf } from '../../spec/owners.ts';
 import { apiRouteTo } from './api-route.ts';
 import { createKubeClient, type KubeClient } from './client.ts';
 import type { Address } from './connects.ts';
+import { caOf, readOperatorKubeconfig } from './operator-kubeconfig.ts';
 import { type ApiProbe, probeApiServer } from './probe.ts';
 
-/** kubeadm's super-user kubeconfig: it works even when the cluster's RBAC does not. */
-const OPERATOR_KUBECONFIG = '/etc/kubernetes/super-admin.conf';
-
-/**
- * Reads the admin kubeconfig from the first reachable control plane whose copy has not expired; each machine renews its
- * own. Throws API_UNREACHABLE with each machine's reason.
- */
-export async function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path = OPERATOR_KUBECONFIG): Promise<string> {
-  const reasons: string[] = [];
-  for (const machine of fleet.controlPlanes) {
-    try {
-      const content = await machine.readFile(ctx, path);
-      const text = Buffer.from(content ?? '').toString();
-      const days = text === '' ? 0 : clientDaysLeft(text);
-      if (text !== '' && days >= 0) return text;
-      reasons.push(`${machine.name}: ${text === '' ? `has no ${path}` : `its ${path} ${describeExpiry(days)}`}`);
-    } catch (error) {
-      reasons.push(`${machine.name}: ${messageOf(error)}`);
-    }
-  }
-  throw new QuorateError(
-    'API_UNREACHABLE',
-    `no control plane of ${fleet.spec.name} has a usable ${path}\n${reasons.map((reason) => `  ${reason}`).join('\n')}`,
-    reasons.some((reason) => reason.includes(' expired ')) ? { hint: 'run: quorate certs renew' } : {},
-  );
-}
-
-/** Whole days until the kubeconfig's client certificate expires; 0 for a kubeconfig with a token. */
-function clientDaysLeft(kubeconfig: string): number {
-  const data = /client-certificate-data:\s*(\S+)/.exec(kubeconfig)?.[1];
-  if (data === undefined) return 0;
-  const [client] = daysLeftByPath({ client: Buffer.from(data, 'base64').toString() }, Date.now());
-  return client?.days ?? 0;
-}
+export { readOperatorKubeconfig };
 
 /**
  * Connects to the first ready address: the endpoint, then each control plane, in case the load balancer is broken.
@@ -88,7 +55,7 @@ async function connectWith(
   const { endpoint } = fleet.spec;
   const targets = [
     { host: endpoint.host, port: endpoint.port },
-    ...fleet.controlPlanes.map(({ address }) => ({ host: address, port: API_SERVER_PORT })),
+    ...fleet.controlPlanes.map(({ address }) => ({ host: address, port: apiServerPortOf(fleet.spec) })),
   ];
   const ca = caOf(kubeconfig);
   const probes = targets.map((target) => probeApiServer(ctx, fleet, target, ca));
@@ -114,9 +81,4 @@ async function soonestStarted(probes: readonly Promise<ApiProbe>[]): Promise<num
     throw new Error(detail);
   });
   return Promise.any(started).catch(() => -1);
-}
-
-function caOf(kubeconfig: string): string {
-  const data = /certificate-authority-data:\s*(\S+)/.exec(kubeconfig)?.[1] ?? '';
-  return Buffer.from(data, 'base64').toString();
 }

@@ -4,8 +4,11 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ApiRoute, apiRouteTo } from './api-route.ts';
 import type { Address } from './connects.ts';
+import { apiIdentity } from './identity.ts';
+import { readOperatorKubeconfig } from './operator-kubeconfig.ts';
 
 /** Whether an API server says that it can serve: /readyz answered with 200. */
 export interface ApiProbe {
@@ -27,13 +30,18 @@ const OVER_SSH_TIMEOUT_MS = 6_000;
  */
 export async function probeApiServer(ctx: Context, fleet: Fleet, address: Address, ca: string): Promise<ApiProbe> {
   try {
-    return await ask(ctx, await apiRouteTo(ctx, fleet, address), ca);
+    const route = await apiRouteTo(ctx, fleet, address);
+    const probe = await ask(ctx, route, agentFor(ca));
+    if (probe.detail !== 'HTTP 401' || isOurs(fleet.spec, 'control-plane')) return probe;
+    // The owner has disabled anonymous requests.
+    const secureContext = apiIdentity(await readOperatorKubeconfig(ctx, fleet));
+    return await ask(ctx, route, new https.Agent({ secureContext }));
   } catch (error) {
     return { ready: false, detail: messageOf(error) };
   }
 }
 
-function ask(ctx: Context, { host, port, servername, failure }: ApiRoute, ca: string): Promise<ApiProbe> {
+function ask(ctx: Context, { host, port, servername, failure }: ApiRoute, agent: https.Agent): Promise<ApiProbe> {
   const limit = scaledTimeout(servername === undefined ? PROBE_TIMEOUT_MS : OVER_SSH_TIMEOUT_MS);
   const answer = new Promise<ApiProbe>((resolve) => {
     const request = https.get(
@@ -42,7 +50,7 @@ function ask(ctx: Context, { host, port, servername, failure }: ApiRoute, ca: st
         port,
         ...(servername === undefined ? {} : { servername }),
         path: '/readyz?verbose',
-        agent: agentFor(ca),
+        agent,
         signal: AbortSignal.any([ctx.signal, limit.signal]),
       },
       (response) => {

@@ -1,21 +1,23 @@
-import type { V1Node, V1ObjectMeta, V1Pod } from '@kubernetes/client-node';
+import type { V1Node, V1Pod } from '@kubernetes/client-node';
 import { parseRecord, RECORD_NAME } from '../../node/cluster-record.ts';
 import { POD_DIGEST_ANNOTATION } from '../../node/static-pod.ts';
-import { MANAGED_SELECTOR, readAddons } from './addons.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { readAddons } from './addons.ts';
 import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
 import { componentOfLease, machineOfHolder } from './elections.ts';
 import { isReady, MIRROR_ANNOTATION } from './pods.ts';
 import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from './types.ts';
+import { readWorkloads } from './workloads.ts';
 
 const ROLE_PREFIX = 'node-role.kubernetes.io/';
 /** The leases that kube-scheduler and kube-controller-manager elect their leaders with. */
 export const COMPONENT_LEASES = ['kube-controller-manager', 'kube-scheduler'] as const;
 
 /** Reads everything of ObservedKube. Throws API_UNREACHABLE or KUBE_FAILED. */
-export async function readKube(kube: KubeClient): Promise<ObservedKube> {
+export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<ObservedKube> {
   const [state, addons, config, recorded] = await Promise.all([
-    readKubeState(kube),
+    readKubeState(kube, spec),
     readAddons(kube),
     readConfigMap(kube, 'kubeadm-config'),
     readConfigMap(kube, RECORD_NAME),
@@ -31,13 +33,13 @@ export async function readKube(kube: KubeClient): Promise<ObservedKube> {
 }
 
 /** Reads only the state that changes by itself: cheap enough to poll. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readKubeState(kube: KubeClient): Promise<KubeState> {
+export async function readKubeState(kube: KubeClient, spec?: ClusterSpec): Promise<KubeState> {
   const { library } = kube;
   const [version, nodes, leases, workloads, dnsPods, planePods] = await Promise.all([
     kube.request('read the version', () => kube.api(library.VersionApi).getCode()),
     readNodes(kube),
     readLeases(kube),
-    readWorkloads(kube),
+    readWorkloads(kube, spec),
     readSystemPods(kube, DNS_LABEL),
     readSystemPods(kube, CONTROL_PLANE_LABEL),
   ]);
@@ -94,32 +96,6 @@ async function readConfigMap(kube: KubeClient, name: string): Promise<Record<str
     core.listNamespacedConfigMap({ namespace: 'kube-system', fieldSelector: `metadata.name=${name}` }),
   );
   return maps.items[0]?.data;
-}
-
-async function readWorkloads(kube: KubeClient): Promise<KubeState['workloads']> {
-  const apps = kube.api(kube.library.AppsV1Api);
-  const [deployments, daemonSets] = await Promise.all([
-    kube.request('list deployments', () => apps.listDeploymentForAllNamespaces({ labelSelector: MANAGED_SELECTOR })),
-    kube.request('list daemon sets', () => apps.listDaemonSetForAllNamespaces({ labelSelector: MANAGED_SELECTOR })),
-  ]);
-  const name = ({ metadata }: { metadata?: V1ObjectMeta }) => ({
-    namespace: metadata?.namespace ?? '',
-    name: metadata?.name ?? '',
-  });
-  return [
-    ...daemonSets.items.map((item) => ({
-      kind: 'DaemonSet' as const,
-      ...name(item),
-      desired: item.status?.desiredNumberScheduled ?? 0,
-      ready: item.status?.numberReady ?? 0,
-    })),
-    ...deployments.items.map((item) => ({
-      kind: 'Deployment' as const,
-      ...name(item),
-      desired: item.spec?.replicas ?? 1,
-      ready: item.status?.readyReplicas ?? 0,
-    })),
-  ];
 }
 
 /** On CoreDNS (node/addons/coredns.ts), as kubeadm labels it. */

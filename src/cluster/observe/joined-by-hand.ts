@@ -1,6 +1,8 @@
 // Nodes that people joined with `kubeadm join`. quorate has no access to their machines.
+
 import { memoizeByObject } from '../../core/per-object.ts';
 import { parseIPv4 } from '../../spec/cidr.ts';
+import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Observed } from './observed.ts';
 
@@ -20,8 +22,10 @@ const guestsOf = memoizeByObject((observed: Membership) =>
 );
 
 function findGuests(spec: ClusterSpec, { kube, leaving }: Membership): readonly MachineSpec[] {
-  if (kube?.record === undefined) return [];
-  const known = [...spec.machines, ...leaving, ...kube.record.machines];
+  // In an adopted cluster, every node that the file omits is one of them.
+  const recorded = isOurs(spec, 'control-plane') ? kube?.record?.machines : [];
+  if (kube === undefined || recorded === undefined) return [];
+  const known = [...spec.machines, ...leaving, ...recorded];
   const names = new Set(known.map(({ name }) => name));
   const taken = new Set([spec.endpoint.vip, ...known.map(({ address }) => address)]);
   const driver = spec.machines[0]?.driver ?? 'ssh';

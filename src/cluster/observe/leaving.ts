@@ -1,14 +1,16 @@
 // Machines that are in the cluster and no longer in cluster.yaml.
 
+import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { peerAddress } from '../etcd/members.ts';
 import type { Observed } from './observed.ts';
 
 /**
  * Machines to remove, according to the cluster record. Without a record: etcd members that are not in cluster.yaml.
- * Nodes that were joined by hand are left alone.
+ * Nodes that were joined by hand are left alone, and so is every machine of an adopted cluster.
  */
 export function leavingMachines(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
+  if (!isOurs(spec, 'control-plane')) return [];
   const named = new Set(spec.machines.map(({ name }) => name));
   const record = observed.kube?.record;
   if (record !== undefined) return record.machines.filter(({ name }) => !named.has(name));

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { fromBase64, parseJson } from '../../core/text.ts';
+import { firstLine, fromBase64, parseJson } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HOST_PACKAGES } from '../../machines/packages.ts';
 import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
@@ -83,7 +83,7 @@ export async function inspectMachine(
     ...(backupDirectory === undefined ? {} : { BACKUP_DIRECTORY: backupDirectory }),
     ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
   };
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env });
+  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env }).catch(withoutRecords);
   // Anything not listed counts as absent, so truncated output would give wrong facts.
   if (!stdout.includes('fact\tcomplete\tyes'))
     throw new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${machine.name}: the output is truncated`);
@@ -95,6 +95,12 @@ export async function inspectMachine(
     ...(inspection === undefined ? {} : { inspection }),
     ...(nextBoot ? { boot: parseNextBoot(stdout) ?? null } : {}),
   };
+}
+
+/** A failed command's error ends with its output. Records can hold flags, and flags can hold secrets. */
+function withoutRecords(error: unknown): never {
+  if (!(error instanceof QuorateError) || !error.message.includes('\t')) throw error;
+  throw new QuorateError(error.code, firstLine(error.message).replace(/:$/, ''), { hint: error.hint });
 }
 
 /** The interval in which the machine read its clock, in epoch milliseconds by this host's clock. */

@@ -9,13 +9,13 @@ import { hasCode, toQuorateError } from '../../core/errors.ts';
 import type { ErrorData } from '../../core/events.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
-import { withoutForeignFacts } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { API_SERVER_MANIFEST, CLUSTER_PATH, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
+import { ADOPTED_PATH, API_SERVER_MANIFEST, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
 import { certificatePath } from '../../pki/names.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
-import { etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
+import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
+import { type ClusterSpec, etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
+import { placeMembers } from '../etcd/placement.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { connectKube } from '../kube/connect.ts';
@@ -24,11 +24,11 @@ import { readKube } from '../kube/read.ts';
 import type { ObservedApiServer } from '../kube/types.ts';
 import { readAlertmanagerFile } from './alertmanager-config.ts';
 import { observeBucketFiles } from './bucket-credentials.ts';
+import { withOwnFacts } from './foreign.ts';
 import type { InspectionRequest } from './inspect-host.ts';
+import { withMachineNames } from './lease-holders.ts';
 import { inspectMachine } from './machine-facts.ts';
 import type { Observed, ObservedMachine } from './observed.ts';
-
-const CA_PATH = certificatePath('ca');
 
 /** An election takes a second or two. */
 const ETCD_ATTEMPTS = 3;
@@ -82,7 +82,7 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
     parts.includes('etcd') ? observeEtcd(ctx, fleet, machines) : undefined,
     isAsked ? observeApi(ctx, fleet, machines) : { apiServers: notAsked(fleet, machines) },
   ]);
-  return { ...base, ...kube, ...(etcd ? { etcd } : {}) };
+  return { ...base, ...kube, ...(etcd ? { etcd: placeMembers(fleet.spec, etcd, machines) } : {}) };
 }
 
 type ApiPart = Pick<Observed, 'apiServers' | 'endpoint' | 'kube' | 'kubeError'>;
@@ -92,32 +92,52 @@ async function observeApi(ctx: Context, fleet: Fleet, machines: Record<string, O
     observeApiServers(ctx, fleet, machines),
     observeEndpoint(ctx, fleet, machines),
   ]);
-  const kube = apiServers.some(({ ready }) => ready) ? await observeKube(ctx, fleet) : {};
+  const kube = apiServers.some(({ ready }) => ready) ? await observeKube(ctx, fleet, machines) : {};
   return { apiServers, ...(endpoint ? { endpoint } : {}), ...kube };
 }
 
 /** Before the first API server is installed, probing its address would wait seconds for a timeout. */
 function isInstalled(fleet: Fleet, machines: Record<string, ObservedMachine>): boolean {
-  return fleet.controlPlanes.some(({ name }) => machines[name]?.facts?.files[API_SERVER_MANIFEST] !== undefined);
+  return fleet.controlPlanes.some(({ name }) => {
+    const facts = machines[name]?.facts;
+    return facts?.files[pathsOn(fleet.spec, facts).manifest] !== undefined;
+  });
+}
+
+/** Where a control plane has the API server's manifest and the CA certificate. */
+function pathsOn(spec: ClusterSpec, facts: MachineFacts | undefined): { manifest: string; ca: string } {
+  const layout = isOurs(spec, 'control-plane') ? undefined : facts?.layout;
+  const manifest = layout?.components['kube-apiserver']?.manifest ?? API_SERVER_MANIFEST;
+  return { manifest, ca: layout?.caFile ?? certificatePath('ca') };
+}
+
+function caOn(spec: ClusterSpec, machine: ObservedMachine | undefined): string | undefined {
+  return machine?.facts?.certificates[pathsOn(spec, machine.facts).ca];
 }
 
 function notAsked(fleet: Fleet, machines: Record<string, ObservedMachine>): ObservedApiServer[] {
-  return fleet.controlPlanes.map(({ name }) => ({ machine: name, ready: false, detail: whyNoServer(machines[name]) }));
+  return fleet.controlPlanes.map(({ name }) => ({
+    machine: name,
+    ready: false,
+    detail: whyNoServer(fleet.spec, machines[name]),
+  }));
 }
 
 /** Why a control plane's API server cannot be probed. */
-function whyNoServer(machine: ObservedMachine | undefined): string {
+function whyNoServer(spec: ClusterSpec, machine: ObservedMachine | undefined): string {
   const { state = 'unknown', facts } = machine ?? {};
   if (facts === undefined) return `the machine is ${state}`;
-  const missing = [API_SERVER_MANIFEST, CA_PATH].find((path) => facts.files[path] === undefined);
+  const missing = Object.values(pathsOn(spec, facts)).find((path) => facts.files[path] === undefined);
   if (missing === undefined) return 'not checked';
-  const hasServed = [API_SERVER_MANIFEST, WRITTEN_DIR + API_SERVER_MANIFEST, FORMED_PATH].some(
+  const hasServed = [API_SERVER_MANIFEST, WRITTEN_DIR + API_SERVER_MANIFEST, FORMED_PATH, ADOPTED_PATH].some(
     (path) => facts.files[path],
   );
   return hasServed ? `${missing} is missing` : 'not installed yet';
 }
 
 async function observeArtifacts(fleet: Fleet): Promise<Pick<Observed, 'missingArtifacts' | 'cachedEnvoy'>> {
+  // An adopted cluster can run a version for which quorate has no artifacts.
+  if (!isOurs(fleet.spec, 'kubelet')) return { missingArtifacts: [] };
   const listed = await listArtifacts(requiredArtifacts(fleet.spec));
   const cilium = listed.find(({ artifact }) => artifact.name === 'cilium');
   const isPacked = cilium?.path === undefined ? undefined : await isLocallyBuilt(cilium.path);
@@ -159,8 +179,7 @@ async function observeMachines(
       try {
         const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
         const more = { request: inspections[name], backupDirectory, nextBoot };
-        const { facts: seen, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
-        const facts = ownFacts(fleet, name, seen);
+        const { facts, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
         // A local machine sees all memory of this host, and may use less.
         const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);
         return { name, state, facts: { ...facts, memoryBytes }, ...inspection };
@@ -170,21 +189,7 @@ async function observeMachines(
       }
     },
   );
-  return Object.fromEntries(seen.map((machine) => [machine.name, machine]));
-}
-
-/**
- * Drops the facts of a foreign cluster, so that its etcd and certificates are not mistaken for ours. Hosts of another
- * quorate cluster keep their facts unless --wipe-foreign names them: cluster.yaml may be meant for that cluster.
- */
-function ownFacts(fleet: Fleet, name: string, facts: MachineFacts): MachineFacts {
-  // Machines that quorate creates never belong to another cluster.
-  if (fleet.provider !== undefined) return facts;
-  const isGivenUp =
-    fleet.wipeForeign.includes(name) && facts.cluster !== undefined && facts.cluster !== fleet.spec.name;
-  const marked = isGivenUp ? [{ name: `cluster ${facts.cluster}`, place: CLUSTER_PATH }] : undefined;
-  const foreign = facts.foreign ?? marked;
-  return foreign === undefined ? facts : { ...withoutForeignFacts(facts), foreign };
+  return Object.fromEntries(withOwnFacts(fleet, seen).map((machine) => [machine.name, machine]));
 }
 
 async function observeEtcd(
@@ -214,9 +219,12 @@ async function observeApiServers(
 ): Promise<ObservedApiServer[]> {
   return Promise.all(
     fleet.controlPlanes.map(async ({ name, address }) => {
-      const ca = machines[name]?.facts?.certificates[CA_PATH];
-      if (!ca) return { machine: name, ready: false, detail: whyNoServer(machines[name]) };
-      return { machine: name, ...(await probeApiServer(ctx, fleet, { host: address, port: API_SERVER_PORT }, ca)) };
+      const ca = caOn(fleet.spec, machines[name]);
+      if (!ca) return { machine: name, ready: false, detail: whyNoServer(fleet.spec, machines[name]) };
+      return {
+        machine: name,
+        ...(await probeApiServer(ctx, fleet, { host: address, port: apiServerPortOf(fleet.spec) }, ca)),
+      };
     }),
   );
 }
@@ -226,15 +234,21 @@ async function observeEndpoint(
   fleet: Fleet,
   machines: Record<string, ObservedMachine>,
 ): Promise<ApiProbe | undefined> {
-  const holders = fleet.controlPlanes.map(({ name }) => machines[name]?.facts?.certificates[CA_PATH]);
+  const holders = fleet.controlPlanes.map(({ name }) => caOn(fleet.spec, machines[name]));
   const ca = holders.find((candidate) => candidate !== undefined);
   return ca === undefined ? undefined : probeApiServer(ctx, fleet, fleet.spec.endpoint, ca);
 }
 
-async function observeKube(ctx: Context, fleet: Fleet): Promise<Pick<Observed, 'kube' | 'kubeError'>> {
+async function observeKube(
+  ctx: Context,
+  fleet: Fleet,
+  machines: Observed['machines'],
+): Promise<Pick<Observed, 'kube' | 'kubeError'>> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return { kube: await readKube(await connectKube(ctx, fleet)) };
+      return {
+        kube: withMachineNames(fleet.spec, await readKube(await connectKube(ctx, fleet), fleet.spec), machines),
+      };
     } catch (error) {
       if (attempt >= KUBE_ATTEMPTS) return { kubeError: asData(error) };
       asData(error);

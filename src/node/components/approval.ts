@@ -50,6 +50,7 @@ const KUBECTL_CACHE_DIR = '/run/quorate/kubectl-cache';
 
 export const csrApproval: Component = {
   id: 'approval',
+  part: 'kubelet',
   what: 'kubelet certificate approver',
   about: 'Approves the serving certificates that kubelets request, if the names and addresses belong to the node.',
   runsOn: PLACEMENTS.controlPlanes,

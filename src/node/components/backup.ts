@@ -25,6 +25,7 @@ import script from '../scripts/backup.sh';
 
 export const backup: Component = {
   id: 'backup',
+  part: 'backups',
   what: 'backup configuration',
   about: 'Backs the cluster up on schedule, encrypts the archive and copies it to a bucket.',
   runsOn: PLACEMENTS.controlPlanes,

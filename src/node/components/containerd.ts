@@ -14,6 +14,7 @@ const UNIT = 'containerd.service';
 
 export const containerd: Component = {
   id: 'containerd',
+  part: 'runtime',
   what: 'containerd configuration',
   about: 'Runs containers. A new version or configuration drains the node first.',
   runsOn: PLACEMENTS.nodes,

@@ -21,6 +21,7 @@ const TIMER = 'quorate-defragment-etcd.timer';
 
 export const defragmentation: Component = {
   id: 'defragmentation',
+  part: 'defragmentation',
   what: 'etcd defragmentation',
   about: `Once a week, frees the unused space of etcd members whose file is larger than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB and more than ${DEFRAG_MIN_PERCENT} % unused.`,
   runsOn: PLACEMENTS.members,

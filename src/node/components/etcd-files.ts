@@ -13,6 +13,7 @@ const EFFECT = { restarts: ETCD_FILES_SERVICE };
 
 export const etcdFiles: Component = {
   id: 'etcd-files',
+  part: 'etcd',
   what: "etcd's user",
   about: 'The user that etcd runs as, and copies of the certificates and keys that it reads.',
   runsOn: PLACEMENTS.members,

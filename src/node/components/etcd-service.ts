@@ -14,6 +14,7 @@ const UNIT = 'etcd.service';
 
 export const etcdService: Component = {
   id: 'etcd',
+  part: 'etcd',
   what: 'etcd service',
   about: 'Runs an etcd member as a systemd service. A leader transfers leadership before it restarts.',
   runsOn: PLACEMENTS.etcdMachines,

@@ -18,6 +18,7 @@ const UNIT = 'haproxy.service';
 
 export const haproxy: Component = {
   id: 'haproxy',
+  part: 'balancer',
   what: 'HAProxy configuration',
   about: 'Spreads connections to the virtual IP over the API servers that are ready.',
   runsOn: {

@@ -26,6 +26,7 @@ const VIRTUAL_IP_METRICS_PATH = `${SCRIPTS_DIR}/virtual-ip-metrics`;
 
 export const keepalived: Component = {
   id: 'keepalived',
+  part: 'balancer',
   what: 'keepalived configuration',
   about: 'Keeps the virtual IP on a machine whose load balancer works.',
   runsOn: PLACEMENTS.balancers,

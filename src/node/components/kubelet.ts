@@ -40,6 +40,7 @@ const EFFECT = { restarts: UNIT };
 
 export const kubelet: Component = {
   id: 'kubelet',
+  part: 'kubelet',
   what: 'kubelet configuration',
   about:
     'Runs the pods of its node, and the static pods of a control plane. A new version or CPU or memory policy drains the node first.',

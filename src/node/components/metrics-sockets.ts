@@ -18,6 +18,7 @@ function passOn(name: string, section: 'controllerManager' | 'scheduler', port: 
   const hasOwnAddress = (spec: ClusterSpec) => spec[section]?.extraArgs?.['bind-address'] !== undefined;
   return {
     id: `${name}-metrics`,
+    part: 'monitoring',
     what: `${name} metrics socket`,
     about: `Forwards port ${port} of the machine's address to the ${name}, which listens on 127.0.0.1.`,
     runsOn: {

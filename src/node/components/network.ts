@@ -47,6 +47,7 @@ const EFFECT = { restarts: UNIT };
 
 export const network: Component = {
   id: 'network',
+  part: 'firewall',
   what: 'network rules',
   about: 'Kernel settings, and a firewall that closes internal ports to machines outside the cluster.',
   runsOn: PLACEMENTS.all,

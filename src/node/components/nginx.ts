@@ -29,6 +29,7 @@ const UNIT = 'nginx.service';
 
 export const nginx: Component = {
   id: 'nginx',
+  part: 'balancer',
   what: 'NGINX configuration',
   about: 'Spreads connections to the virtual IP over the API servers.',
   runsOn: {

@@ -28,6 +28,7 @@ const COLLECTORS = [
 
 export const exporter: Component = {
   id: 'exporter',
+  part: 'monitoring',
   what: 'node exporter',
   about: 'Exports machine metrics to Prometheus: load, disks, certificates, backups, the virtual IP.',
   runsOn: { name: `${PLACEMENTS.all.name}, with monitoring`, has: ({ monitoring }) => monitoring.enabled },

@@ -14,6 +14,7 @@ const UNIT = 'quorate-own-server.service';
 
 export const localApiServerRouting: Component = {
   id: 'own-server',
+  part: 'balancer',
   what: 'redirect to the local API server',
   about: 'Redirects connections for the endpoint to the local API server while it is ready.',
   runsOn: {

@@ -48,6 +48,7 @@ WantedBy=multi-user.target
 
 export const podNetwork: Component = {
   id: 'pod-network',
+  part: 'pod-network',
   what: 'pod network',
   about: "Addresses for pods: writes the CNI configuration from flannel's lease.",
   runsOn: FLANNEL_NODES,

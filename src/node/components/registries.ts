@@ -14,6 +14,7 @@ const CREDENTIALS_PATH = '/var/lib/kubelet/config.json';
 
 export const registries: Component = {
   id: 'registries',
+  part: 'runtime',
   what: 'registry settings',
   about: 'Mirrors, credentials and CA certificates of container registries. The next pull uses them.',
   runsOn: PLACEMENTS.nodes,

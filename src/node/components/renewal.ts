@@ -28,6 +28,7 @@ function sorted(machines: readonly MachineSpec[]): readonly MachineSpec[] {
 
 export const certificateRenewal: Component = {
   id: 'renewal',
+  part: 'renewal',
   what: 'certificate renewal',
   about: "Renews the machine's own certificates before they expire, one machine after the other.",
   runsOn: PLACEMENTS.caHosts,

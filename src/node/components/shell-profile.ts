@@ -4,6 +4,7 @@ import profile from '../scripts/profile.sh';
 
 export const shellProfile: Component = {
   id: 'shell-profile',
+  part: 'host',
   what: 'shell profile',
   about: 'Lets kubectl and etcdctl work without flags in login shells.',
   runsOn: PLACEMENTS.controlPlanes,

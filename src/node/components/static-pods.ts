@@ -27,6 +27,7 @@ const PODS: Readonly<Record<ControlPlaneComponent, (input: NodeInput) => KubeObj
 
 export const staticPods: Component = {
   id: 'static-pods',
+  part: 'control-plane',
   what: 'static pods',
   about: 'etcd, API server, controller-manager and scheduler. The kubelet replaces a pod when its manifest changes.',
   runsOn: PLACEMENTS.controlPlanes,

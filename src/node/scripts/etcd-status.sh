@@ -2,10 +2,13 @@
 # Prints the status of each etcd member at these URLs. etcdctl would ask them in turn, and wait 5 s for each machine
 # that is off. The kernel of a running machine answers at once, however busy it is: within 1.5 s even if the first
 # SYN is lost (RFC 6298).
+. lib/layout.sh
 urls=$(for url; do
   place=${url#*://}
-  ( timeout "$CONNECT_SECONDS" bash -c ': < "/dev/tcp/$0/$1"' "${place%:*}" "${place##*:}" 2>/dev/null &&
+  host=${place%:*}
+  host=${host#\[}
+  ( timeout "$CONNECT_SECONDS" bash -c ': < "/dev/tcp/$0/$1"' "${host%]}" "${place##*:}" 2>/dev/null &&
     echo "$url" ) &
 done; wait)
 # shellcheck disable=SC2086 # lists
-[ -z "$urls" ] || $ETCDCTL --endpoints="$(echo $urls | tr ' ' ,)" endpoint status -w json
+[ -z "$urls" ] || run_etcdctl --endpoints="$(echo $urls | tr ' ' ,)" endpoint status -w json

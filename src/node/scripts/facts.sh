@@ -42,7 +42,24 @@ foreign
 encoded adopted "$ADOPTED_PATH"
 discover_layout
 print_layout
-is_built_by_quorate || ETCD_DATA_DIR=$(layout_value member.data "$ETCD_DATA_DIR")
+# What lies elsewhere on hosts that quorate did not build. `named` has a path on each line.
+named='' other_data='' skipped=/nonexistent
+if ! is_built_by_quorate; then
+  other_data=$(layout_value member.data "$ETCD_DATA_DIR")
+  if [ "$other_data" = "$ETCD_DATA_DIR" ]; then other_data=; else ETCD_DATA_DIR=$other_data; fi
+  pki=$(layout_value ca /etc/kubernetes/pki/ca.crt)
+  named=$(layout_files; layout_records pod | cut -f 2; printf '%s\n' "${pki%/*}"/* "${pki%/*}"/etcd/*)
+  # kubeadm keeps copies of etcd's data there.
+  skipped=/etc/kubernetes/tmp
+fi
+# on_named ACTION...: find(1) on the regular files among them. Data can be named too, and is large.
+on_named() (
+  set -f
+  IFS='
+'
+  # shellcheck disable=SC2086 # a list
+  [ -z "$named" ] || find -L $named -maxdepth 0 -type f -size -1000k "$@" 2>/dev/null
+)
 
 # A member whose disk was wiped exits with this message: the leader expects entries that it had acknowledged (raft,
 # commitTo). Its new log does not count as data.
@@ -104,14 +121,15 @@ backup_disk() {
 }
 
 # shellcheck disable=SC2086 # a list
-[ -n "$paths" ] && find $paths -xdev -type f -printf 'stat\t%m\t%T@\t%p\n'
+[ -n "$paths" ] && find $paths -xdev -path $skipped -prune -o -type f -printf 'stat\t%m\t%T@\t%p\n'
+on_named -printf 'stat\t%m\t%T@\t%p\n'
 # No checksums here: these files may be gigabytes in size.
 for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 'stat\t%m\t%T@\t%p\n'; done
 # One awk marks the lines of several programs.
 {
   echo @disk
   # shellcheck disable=SC2086 # a list
-  LC_ALL=C $DF $DATA_DIRECTORIES 2>&1
+  LC_ALL=C $DF $DATA_DIRECTORIES ${other_data:+"$other_data"} 2>&1
   [ -z "${BACKUP_DIRECTORY-}" ] || backup_disk "$BACKUP_DIRECTORY" 2>/dev/null
   echo @setting
   # shellcheck disable=SC2086 # a list
@@ -122,7 +140,8 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   echo @owner; getent passwd etcd; getent group etcd
   echo @address; ip -o -4 addr show 2>/dev/null
   # shellcheck disable=SC2086
-  [ -n "$paths" ] && echo @sum && find $paths -xdev -type f -exec sha256sum {} +
+  [ -n "$paths" ] && echo @sum && find $paths -xdev -path $skipped -prune -o -type f -exec sha256sum {} +
+  echo @sum; on_named -exec sha256sum {} +
   echo @unit
   systemctl show "$UTC_TIMESTAMPS" \
     -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload "$@" 2>/dev/null
@@ -153,6 +172,13 @@ for path in /etc/kubernetes/pki/*.crt /etc/kubernetes/pki/etcd/*.crt /etc/kubern
   /var/lib/kubelet/pki/kubelet-client-current.pem /var/lib/kubelet/pki/kubelet-server-current.pem; do
   [ -f "$path" ] && set -- "$@" "$path"
 done
+# Of other certificates only the cluster's own: a flag can name a bundle of public CAs.
+[ -z "$named" ] || while IFS= read -r path; do
+  case " $* " in *" $path "*) ;; *) [ -f "$path" ] && set -- "$@" "$path" ;; esac
+done <<EOT
+$(printf '%s\n' "$pki" "${pki%/*}"/*.crt "${pki%/*}"/etcd/*.crt "$(layout_value node.kubeconfig)"
+  layout_records file | awk -F '\t' '$3 ~ /^etcd .*(cert|ca)-file$|^kube-apiserver --(tls-cert-file|etcd-c|.*client-c)/ { print $1 }')
+EOT
 [ "$#" -gt 0 ] && awk '
   /^ *client-certificate-data: / { print "pem\t" FILENAME "\t" $2 }
   /^ *certificate-authority-data: / { print "authority\t" FILENAME "\t" $2 }

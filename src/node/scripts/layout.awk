@@ -277,9 +277,16 @@ function use_client(certificate, key) {
   if (has_client || !exists(certificate) || !exists(key)) return
   has_client = 1; value("member.certificate", certificate); value("member.key", key)
 }
+# With external etcd, a control plane reaches etcd as its API server does.
+function put_etcd_client(c,   urls) {
+  split(flag[c, "etcd-servers"], urls, ",")
+  value("member.url", urls[1])
+  value("member.ca", path_flag(c, "etcd-cafile"))
+  use_client(path_flag(c, "etcd-certfile"), path_flag(c, "etcd-keyfile"))
+}
 function put_member(   c, name, urls, ca, directory) {
   c = "etcd"
-  if (!read_component(c)) return
+  if (!read_component(c)) { put_etcd_client("kube-apiserver"); return }
   name = first(flag[c, "name"], "default")
   value("member.name", name)
   directory = path_flag(c, "data-dir"); sub(/\/$/, "", directory)
@@ -292,6 +299,9 @@ function put_member(   c, name, urls, ca, directory) {
   if (urls[1] !~ /^https/) return
   ca = first(path_flag(c, "trusted-ca-file"), path_flag("kube-apiserver", "etcd-cafile"))
   value("member.ca", ca)
+  value("peer.ca", path_flag(c, "peer-trusted-ca-file"))
+  value("peer.certificate", path_flag(c, "peer-cert-file"))
+  value("peer.key", path_flag(c, "peer-key-file"))
   use_client(parent(ca) "/healthcheck-client.crt", parent(ca) "/healthcheck-client.key")
   use_client(variable[c, "ETCDCTL_CERT"], variable[c, "ETCDCTL_KEY"])
   use_client(path_flag("kube-apiserver", "etcd-certfile"), path_flag("kube-apiserver", "etcd-keyfile"))

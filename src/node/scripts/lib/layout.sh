@@ -41,6 +41,9 @@ layout_value() (
 # layout_flag COMPONENT NAME: the flag's last value.
 layout_flag() { layout_records "flag	$1	$2" | tail -n 1; }
 
+# layout_pid COMPONENT: nothing while it is down.
+layout_pid() { layout_records "component	$1" | cut -f 1; }
+
 # layout_files: the existing files and directories that units and flags name, and that those files name.
 layout_files() { layout_records file | awk -F '\t' '$2 != "missing" { print $1 }'; }
 
@@ -49,14 +52,15 @@ is_built_by_quorate() { [ -e "$CLUSTER_PATH" ] || [ -e "$BINARIES_STAMP" ]; }
 
 # etcd_program NAME: the path of etcdctl or etcdutl. kubeadm's hosts have them only in the image of etcd.
 etcd_program() (
-  process=$(layout_records 'component	etcd' | cut -f 1)
-  for path in "$TOOLS_DIR/$1" "${process:+/proc/$process/root/usr/local/bin/$1}" "/usr/local/bin/$1" "/opt/bin/$1"; do
+  process=$(layout_pid etcd)
+  for path in "$TOOLS_DIR/$1" "${process:+/proc/$process/root/usr/local/bin/$1}" "$(command -v "$1")" "/opt/bin/$1"; do
     [ ! -x "$path" ] || { echo "$path"; return; }
   done
-  command -v "$1" || { echo "$1 is not installed" >&2; return 127; }
+  echo "$1 is not installed" >&2
+  return 127
 )
 
-# run_etcdctl ARGUMENT...: with the machine's own member, unless an argument is --endpoints=URL.
+# run_etcdctl ARGUMENT...: with the machine's own member, or its API server's first, unless an argument is --endpoints=URL.
 run_etcdctl() (
   unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
   if is_built_by_quorate; then
@@ -66,10 +70,14 @@ run_etcdctl() (
     [ -n "${layout-}" ] || discover_layout
     url=$(layout_value member.url) ca=$(layout_value member.ca)
     certificate=$(layout_value member.certificate) key=$(layout_value member.key)
-    [ -n "$url" ] || { echo 'this machine has no etcd member' >&2; exit 1; }
     program=$(etcd_program etcdctl) || exit
   fi
-  case " $* " in *' --endpoints='*) ;; *) set -- "--endpoints=$url" "$@" ;; esac
+  case " $* " in
+    *' --endpoints='*) ;;
+    *)
+      [ -n "$url" ] || { echo 'this machine has no etcd member' >&2; exit 1; }
+      set -- "--endpoints=$url" "$@" ;;
+  esac
   exec "$program" ${ca:+"--cacert=$ca"} ${key:+"--cert=$certificate" "--key=$key"} \
     --dial-timeout=$((2 * TIME_FACTOR))s --command-timeout=$((5 * TIME_FACTOR))s "$@"
 )

@@ -1,0 +1,62 @@
+// The credentials with which quorate itself uses the API.
+import type { Context } from '../../core/context.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { daysLeftByPath, describeExpiry, hasCaHash } from '../../pki/inspect.ts';
+import { identityOf, isOurs } from '../../spec/owners.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+
+/** kubeadm's super-user kubeconfig: it works even when the cluster's RBAC does not. */
+const SUPER_ADMIN = '/etc/kubernetes/super-admin.conf';
+const ADMIN = '/etc/kubernetes/admin.conf';
+
+/**
+ * Reads the admin kubeconfig from the first reachable control plane whose copy has not expired; each machine renews its
+ * own. Throws API_UNREACHABLE with each machine's reason.
+ */
+export async function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path?: string): Promise<string> {
+  const { spec } = fleet;
+  // kubeadm writes super-admin.conf only on the first control plane, and only since v1.29.
+  const paths = path !== undefined ? [path] : isOurs(spec, 'pki') ? [SUPER_ADMIN] : [SUPER_ADMIN, ADMIN];
+  const reasons: string[] = [];
+  for (const machine of fleet.controlPlanes) {
+    try {
+      for (const candidate of paths) {
+        const text = Buffer.from((await machine.readFile(ctx, candidate)) ?? '').toString();
+        const problem = whyUnusable(spec, candidate, text);
+        if (problem === undefined) return text;
+        reasons.push(`${machine.name}: ${problem}`);
+      }
+    } catch (error) {
+      reasons.push(`${machine.name}: ${messageOf(error)}`);
+    }
+  }
+  throw new QuorateError(
+    'API_UNREACHABLE',
+    `no control plane of ${spec.name} has a usable ${paths.at(-1)}\n${reasons.map((reason) => `  ${reason}`).join('\n')}`,
+    reasons.some((reason) => reason.includes(' expired ')) ? { hint: 'run: quorate certs renew' } : {},
+  );
+}
+
+function whyUnusable(spec: ClusterSpec, path: string, text: string): string | undefined {
+  if (text === '') return `has no ${path}`;
+  const identity = identityOf(spec);
+  if (identity !== undefined && !hasCaHash(caOf(text), identity.ca))
+    return `its ${path} does not embed the cluster's CA`;
+  const days = clientDaysLeft(text);
+  return days < 0 ? `its ${path} ${describeExpiry(days)}` : undefined;
+}
+
+/** Whole days until the kubeconfig's client certificate expires; 0 for a kubeconfig with a token. */
+function clientDaysLeft(kubeconfig: string): number {
+  const data = /client-certificate-data:\s*(\S+)/.exec(kubeconfig)?.[1];
+  if (data === undefined) return 0;
+  const [client] = daysLeftByPath({ client: Buffer.from(data, 'base64').toString() }, Date.now());
+  return client?.days ?? 0;
+}
+
+/** The PEM of the CA bundle that a kubeconfig embeds. */
+export function caOf(kubeconfig: string): string {
+  const data = /certificate-authority-data:\s*(\S+)/.exec(kubeconfig)?.[1] ?? '';
+  return Buffer.from(data, 'base64').toString();
+}

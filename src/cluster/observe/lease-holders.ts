@@ -1,0 +1,21 @@
+import { isOurs } from '../../spec/owners.ts';
+import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
+import type { KubeState } from '../kube/types.ts';
+import type { Observed } from './observed.ts';
+
+/** A lease names its holder's host, which in an adopted cluster can differ from the node name. */
+export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
+  spec: ClusterSpec,
+  kube: K,
+  machines: Observed['machines'] = {},
+): K {
+  if (isOurs(spec, 'host')) return kube;
+  const names = controlPlanes(spec).map(({ name }) => name);
+  const machineOf = (host: string) =>
+    names.find((name) => machines[name]?.facts?.hostname === host) ??
+    names.find((name) => name === host.toLowerCase()) ??
+    names.find((name) => name.split('.')[0] === host.toLowerCase().split('.')[0]) ??
+    host;
+  const leases = Object.entries(kube.leases).map(([name, one]) => [name, { ...one, holder: machineOf(one.holder) }]);
+  return { ...kube, leases: Object.fromEntries(leases) };
+}
