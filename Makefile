@@ -1,7 +1,7 @@
 # `make` lists the targets. Each one installs what it needs.
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
-SUITES = aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
+SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
 .PHONY: help setup setup-tests setup-aws up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
@@ -52,6 +52,7 @@ test-aws: setup-aws ## the Terraform module with OpenTofu and the AWS provider, 
 
 test-browser: ## the dashboard in Chromium, with recorded states
 test-balancers: ## validate the configuration with HAProxy, keepalived and NGINX
+test-adopt: ## clusters that kubeadm built: adopt, back up, grow to three, upgrade, release
 test-assess: ## quorate assess against a real API server and scheduler, without a cluster
 test-contract: ## machine drivers, host errors, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13

@@ -95,6 +95,7 @@ const PROJECTS: readonly TestProjectInlineConfiguration[] = [
       ...ON_MACHINES,
     },
   },
+  onOwnMachines('adopt'),
   onOwnMachines('assess'),
   onOwnMachines('aws'),
   onOwnMachines('balancers'),

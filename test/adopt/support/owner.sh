@@ -1,0 +1,149 @@
+#!/bin/bash
+# shellcheck shell=bash
+# What the owner of a kubeadm cluster does by hand on a host. It uses nothing of quorate. Arguments: a function, and its own.
+set -euo pipefail
+export KUBECONFIG=/etc/kubernetes/admin.conf DEBIAN_FRONTEND=noninteractive
+K8S=/etc/kubernetes
+
+# runtime: Debian's containerd with the images in /srv/images, a package source in /srv/packages, and sshd.
+runtime() {
+  rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*
+  echo 'deb [trusted=yes] file:/srv/packages ./' > /etc/apt/sources.list.d/kubernetes.list
+  apt-get -qq update
+  apt-get -qq install containerd runc kubernetes-cni
+  local pause
+  pause=$(awk '$1 ~ /pause/ { print $1; exit }' /srv/images/tags)
+  # The hosts are containers that may not lower OOM scores.
+  containerd config default |
+    sed "s/restrict_oom_score_adj = false/restrict_oom_score_adj = true/; s|sandbox_image = .*|sandbox_image = \"$pause\"|" \
+      > /etc/containerd/config.toml
+  systemctl enable containerd ssh
+  systemctl restart containerd
+  for image in /srv/images/*.tar; do ctr -n k8s.io images import "$image"; done
+  while read -r ours kubeadms; do
+    [ "$ours" = "$kubeadms" ] || ctr -n k8s.io images tag --force "$ours" "$kubeadms"
+  done < /srv/images/tags
+  rm -r /srv/images
+}
+
+# network PREFIX LAST_BYTE LAST_BYTES…: a pod network of plain routes, which also survives a reboot.
+network() {
+  local prefix=$1 own=$2
+  shift 2
+  mkdir -p /etc/cni/net.d
+  cat > /etc/cni/net.d/10-owner.conflist <<EOT
+{"cniVersion":"1.0.0","name":"owner","plugins":[{"type":"ptp","ipam":{"type":"host-local",
+"ranges":[[{"subnet":"10.244.$own.0/24"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}
+EOT
+  {
+    echo 'sysctl -qw net.ipv4.ip_forward=1'
+    for node; do [ "$node" = "$own" ] || echo "ip route replace 10.244.$node.0/24 via $prefix.$node"; done
+    # The local driver writes /etc/hosts at each start.
+    echo "echo '$prefix.11 api.example.test' >> /etc/hosts"
+  } > /etc/owner-network.sh
+  printf '%s\n' '[Unit]' 'After=network-pre.target' 'Before=kubelet.service' '[Service]' Type=oneshot RemainAfterExit=yes \
+    'ExecStart=/bin/sh /etc/owner-network.sh' '[Install]' WantedBy=multi-user.target > /etc/systemd/system/owner-network.service
+  systemctl enable --now owner-network
+}
+
+# packages VERSION
+packages() {
+  apt-get -qq install "kubelet=$1-1.1" "kubeadm=$1-1.1" "kubectl=$1-1.1"
+  apt-mark hold kubelet kubeadm kubectl
+  systemctl daemon-reload
+  systemctl enable kubelet
+}
+
+# balancer PREFIX PRIORITY: HAProxy and keepalived, as kubeadm's notes on high availability describe them.
+balancer() {
+  printf '%s\n' global '  maxconn 1000' defaults '  mode tcp' '  timeout connect 1s' '  timeout client 1h' '  timeout server 1h' \
+    '  option redispatch 1' 'listen api' '  bind *:8443' '  option httpchk GET /readyz' \
+    '  default-server check check-ssl verify none inter 2s fall 3 rise 2 on-marked-down shutdown-sessions' \
+    "  server a $1.11:6443" "  server b $1.12:6443" "  server c $1.13:6443" > /etc/haproxy/haproxy.cfg
+  printf '%s\n' 'vrrp_instance api {' 'state BACKUP' nopreempt 'interface host0' 'virtual_router_id 141' "priority $2" \
+    'virtual_ipaddress {' "$1.10" '}' '}' > /etc/keepalived/keepalived.conf
+  systemctl enable --now haproxy keepalived
+}
+
+# half_endpoint HOST:PORT: the certificate and kubeadm-config know the endpoint. No client does.
+half_endpoint() {
+  kubectl -n kube-system get configmap kubeadm-config -o jsonpath='{.data.ClusterConfiguration}' > /root/cluster.yaml
+  echo "controlPlaneEndpoint: $1" >> /root/cluster.yaml
+  local work
+  work=$(mktemp -d $K8S/.new.XXXXXX)
+  cp $K8S/pki/ca.{crt,key} "$work"
+  sed "s|^certificatesDir: .*|certificatesDir: $work|" /root/cluster.yaml > "$work/config"
+  kubeadm init phase certs apiserver --config "$work/config"
+  mv "$work"/apiserver.{key,crt} $K8S/pki/
+  rm -r "$work"
+  until curl -fs -o /dev/null -m 2 --cacert $K8S/pki/ca.crt "https://$1/readyz"; do sleep 0.5; done
+  kubeadm init phase upload-config kubeadm --config /root/cluster.yaml
+}
+
+# encrypt: reads a key, and edits the manifest. kubeadm's configuration learns nothing of it.
+encrypt() {
+  mkdir -p -m 700 $K8S/enc
+  printf '%s\n' 'apiVersion: apiserver.config.k8s.io/v1' 'kind: EncryptionConfiguration' 'resources:' '- resources: [secrets]' \
+    "  providers: [{aescbc: {keys: [{name: key1, secret: $(cat)}]}}, {identity: {}}]" > $K8S/enc/secrets.yaml
+  sed -e "/^    - kube-apiserver\$/a\\    - --encryption-provider-config=$K8S/enc/secrets.yaml" \
+    -e "/^    volumeMounts:/a\\    - {name: enc, mountPath: $K8S/enc, readOnly: true}" \
+    -e "/^  volumes:/a\\  - {name: enc, hostPath: {path: $K8S/enc, type: DirectoryOrCreate}}" \
+    $K8S/manifests/kube-apiserver.yaml > $K8S/edited
+  mv $K8S/edited $K8S/manifests/kube-apiserver.yaml
+  until pgrep -f '^kube-apiserver .*--encryption-provider-config'; do sleep 0.5; done
+}
+
+# lone_kubelet: runs static pods without a cluster, as in kubeadm's guide to external etcd. Reads its configuration.
+lone_kubelet() {
+  local directory=/etc/systemd/system/kubelet.service.d
+  mkdir -p $directory
+  cat > $directory/kubelet.conf
+  printf '%s\n' '[Service]' ExecStart= "ExecStart=/usr/bin/kubelet --config=$directory/kubelet.conf" Restart=always \
+    > $directory/20-etcd-service-manager.conf
+  systemctl daemon-reload
+  systemctl restart kubelet
+}
+
+# host_etcd ADDRESS: a service that is configured by its environment, with the paths that kubespray uses.
+host_etcd() {
+  mkdir -p /etc/ssl/etcd/ssl
+  cd /etc/ssl/etcd/ssl
+  openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=etcd-ca -days 3650 -keyout ca-key.pem -out ca.pem
+  for name in member admin node; do
+    openssl req -x509 -newkey rsa:2048 -nodes -subj "/CN=etcd-$name-cp1" -days 3650 -CA ca.pem -CAkey ca-key.pem \
+      -addext "subjectAltName=IP:$1,IP:127.0.0.1" -addext basicConstraints=CA:FALSE -keyout "$name-cp1-key.pem" -out "$name-cp1.pem"
+  done
+  {
+    printf 'ETCD_%s\n' NAME=etcd1 DATA_DIR=/var/lib/etcd "ADVERTISE_CLIENT_URLS=https://$1:2379" \
+      "LISTEN_CLIENT_URLS=https://$1:2379,https://127.0.0.1:2379" "LISTEN_PEER_URLS=https://$1:2380" \
+      "INITIAL_ADVERTISE_PEER_URLS=https://$1:2380" "INITIAL_CLUSTER=etcd1=https://$1:2380"
+    for side in ETCD ETCD_PEER; do
+      printf "${side}_%s\n" "TRUSTED_CA_FILE=$PWD/ca.pem" "CERT_FILE=$PWD/member-cp1.pem" "KEY_FILE=$PWD/member-cp1-key.pem" \
+        CLIENT_CERT_AUTH=true
+    done
+  } > /etc/etcd.env
+  printf '%s\n' '[Service]' Type=notify EnvironmentFile=/etc/etcd.env ExecStart=/usr/local/bin/etcd Restart=always \
+    '[Install]' WantedBy=multi-user.target > /etc/systemd/system/etcd.service
+  systemctl enable --now etcd
+}
+
+# local_nginx ADDRESS: the worker's kubelet reaches the API through a proxy on loopback.
+local_nginx() {
+  printf '%s\n' 'load_module /usr/lib/nginx/modules/ngx_stream_module.so;' 'pid /run/nginx.pid;' 'events {}' \
+    "stream { upstream api { server $1:6443; } server { listen 127.0.0.1:6443; proxy_pass api; } }" > /etc/nginx/nginx.conf
+  systemctl enable --now nginx
+  sed -i 's|server: .*|server: https://localhost:6443|' $K8S/kubelet.conf
+}
+
+moved_kubelet_config() {
+  cp /var/lib/kubelet/config.yaml $K8S/kubelet-config.yaml
+  printf '%s\n' '[Service]' Restart=always \
+    "ExecStart=/usr/bin/kubelet --kubeconfig=$K8S/kubelet.conf --config=$K8S/kubelet-config.yaml" \
+    '[Install]' WantedBy=multi-user.target > /etc/systemd/system/kubelet.service
+  mkdir -p /etc/systemd/system/kubelet.service.d
+  : > /etc/systemd/system/kubelet.service.d/10-kubeadm.conf
+  systemctl daemon-reload
+  systemctl restart kubelet
+}
+
+"$@"
