@@ -57,13 +57,13 @@ export class Hosts {
 
   /** A shell command in a host, without SSH. Returns what it printed. */
   async run(host: string, command: string, input = ''): Promise<string> {
-    const argv = ['bash', '-euo', 'pipefail', '-c', command];
+    const argv = ['bash', '--norc', '-euo', 'pipefail', '-c', command];
     return (await this.machine(host).exec(ctx, argv, { stdin: input, timeoutMs: COMMAND_MS })).stdout;
   }
 
   /** A function of owner.sh. */
   async asOwner(host: string, args: readonly string[], input = ''): Promise<void> {
-    await this.machine(host).exec(ctx, ['bash', '-c', ownerScript, 'owner', ...args], {
+    await this.machine(host).exec(ctx, ['bash', '--norc', '-c', ownerScript, 'owner', ...args], {
       stdin: input,
       timeoutMs: COMMAND_MS,
     });

@@ -34,7 +34,7 @@ async function oneControlPlane(hosts: Hosts, version: string): Promise<void> {
   await init(hosts, version);
   const old = await kubectlOn(hosts, 'cp1', "-n kube-system get configmap coredns -o jsonpath='{.data.Corefile}'");
   const data = { Corefile: `${old}\n${OWNERS_ZONE} {\n    whoami\n}\n` };
-  await kubectlOn(hosts, 'cp1', '-n kube-system patch cm coredns --patch-file /dev/stdin', JSON.stringify({ data }));
+  await kubectlOn(hosts, 'cp1', '-n kube-system patch cm coredns -p "$(cat)"', JSON.stringify({ data }));
   await join(hosts, 'w1');
 }
 
