@@ -17,6 +17,7 @@ import { type ClusterSpec, publicUrl } from '../spec/types.ts';
 import { type ApplyResult, applyPhases } from './engine/apply.ts';
 import { refuseCordoned, refuseQuorumRisk, requirePodAdmission } from './engine/gate.ts';
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
+import { refuseOtherCluster } from './engine/guard-adopted.ts';
 import { withOperatorLock } from './engine/operator-lock.ts';
 import {
   explainPlan,
@@ -136,6 +137,7 @@ async function apply<T>(
   if (!plan.ignoresApi) refuseUnreadable(observed);
   const planned = planOf(spec, observed, plan);
   await refuseEarly(ctx, cluster, plan, planned);
+  await runPrechecks(ctx, cluster, plan, planned, settings);
   const agreed = planReport(spec, observed, await explainPlan(ctx, fleet, planned));
   if (agreed.changes > 0) {
     await refuseBadBundle(ctx, settings.bundle);
@@ -192,6 +194,20 @@ async function refuseEarly(
   const all = planned.flatMap(({ steps }) => steps);
   refuseCordoned(fleet.spec, observed, all);
   await requirePodAdmission(ctx, fleet, observed, all);
+}
+
+/** The read-only checks that need queries. Throws FOREIGN_MACHINE, and what the phases' checks throw. */
+export async function runPrechecks(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  { phases, expected, ignoresApi }: ChangePlan,
+  planned: readonly PlannedPhase[],
+  options: ToolboxOptions,
+): Promise<void> {
+  const tools = createToolbox(fleet, options);
+  if (!ignoresApi) await refuseOtherCluster(ctx, tools, observed);
+  for (const { phase } of planned)
+    await phase.precheck?.(ctx, tools, phases.includes(phase) ? observed : (expected?.(observed) ?? observed));
 }
 
 /** Observes again under the operator lock, and asks for confirmation again if the plan has grown. */

@@ -1,7 +1,9 @@
 // Resolves the component versions of a Kubernetes release before a cluster is compared with it or changed.
+
 import { isKnownRelease } from '../artifacts/components.ts';
 import { discoverRelease } from '../artifacts/releases/learn.ts';
 import type { Context } from '../core/context.ts';
+import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, isNode } from '../spec/types.ts';
 import { type FleetOptions, openFleet } from './open-cluster.ts';
 
@@ -11,7 +13,7 @@ const ANSWER_MS = 15_000;
 /** Throws the errors of discoverRelease. Offline, a machine that runs the release supplies the versions. */
 export async function ensureReleaseKnown(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<void> {
   const { kubernetesVersion: version } = spec;
-  if (isKnownRelease(version)) return;
+  if (!isOurs(spec, 'kubelet') || isKnownRelease(version)) return;
   const fleet = openFleet(ctx, spec, options);
   const kubeadm = async (name: string, ...args: readonly string[]) =>
     (await fleet.machine(name).exec(ctx, ['kubeadm', ...args], { timeoutMs: ANSWER_MS })).stdout;

@@ -1,4 +1,5 @@
 // Turns a specification into machines that can be reached.
+
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { requiredArtifacts } from '../artifacts/catalog.ts';
 import { pullArtifacts } from '../artifacts/pull.ts';
@@ -14,6 +15,7 @@ import { createDrivers } from '../machines/drivers.ts';
 import { createFleet, type Fleet } from '../machines/fleet.ts';
 import { bakeNodeImage } from '../machines/local/index.ts';
 import type { MachineDriver } from '../machines/machine.ts';
+import { requireLevel } from '../spec/owners.ts';
 import type { ClusterSpec, DriverKind, MachineSpec } from '../spec/types.ts';
 
 export interface DriverOptions {
@@ -33,6 +35,7 @@ export interface FleetOptions extends DriverOptions {
 /** Contacts no machine yet. */
 export function openFleet(ctx: Context, spec: ClusterSpec, options: FleetOptions = {}): Fleet {
   const { bundle } = options;
+  if (options.wipeForeign?.length) requireLevel(spec, 'built', '--wipe-foreign', 'on that host, run: kubeadm reset');
   const nodeImage = async () =>
     bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(spec), { bundle, registries: spec.registries }));
   const { drivers = createDrivers({ nodeImage }), leaving, wipeForeign } = options;

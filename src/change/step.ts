@@ -56,6 +56,8 @@ export interface Phase<T = unknown> {
   readonly retires?: string;
   /** Absent: every cluster. phases/index.ts sets it from the owner of the part that the phase changes. */
   readonly appliesTo?: (spec: ClusterSpec) => boolean;
+  /** The list has the phase earlier too, so plans show it only there. */
+  readonly isRepeat?: true;
   /** The phase is skipped for a new cluster. */
   readonly needsRunningCluster?: true;
   /** Read-only checks that need queries, before the confirmation of a plan with steps of this phase. Throws. */

@@ -131,6 +131,11 @@ export const ERRORS = {
     meaning: 'a changed field is immutable in a running cluster',
     hint: 'restore the old value, or build a new cluster under another name',
   },
+  ADOPTION_DECLINED: {
+    family: 'precondition',
+    meaning: 'the cluster is of a kind that quorate cannot adopt',
+    hint: 'quorate assess works on any cluster',
+  },
   ADOPTED_CLUSTER: {
     family: 'precondition',
     meaning: 'the cluster is adopted, and its level does not allow the command or change',

@@ -2,6 +2,8 @@
 
 import type { ForeignData, MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT } from '../node/layout.ts';
+import { isOurs } from '../spec/owners.ts';
+import type { ClusterSpec } from '../spec/types.ts';
 
 const CLUSTER_UNITS = ['containerd.service', 'kubelet.service', 'etcd.service'];
 
@@ -25,4 +27,15 @@ export function withoutForeignFacts({ cluster: _cluster, ...facts }: MachineFact
 /** `k3s (/var/lib/rancher/k3s), etcd (process 812)`. */
 export function describeForeign(data: readonly ForeignData[]): string {
   return data.map(({ name, place }) => `${name} (${place})`).join(', ');
+}
+
+/** What to do with hosts of another cluster. `wipe`: the advice that deletes it, which comes last. */
+export function foreignFix(spec: ClusterSpec, hosts: readonly MachineFacts[], wipe: string): string {
+  if (!isOurs(spec, 'host')) return 'to reuse a host, run kubeadm reset there, after quorate release if it is adopted';
+  const [mark] = hosts.flatMap(({ adopted }) => adopted ?? []);
+  if (mark !== undefined)
+    return `cluster ${mark.name} is adopted: use its file, or write it again: quorate adopt; ${wipe}`;
+  const isKubeadm = ({ foreign = [] }: MachineFacts) =>
+    foreign.some(({ name }) => name === 'Kubernetes') && foreign.every(({ name }) => /^(Kubernetes|etcd)$/.test(name));
+  return hosts.some(isKubeadm) ? `to keep a kubeadm cluster and operate it with quorate: quorate adopt; ${wipe}` : wipe;
 }

@@ -1,7 +1,9 @@
 // Everything that quorate puts on machines. To add something, write a component and list it here: it is then planned,
 // observed, rolled back, reset, part of `quorate health`, and documented in docs/reference/machines.md.
+
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type Component, driftOf, runsThere, unitPath } from './component.ts';
+import { adoption } from './components/adoption.ts';
 import { csrApproval } from './components/approval.ts';
 import { backup } from './components/backup.ts';
 import { containerd } from './components/containerd.ts';
@@ -26,6 +28,7 @@ import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_DIR } from './paths.ts';
 
 /** In the order in which a machine starts and changes them. A reset stops them in reverse. */
 export const CATALOGUE: readonly Component[] = [
+  adoption,
   network,
   podNetwork,
   registries,

@@ -1,5 +1,5 @@
 // The Kubernetes releases that clusters can run, and until when upstream supports them.
-import { parseVersion, type Version } from './versions.ts';
+import { isOlder, parseVersion, type Version } from './versions.ts';
 
 /**
  * Releases that quorate is tested with: the one for new clusters, then the others, newest first. Other patch releases
@@ -51,6 +51,13 @@ export function whyUnsupported(version: string): string | undefined {
 export function testedRelease(version: string): string {
   const minor = /^v?(\d+\.\d+)(?!\d)/.exec(version.trim())?.[1];
   return KUBERNETES_VERSIONS.find((known) => known.startsWith(`v${minor}.`)) ?? DEFAULT_KUBERNETES_VERSION;
+}
+
+/** The version itself, or for an unsupported one the oldest or newest tested release. */
+export function nearestRelease(version: string): string {
+  if (whyUnsupported(version) === undefined) return version;
+  const oldest = KUBERNETES_VERSIONS.at(-1) ?? DEFAULT_KUBERNETES_VERSION;
+  return isOlder(version, oldest) ? oldest : DEFAULT_KUBERNETES_VERSION;
 }
 
 /** The day on which support for a version ended; undefined while it lasts. `today`: 2026-12-20. */

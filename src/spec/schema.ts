@@ -178,6 +178,7 @@ const dualStack = () =>
 export const adoptedSchema = clusterSchema.extend({
   spec: spec.extend({
     controlPlaneEndpoint: spec.shape.controlPlaneEndpoint.optional(),
+    certSANs: spec.shape.certSANs.unwrap().default([]),
     networking: networking
       .extend({
         podSubnet: dualStack().default(DEFAULTS.podSubnet),

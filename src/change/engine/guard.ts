@@ -1,4 +1,5 @@
 // Refuses changes of cluster.yaml that a running cluster cannot make, before anything runs.
+
 import { parse } from 'yaml';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
@@ -8,11 +9,14 @@ import { clusterView, standInHost } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
-import { describeForeign } from '../../machines/foreign.ts';
+import { describeForeign, foreignFix } from '../../machines/foreign.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
+import { splitFamilies } from '../../spec/cidr.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.ts';
 import type { Phase } from '../step.ts';
+import { adoptedNameChange, changesVersion } from './guard-adopted.ts';
 import { networkChanges } from './guard-network.ts';
 import { versionChange } from './version-change.ts';
 
@@ -34,6 +38,7 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, p
   refuseUnmounted(spec, observed);
   const changes = [
     ...builtChanges(spec, observed),
+    ...adoptedNameChange(spec, observed),
     ...networkChanges(spec, observed),
     ...fipsChange(spec, observed),
     ...machineChanges(spec, observed, phases),
@@ -63,10 +68,11 @@ export function refuseForeignMachines(spec: ClusterSpec, observed: Observed, com
     return [{ name, what: `${name} has data of ${describeForeign(facts.foreign)}` }];
   });
   if (foreign.length === 0) return;
+  const facts = foreign.flatMap(({ name }) => observed.machines[name]?.facts ?? []);
   const wipe = `quorate ${command} --wipe-foreign ${foreign.map(({ name }) => name).join(' ')}`;
   const text = `these machines do not belong to cluster ${spec.name}: ${foreign.map(({ what }) => what).join(', ')}`;
   throw new QuorateError('FOREIGN_MACHINE', text, {
-    hint: `check the address in cluster.yaml; to wipe the other cluster from these machines: ${wipe}`,
+    hint: `check the address in cluster.yaml; ${foreignFix(spec, facts, `to wipe the other cluster from these machines: ${wipe}`)}`,
   });
 }
 
@@ -116,22 +122,27 @@ function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const compare = (field: string, was: string | undefined, is: string, why: string): FieldChange[] =>
     was === undefined || was === is ? [] : [{ field, was, is, why }];
   return [
-    ...compare('metadata.name', clusterName, spec.name, 'certificates, kubeconfigs and the etcd token contain it'),
+    ...compare(
+      'metadata.name',
+      isOurs(spec, 'pki') ? clusterName : undefined,
+      spec.name,
+      'certificates, kubeconfigs and the etcd token contain it',
+    ),
     ...compare(
       endpoint.name === undefined ? 'spec.controlPlaneEndpoint' : 'spec.loadBalancer.virtualIP',
-      controlPlaneEndpoint,
+      isOurs(spec, 'cluster-objects') ? controlPlaneEndpoint : undefined,
       endpoint.authority,
       'every kubelet connects to this endpoint. A DNS name can be added: keep the address as loadBalancer.virtualIP',
     ),
     ...compare(
       'spec.networking.podSubnet',
-      built?.podSubnet,
+      splitFamilies(built?.podSubnet ?? '').v4,
       networking.podSubnet,
       'nodes and pods have addresses in this subnet',
     ),
     ...compare(
       'spec.networking.serviceSubnet',
-      built?.serviceSubnet,
+      splitFamilies(built?.serviceSubnet ?? '').v4,
       networking.serviceSubnet,
       'Services and the API server certificate have addresses in this subnet',
     ),
@@ -193,6 +204,8 @@ function totalChange(spec: ClusterSpec, observed: Observed): FieldChange[] {
 
 function refuseSkew(spec: ClusterSpec, observed: Observed): void {
   if (clusterView(spec, observed).life === 'new') return;
+  // Skew that the owner has left in the cluster only matters for an upgrade.
+  if (!isOurs(spec, 'kubelet') && !changesVersion(spec, observed)) return;
   const verdict = versionChange(spec, observed);
   if (!verdict.ok) {
     const hint =

@@ -33,7 +33,7 @@ export function makePlan(
   const spec = withPreviousNetwork(wanted, observed);
   const isNew = clusterView(spec, observed).life === 'new';
   return phases
-    .filter((phase) => isPhaseDue(phase, spec, isNew))
+    .filter((phase) => !phase.isRepeat && isPhaseDue(phase, spec, isNew))
     .map((phase) => ({ phase, steps: phase.plan(spec, observed) }))
     .filter(({ steps }) => steps.length > 0);
 }

@@ -17,7 +17,7 @@ import {
   type SharedMaterial,
   sharedPathsOf,
 } from '../../pki/shared.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { apiServerPortOf, isOurs, requireLevel } from '../../spec/owners.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 
@@ -31,6 +31,9 @@ export interface ToolboxOptions {
 
 export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolbox {
   const shared = once((ctx: Context) => loadShared(ctx, fleet));
+  const ca = once(async (ctx: Context) =>
+    isOurs(fleet.spec, 'pki') ? (await shared(ctx)).cas.ca.certificate : readCa(ctx, fleet),
+  );
   const observeFleet: Toolbox['observe'] = (ctx, parts) => observe(ctx, fleet, parts === undefined ? {} : { parts });
   return {
     fleet,
@@ -42,10 +45,7 @@ export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolb
     observe: observeFleet,
     checkQuorumGate: (ctx, what, disruption) =>
       checkQuorumGate(ctx, { fleet, observe: observeFleet }, what, disruption),
-    probe: async (ctx, host) => {
-      const { ca } = (await shared(ctx)).cas;
-      return probeApiServer(ctx, fleet, { host, port: API_SERVER_PORT }, ca.certificate);
-    },
+    probe: async (ctx, host) => probeApiServer(ctx, fleet, { host, port: apiServerPortOf(fleet.spec) }, await ca(ctx)),
   };
 }
 
@@ -67,8 +67,18 @@ function sharedClient(connect: Toolbox['kube']): Toolbox['kube'] {
   };
 }
 
+/** The CA certificate of any machine. Throws MACHINE_UNREACHABLE. */
+async function readCa(ctx: Context, fleet: Fleet): Promise<string> {
+  const { machines } = await observe(ctx, fleet, { parts: [] });
+  const [pem] = Object.values(machines).flatMap(({ facts }) => facts?.certificates[facts.layout.caFile] ?? []);
+  if (pem !== undefined) return pem;
+  throw new QuorateError('MACHINE_UNREACHABLE', `no reachable machine of ${fleet.spec.name} has the CA certificate`);
+}
+
 /** Loads the cluster's CAs and keys from the machines, or generates them for a new cluster. */
 async function loadShared(ctx: Context, fleet: Fleet): Promise<SharedMaterial> {
+  // The keys of a kubeadm cluster look incomplete here, and must never be generated.
+  requireLevel(fleet.spec, 'built', "issuing certificates from quorate's own keys");
   // Machines may have been started since the run began.
   const observed = await observe(ctx, fleet, { parts: [] });
   const machines = machinesWithSharedPki(fleet.spec).flatMap((machine) => {

@@ -1,5 +1,6 @@
 import { hasLevel, type Level, type Owner, ownerOf, type Part } from '../../spec/owners.ts';
 import type { Phase } from '../step.ts';
+import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
 import { changePodNetwork } from './change-pod-network.ts';
 import { denyByDefault } from './deny-by-default.ts';
@@ -29,7 +30,7 @@ const besideKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'k
 const throughKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'kubeadm', 'manage', phases);
 
 /** What quorate adds to a kubeadm cluster: marks, tools and timers. These phases restart nothing. */
-export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm();
+export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm(markMachines, shareBackupKey, startTimers);
 
 /**
  * What brings a cluster in line with cluster.yaml, in order. Machines are added before others are removed, and the
@@ -37,6 +38,7 @@ export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm();
  */
 export const PHASES: readonly Phase[] = [
   ...ours('host', prepareHost, startMachines),
+  ...besideKubeadm(requireManage),
   ...ADOPTION_PHASES,
   ...ours('record', announceChange),
 
@@ -62,6 +64,8 @@ export const PHASES: readonly Phase[] = [
   ...ours('host', removeMachines),
   ...ours('pod-network', changePodNetwork, denyByDefault),
   ...ours('cluster-objects', finishChange),
+  // Machines have joined, or have another version of etcd.
+  ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
   ...besideKubeadm(recordCluster),
 ];
 

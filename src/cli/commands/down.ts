@@ -9,7 +9,7 @@ import { type DownReport, down, removeKubeconfigContext } from '../operations/do
 export const command: CommandDefinition = {
   kind: 'Down',
   description:
-    'Destroys every machine that quorate created for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings. From hosts over SSH it removes all cluster files and data; Debian packages stay. The backup key, reports, logs and download cache stay on this host. A host that belongs to another cluster is refused.',
+    'Destroys every machine that quorate created for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings. From hosts over SSH it removes all cluster files and data; Debian packages stay. The backup key, reports, logs and download cache stay on this host. A host that belongs to another cluster is refused, and so is an adopted cluster.',
   examples: [
     ['quorate down', 'the demo, or the cluster of ./cluster.yaml; asks first'],
     ['quorate down --cluster demo --yes', 'by name, without asking'],

@@ -38,9 +38,11 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     { name: 'up', summary: 'build the cluster, or update it to match its file', load: () => import('./up.ts') },
     { name: 'plan', summary: 'show what up would do, and change nothing', load: () => import('./plan.ts') },
     { name: 'apply', summary: 'like up, but requires -f FILE', load: () => import('./apply.ts') },
+    { name: 'adopt', summary: 'operate a running kubeadm cluster with quorate', load: () => import('./adopt.ts') },
     imports,
     { name: 'upgrade', summary: 'upgrade Kubernetes, or roll back', load: () => import('./upgrade.ts') },
     { name: 'reset', summary: 'remove a machine from the cluster, and clean it', load: () => import('./reset.ts') },
+    { name: 'release', summary: 'remove quorate from an adopted cluster', load: () => import('./release.ts') },
     { name: 'down', summary: 'destroy a cluster with its data', load: () => import('./down.ts') },
   ],
   'Look:': [

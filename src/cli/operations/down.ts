@@ -1,4 +1,5 @@
 // Destroys a cluster, for `down` and `lab stop`.
+
 import { changeCluster } from '../../change/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guard.ts';
 import { wipeMachine } from '../../change/machine/wipe-machine.ts';
@@ -11,6 +12,7 @@ import { healBeforeLeaving } from '../../drills/heal.ts';
 import { forgetFaults } from '../../drills/storage/fault-journal.ts';
 import type { Lab } from '../../lab/record.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { defaultKubeconfigPath, removeFromKubeconfig } from '../kubeconfig/merge.ts';
 
@@ -31,8 +33,9 @@ export interface DownReport {
 /** Hosts that are cleaned at the same time. */
 const PARALLEL = 16;
 
-/** Throws LOCKED, FOREIGN_MACHINE. */
+/** Throws LOCKED, FOREIGN_MACHINE, ADOPTED_CLUSTER. */
 export function down(ctx: Context, spec: ClusterSpec, options: DownOptions): Promise<DownReport> {
+  requireLevel(spec, 'built', 'quorate down', 'to remove quorate and keep the cluster: quorate release');
   const fleet = openFleet(ctx, spec, options);
   return changeCluster(ctx, spec, { verb: 'down' }, async ({ alone }) => {
     if (fleet.provider) return destroy(ctx, fleet, options.confirm);

@@ -1,14 +1,18 @@
 // Makes and shows the plan of `up`.
-import { planOf } from '../../change/change-cluster.ts';
+
+import { planOf, runPrechecks } from '../../change/change-cluster.ts';
 import { explainPlan, type PlanReport, planReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
 import { UP_PHASES } from '../../change/phases/index.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
 import { type Note, unsetPodRestrictions } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
+import { findByName } from '../../core/per-object.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
 import { QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
+import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Result, Session } from '../command.ts';
 import { renderPlan } from '../screens/plan-screen.ts';
@@ -25,8 +29,19 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
   await ensureReleaseKnown(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: QUICK_DISK_TEST_MS });
   const { fleet, observed } = await openCluster(ctx, spec, options, inspections);
-  const report = planReport(spec, observed, await explainPlan(ctx, fleet, planOf(spec, observed, UP_PHASES)));
-  return { ...report, checks: machineProblems({ spec, observed }), notes: unsetPodRestrictions(spec) };
+  const planned = planOf(spec, observed, UP_PHASES);
+  await runPrechecks(ctx, { fleet, observed }, UP_PHASES, planned, options);
+  const report = planReport(spec, observed, await explainPlan(ctx, fleet, planned));
+  const notes = isOurs(spec, 'kubelet') ? unsetPodRestrictions(spec) : omittedNodes(spec, observed);
+  return { ...report, checks: machineProblems({ spec, observed }), notes };
+}
+
+function omittedNodes(spec: ClusterSpec, { kube }: Observed): readonly Note[] {
+  const names = (kube?.nodes ?? []).flatMap(({ name }) => (findByName(spec.machines, name) ? [] : [name]));
+  if (names.length === 0) return [];
+  const text = `not in cluster.yaml, and left alone: ${names.join(', ')}`;
+  const fix = 'add them to spec.machines; quorate reset NAME removes a machine that is listed there';
+  return [{ id: 'nodes-omitted', text, fix, more: 'docs/guides/adopt.md' }];
 }
 
 /** Also the result of `quorate up --dry-run`. */

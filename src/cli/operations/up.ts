@@ -1,4 +1,5 @@
 // Builds a cluster or brings it in line with cluster.yaml, for `up`, `apply` and `upgrade`.
+
 import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
@@ -8,12 +9,14 @@ import { UP_PHASES } from '../../change/phases/index.ts';
 import type { Context } from '../../core/context.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';
 import { preflight, QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
+import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface UpReport extends ChangeReport {
   /** The backup key, while this host has the only copy. */
   readonly backupKey?: UncopiedKey;
-  readonly components: ComponentOrigins;
+  /** Absent for an adopted cluster, which runs its owner's. */
+  readonly components?: ComponentOrigins;
 }
 
 export interface UpOptions extends ChangeOptions {
@@ -32,7 +35,8 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     const { report } = await apply(cluster, UP_PHASES);
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
-    const components = await stock(ctx, spec, { bundle, mayBuild: report.changes > 0 });
+    const mayBuild = report.changes > 0;
+    const components = isOurs(spec, 'kubelet') ? await stock(ctx, spec, { bundle, mayBuild }) : undefined;
     return { ...report, components, ...(key === undefined ? {} : { backupKey: key }) };
   });
 }

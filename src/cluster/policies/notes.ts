@@ -6,7 +6,7 @@ import type { Observed } from '../observe/observed.ts';
 
 export interface Note {
   /** For scripts. */
-  readonly id: 'policies-not-enforced' | 'pods-not-limited' | 'api-unavailable' | 'next-boot';
+  readonly id: 'policies-not-enforced' | 'pods-not-limited' | 'api-unavailable' | 'next-boot' | 'nodes-omitted';
   readonly text: string;
   /** The next command. */
   readonly fix?: string;

@@ -6,10 +6,11 @@ import { upstreamUrls } from '../../artifacts/pull.ts';
 import type { Artifact } from '../../artifacts/types.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes, machinesOf } from '../../spec/types.ts';
 import { failureTolerance, quorum } from '../../spec/voters.ts';
 import type { Host } from './host.ts';
-import { failed, type HostCheck, missingToolsFinding, ok, warning } from './types.ts';
+import { failed, type HostCheck, missingToolsFinding, ok, skipped, warning } from './types.ts';
 
 /** Needed for builds from source, beside Go. */
 const BUILD_PACKAGES = ['gcc', 'libc6-dev', 'libseccomp-dev', 'pkg-config'];
@@ -18,6 +19,7 @@ export const sourcesCheck: HostCheck = {
   id: 'sources',
   title: 'all artifacts are available',
   run: async (ctx, { host, spec, bundle }) => {
+    if (!isOurs(spec, 'kubelet')) return skipped('the machines of an adopted cluster have their own');
     const listed = await listArtifacts(requiredArtifacts(spec));
     const uncached = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
     if (uncached.length === 0) return ok('all are in the cache');
@@ -59,9 +61,13 @@ export const votersCheck: HostCheck = {
   run: async (_ctx, { spec }) => {
     const voters = spec.etcd.topology === 'external' ? machinesOf(spec, 'etcd').length : controlPlanes(spec).length;
     const evidence = `${count(voters, 'voter')}: quorum ${quorum(voters)}, ${failureTolerance(voters)} may fail`;
-    if (voters % 2 === 0)
-      return failed(evidence, `use ${voters + 1} voters: an even number tolerates no more failures than ${voters - 1}`);
-    if (voters === 1) return warning(`${evidence}: any failure stops the cluster`, 'quorate init --control-planes 3');
+    const isBuilt = isOurs(spec, 'etcd');
+    const odd = `use ${voters + 1} voters: an even number tolerates no more failures than ${voters - 1}`;
+    if (voters % 2 === 0) return (isBuilt ? failed : warning)(evidence, odd);
+    const three = isBuilt
+      ? 'quorate init --control-planes 3'
+      : 'add two control planes and an endpoint to cluster.yaml';
+    if (voters === 1) return warning(`${evidence}: any failure stops the cluster`, three);
     return ok(evidence);
   },
 };

@@ -7,6 +7,7 @@ import { bytes, count } from '../../core/terminal/format.ts';
 import type { Disk } from '../../node/facts.ts';
 import { MIN_CONTROL_PLANE_MEMORY_BYTES, MIN_MEMORY_BYTES } from '../../spec/checks/machines.ts';
 import { differsIn } from '../../spec/local-differences.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { P99_LIMIT_MS } from '../host/disk-latency.ts';
 import { hasNoWorkers, INSUFFICIENT_CPU_FOR_DNS } from '../host/resources.ts';
@@ -119,21 +120,27 @@ export const machineClockCheck = eachHost('machine-clock', 'the clocks of all ma
   };
 });
 
-export const machineSystemCheck = eachHost('machine-system', 'every machine has a supported system', (seen) => {
-  const { machine, facts, inspection } = seen;
-  const missing = inspection?.missing ?? [];
-  if (facts.arch !== '' && facts.arch !== goArch()) {
-    const what = `is ${facts.arch} and this host is ${goArch()}; quorate installs binaries for this host's architecture`;
-    return { state: unlessJoined(seen), what, fix: `run quorate on a host with ${facts.arch}` };
-  }
-  if (isNode(machine) && isOld(facts.kernel)) {
-    const what = `runs Linux ${facts.kernel}; kube-proxy needs ${LEAST_KERNEL.join('.')} or later`;
-    return { state: unlessJoined(seen), what, fix: `upgrade ${machine.name} to a current Debian or Ubuntu` };
-  }
-  if (missing.length === 0) return undefined;
-  const what = `lacks ${missing.join(', ')}`;
-  return { state: unlessJoined(seen), what, fix: `install Debian or Ubuntu with its own kernel on ${machine.name}` };
-});
+export const machineSystemCheck = eachHost(
+  'machine-system',
+  'every machine has a supported system',
+  (seen, { spec }) => {
+    const { machine, facts, inspection } = seen;
+    // These are the needs of quorate's own binaries and kube-proxy settings.
+    if (!isOurs(spec, 'kubelet')) return undefined;
+    const missing = inspection?.missing ?? [];
+    if (facts.arch !== '' && facts.arch !== goArch()) {
+      const what = `is ${facts.arch} and this host is ${goArch()}; quorate installs binaries for this host's architecture`;
+      return { state: unlessJoined(seen), what, fix: `run quorate on a host with ${facts.arch}` };
+    }
+    if (isNode(machine) && isOld(facts.kernel)) {
+      const what = `runs Linux ${facts.kernel}; kube-proxy needs ${LEAST_KERNEL.join('.')} or later`;
+      return { state: unlessJoined(seen), what, fix: `upgrade ${machine.name} to a current Debian or Ubuntu` };
+    }
+    if (missing.length === 0) return undefined;
+    const what = `lacks ${missing.join(', ')}`;
+    return { state: unlessJoined(seen), what, fix: `install Debian or Ubuntu with its own kernel on ${machine.name}` };
+  },
+);
 
 function isOld(kernel: string): boolean {
   const [major = 0, minor = 0] = kernel.split('.').map(Number.parseFloat);

@@ -1,6 +1,6 @@
 // Each machine must be a separate host, with its own address.
 import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
-import { describeForeign } from '../../machines/foreign.ts';
+import { describeForeign, foreignFix } from '../../machines/foreign.ts';
 import { type MachineCheck, type MachineProblem, type ReachableMachine, reachableMachines } from './types.ts';
 
 export const identityCheck: MachineCheck = {
@@ -71,7 +71,8 @@ export const foreignClusterCheck: MachineCheck = {
       const what = isOther
         ? `is part of cluster ${facts.cluster}`
         : `has data of ${describeForeign(facts.foreign ?? [])}`;
-      const fix = `use another host; to delete that cluster's data there: quorate up --wipe-foreign ${name}`;
+      const wipe = `to delete that cluster's data there: quorate up --wipe-foreign ${name}`;
+      const fix = `use another host; ${foreignFix(question.spec, [facts], wipe)}`;
       return [{ machine: name, state: 'failed', what, fix }];
     }),
 };

@@ -1,4 +1,5 @@
 // Services and addresses that a machine already uses.
+import { isOurs } from '../../spec/owners.ts';
 import { isNode, loadBalancers } from '../../spec/types.ts';
 import { type MachineCheck, type MachineProblem, reachableMachines } from './types.ts';
 
@@ -18,7 +19,7 @@ export const servicesCheck: MachineCheck = {
       if (!isNew) return [];
       const isBalancer = loadBalancers(spec).some(({ name }) => name === machine.name);
       const ours = [
-        ...(isNode(machine) ? ['containerd.service'] : []),
+        ...(isNode(machine) && isOurs(spec, 'runtime') ? ['containerd.service'] : []),
         ...(isBalancer ? ['keepalived.service', `${spec.loadBalancer.type}.service`] : []),
       ];
       const used = ours.filter((unit) => facts.units[unit]?.active);

@@ -1,5 +1,6 @@
 import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
 import type { Observed, ObservedMachine } from '../../cluster/observe/observed.ts';
+import { hasJoined } from '../../node/joined.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
 export interface MachineCheckInput {
@@ -41,8 +42,8 @@ export function reachableMachines({ spec, observed }: MachineCheckInput): readon
   });
 }
 
-export function isNewMachine({ cluster }: ReachableMachine['facts']): boolean {
-  return cluster === undefined;
+export function isNewMachine(facts: ReachableMachine['facts']): boolean {
+  return facts.cluster === undefined && !hasJoined(facts);
 }
 
 /** For problems that only matter before a machine joins. */

@@ -6,14 +6,19 @@ import { sshConfigFile } from './target.ts';
 
 const DEADLINE_MS = 10_000;
 
-/** Reads the configuration only, and connects to nothing. Undefined if ssh fails. */
-export async function hostNameOf(ctx: Context, alias: string): Promise<string | undefined> {
+/** Reads the configuration only, and connects to nothing. Empty if ssh fails. */
+export async function sshSettingsOf(ctx: Context, alias: string): Promise<{ hostname?: string; user?: string }> {
   const config = sshConfigFile();
   const argv = ['ssh', '-G', ...(config === undefined ? [] : ['-F', config]), '--', alias];
   try {
-    return /^hostname (.*)$/m.exec((await runCommand(ctx, argv, { timeoutMs: DEADLINE_MS })).stdout)?.[1];
+    const { stdout } = await runCommand(ctx, argv, { timeoutMs: DEADLINE_MS });
+    return { hostname: /^hostname (.*)$/m.exec(stdout)?.[1], user: /^user (.*)$/m.exec(stdout)?.[1] };
   } catch {
     throwIfAborted(ctx);
-    return undefined;
+    return {};
   }
+}
+
+export async function hostNameOf(ctx: Context, alias: string): Promise<string | undefined> {
+  return (await sshSettingsOf(ctx, alias)).hostname;
 }

@@ -60,6 +60,10 @@ function* checkOwnBalancer(view: SpecView): Iterable<Finding> {
     yield invalid(['spec', 'loadBalancer'], 'a load balancer needs spec.controlPlaneEndpoint', fix, { at: 'key' });
   }
   if (endpoint === undefined || isExternalLoadBalancer(view)) return;
+  if (type === 'nginx') {
+    const message = 'NGINX needs kernel settings that quorate does not change in an adopted cluster';
+    yield invalid(['spec', 'loadBalancer', 'type'], message, 'write: type: haproxy');
+  }
   const isDedicated = view.machines.some(({ role }) => role === 'loadbalancer');
   if (isDedicated || endpoint.port !== (spec.adopted?.apiServerPort ?? DEFAULTS.port)) return;
   yield invalid(

@@ -20,6 +20,7 @@ export const LAYERS = [
   'certificates',
   'backup',
   'drills',
+  'adopt',
   'lab',
   'dashboard',
   'cli',

@@ -1,0 +1,96 @@
+// Clients that reach the API at one control plane's own address, and lose it with that machine. Pure.
+import { clientsOf, isDns } from '../assess/model/clients.ts';
+import { indexCluster, keyOf } from '../assess/model/cluster.ts';
+import { configMap, hostsIn, isLoopback } from '../assess/model/layout.ts';
+import { endpointOf, planesOf } from './cluster-file.ts';
+import { type Finding, fault, some } from './findings.ts';
+import type { Survey } from './survey.ts';
+
+interface Address {
+  readonly host: string;
+  readonly port?: number;
+}
+
+/** The control plane whose own address this is. */
+function planeAt(survey: Survey, { host }: Address): string | undefined {
+  const addresses = survey.resolved[host] ?? [host];
+  const [address = ''] = addresses;
+  // The node's later addresses can include a virtual IP.
+  const owner = planesOf(survey).find((plane) =>
+    [plane.address, plane.node?.addresses[0], plane.name].includes(address),
+  );
+  return addresses.length === 1 ? owner?.name : undefined;
+}
+
+/** As with kubespray: each worker has a load balancer of its own, and nothing uses the endpoint after a join. */
+function balancesOnEachNode({ machines, api }: Survey): boolean {
+  const servers = machines.flatMap(({ role, facts }) => (role === 'worker' ? hostsIn(facts?.layout.node?.server) : []));
+  const proxy = api && configMap(indexCluster(api.recording), 'kube-system/kube-proxy')?.apiHost;
+  return servers.length > 0 ? servers.every(isLoopback) : isLoopback(proxy ?? '');
+}
+
+export function* addressFindings(survey: Survey): Iterable<Finding> {
+  const endpoint = endpointOf(survey);
+  const single = endpoint && planeAt(survey, endpoint);
+  const hasEndpoint = endpoint !== undefined && single === undefined;
+  const isLocal = balancesOnEachNode(survey);
+  if (!hasEndpoint && !isLocal) {
+    const [first] = planesOf(survey);
+    const text = endpoint
+      ? `the endpoint ${endpoint.host} is ${single} itself: its clients lose the API with that machine`
+      : `the cluster has no controlPlaneEndpoint: clients use the address of one control plane, such as ${first?.address}`;
+    yield fault(
+      'no-endpoint',
+      text,
+      'set controlPlaneEndpoint in cluster.yaml (docs/guides/adopt.md), then: quorate up',
+    );
+  }
+  if (hasEndpoint) yield* staleFindings(survey, endpoint.host, isLocal);
+  yield* podFindings(survey, hasEndpoint ? endpoint.host : undefined);
+  yield* dnsFindings(survey);
+}
+
+/** A conversion that was begun by hand. A control plane's kubelet is meant to use its own API server. */
+function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean): Iterable<Finding> {
+  const instead = (host: string) =>
+    `${host}, the address of ${planeAt(survey, { host })}, not the endpoint ${endpoint}`;
+  const cluster = survey.api && indexCluster(survey.api.recording);
+  for (const key of isLocal ? [] : ['kube-public/cluster-info', 'kube-system/kube-proxy']) {
+    const host = cluster && configMap(cluster, key)?.apiHost;
+    if (host !== undefined && planeAt(survey, { host }) !== undefined)
+      yield fault(`stale-${key.replace(/.*\//, '')}`, `the ConfigMap ${key} has ${instead(host)}`, 'quorate up');
+  }
+  const users = new Map<string, string[]>();
+  for (const { name, facts } of survey.machines) {
+    const [host] = hostsIn(facts?.layout.node?.server);
+    const plane = host === undefined ? undefined : planeAt(survey, { host });
+    if (host !== undefined && plane !== undefined && plane !== name)
+      users.set(host, [...(users.get(host) ?? []), name]);
+  }
+  for (const [host, names] of users)
+    yield fault('stale-kubelet', `kubelet.conf on ${some(names)} has ${instead(host)}`, 'quorate up');
+}
+
+/** Reported before there is an endpoint too: they are the clients that a conversion forgets. */
+function* podFindings(survey: Survey, endpoint: string | undefined): Iterable<Finding> {
+  const clients = survey.api ? clientsOf(indexCluster(survey.api.recording)) : [];
+  for (const { kind, subject, host, source } of clients) {
+    const plane = planeAt(survey, { host });
+    if (plane === undefined || (kind !== 'pod-network' && kind !== 'pods')) continue;
+    const effect = kind === 'pod-network' ? 'the pod network loses' : 'it loses';
+    const text = `${keyOf(subject)} has ${host} in ${source}: ${effect} the API with ${plane}, even with more control planes`;
+    const when = endpoint === undefined ? 'once there is an endpoint, write it there' : `write ${endpoint} there`;
+    yield fault('pinned-client', text, `${when}, also in its Helm values; to check: quorate endpoint clients`);
+  }
+}
+
+function* dnsFindings({ api }: Survey): Iterable<Finding> {
+  if (api === undefined || api.nodes.length < 2) return;
+  const pods = indexCluster(api.recording)
+    .groups.filter(isDns)
+    .flatMap((group) => group.pods);
+  const nodes = [...new Set(pods.flatMap(({ recorded }) => recorded.node ?? []))];
+  if (nodes.length !== 1) return;
+  const text = `all CoreDNS pods are on ${nodes[0]}: DNS stops with that machine`;
+  yield fault('dns-on-one-node', text, 'quorate kubectl -n kube-system rollout restart deployment coredns');
+}

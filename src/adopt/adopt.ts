@@ -1,0 +1,30 @@
+// Adds quorate's marks, tools and timers to a surveyed cluster.
+import { uncopiedKey } from '../backup/backup-key.ts';
+import type { UncopiedKey } from '../backup-archive/keys.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
+import { openFleet } from '../change/open-cluster.ts';
+import { ADOPTION_PHASES } from '../change/phases/index.ts';
+import { recordCluster } from '../change/phases/record-cluster.ts';
+import { observe } from '../cluster/observe/observe.ts';
+import type { Context } from '../core/context.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+
+export interface AdoptedReport extends ChangeReport {
+  /** The backup key, while this host has the only copy. */
+  readonly backupKey?: UncopiedKey;
+}
+
+/**
+ * The first phases of `up`. It repairs nothing and waits for no health, because the tools are what repairs a neglected
+ * cluster. Throws the errors of changeCluster.
+ */
+export function adopt(ctx: Context, spec: ClusterSpec, options: ChangeOptions): Promise<AdoptedReport> {
+  return changeCluster(ctx, spec, { ...options, verb: 'adopt' }, async ({ apply }) => {
+    const fleet = openFleet(ctx, spec, options);
+    const observed = await observe(ctx, fleet);
+    // An existing record can hold an unfinished upgrade.
+    const phases = [...ADOPTION_PHASES, ...(observed.kube && !observed.kube.record ? [recordCluster] : [])];
+    const { report } = await apply({ fleet, observed }, { phases, ignoresApi: observed.kube === undefined });
+    return { ...report, backupKey: await uncopiedKey(spec, observed) };
+  });
+}

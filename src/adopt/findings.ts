@@ -1,0 +1,257 @@
+// What is in the way in a surveyed cluster, each with the next command. Pure.
+import { hostsIn, isLoopback } from '../assess/model/layout.ts';
+import { peerAddress } from '../cluster/etcd/members.ts';
+import { withOwnFacts } from '../cluster/observe/foreign.ts';
+import { count } from '../core/terminal/format.ts';
+import { firstLine, shellJoin } from '../core/text.ts';
+import { describeForeign } from '../machines/foreign.ts';
+import type { MachineFacts } from '../node/facts.ts';
+import { flagOf } from '../node/layout.ts';
+import { daysLeftByPath, describeExpiry } from '../pki/inspect.ts';
+import { RENEW_BELOW_DAYS } from '../pki/problems.ts';
+import { hasLevel } from '../spec/owners.ts';
+import { endOfLifeDate, isoDate, whyUnsupported } from '../spec/releases.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+import { addressFindings } from './address-findings.ts';
+import { planesOf, toolOf } from './cluster-file.ts';
+import { caKeyPathOf, type Survey, type SurveyedMachine } from './survey.ts';
+
+export interface Finding {
+  /** For scripts. */
+  readonly id: string;
+  /** blocker: stops the adoption. fault: stops a command later, or hurts when a machine fails. note: neither. */
+  readonly severity: 'blocker' | 'fault' | 'note';
+  readonly text: string;
+  readonly next: string;
+}
+
+export type Finder = (survey: Survey, spec: ClusterSpec) => Iterable<Finding>;
+
+export const fault = (id: string, text: string, next: string): Finding => ({ id, severity: 'fault', text, next });
+export const note = (id: string, text: string, next: string): Finding => ({ id, severity: 'note', text, next });
+const blocker = (id: string, text: string, next: string): Finding => ({ id, severity: 'blocker', text, next });
+
+const SHOWN = 5;
+
+/** `a, b, c and 4 more` */
+export function some(names: readonly string[]): string {
+  const rest = names.length - SHOWN;
+  return `${names.slice(0, SHOWN).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
+}
+
+const namesOf = (list: readonly { readonly name: string }[]) => some(list.map(({ name }) => name));
+
+function reached(machines: readonly SurveyedMachine[]): readonly (SurveyedMachine & { facts: MachineFacts })[] {
+  return machines.flatMap((machine) => (machine.facts ? [{ ...machine, facts: machine.facts }] : []));
+}
+
+function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+  const seen = survey.machines.map(({ name, facts }) => ({ name, state: 'running' as const, facts }));
+  const judged = withOwnFacts({ spec, wipeForeign: [] }, seen);
+  for (const [index, { name, error, node }] of survey.machines.entries()) {
+    const other = `quorate adopt --force --host ${name}=USER@HOST`;
+    const foreign = judged[index]?.facts?.foreign;
+    if (foreign)
+      yield blocker(
+        'other-cluster',
+        `${name} has data of ${describeForeign(foreign)}`,
+        `name the right host: ${other}`,
+      );
+    else if (error?.code === 'MACHINE_UNREACHABLE') {
+      const state = node?.ready ? 'is Ready, but it gets no tools' : 'gets no tools';
+      const next = node?.ready
+        ? `name its SSH address: ${other}`
+        : `start it, then: quorate up; if it is lost: quorate reset ${name}`;
+      yield fault('machine-unreachable', `${firstLine(error.message)}; it ${state} until it is reached`, next);
+    } else if (error) yield blocker('ssh-failed', firstLine(error.message), `${error.hint}; or: ${other}`);
+    else if (node?.ready === false) yield fault('node-not-ready', `node ${name} is not Ready`, 'quorate recover');
+  }
+  const skipped = (survey.api?.nodes ?? []).filter(({ name }) => !survey.machines.some((one) => one.name === name));
+  if (skipped.length > 0)
+    yield note(
+      'nodes-skipped',
+      `left alone, because they lack Linux or IPv4: ${namesOf(skipped)}`,
+      'upgrade them by hand',
+    );
+  const unlisted = survey.machines.filter(({ address }) => !spec.machines.some((one) => one.address === address));
+  if (unlisted.length > 0)
+    yield note(
+      'machines-omitted',
+      `not in the cluster file, and left alone: ${namesOf(unlisted)}`,
+      'write it again: quorate adopt --force',
+    );
+}
+
+function* apiFindings({ api, apiProblem, kubeconfigProblem }: Survey): Iterable<Finding> {
+  if (api === undefined) {
+    const text = `the API cannot be read, so the file lacks every node that --host does not name: ${apiProblem}`;
+    yield fault('api-unreadable', text, 'repair it: quorate recover; then complete the file: quorate adopt --force');
+    return;
+  }
+  if (kubeconfigProblem !== undefined)
+    yield note(
+      'kubeconfig-unusable',
+      `your kubeconfig does not work: ${kubeconfigProblem}`,
+      'get another: quorate kubeconfig --merge',
+    );
+  if (api.kubeadm === undefined) {
+    const text = 'the ConfigMap kubeadm-config is missing or damaged: kubeadm can neither join nor upgrade';
+    yield fault(
+      'kubeadm-config-missing',
+      text,
+      'on a control plane: kubeadm init phase upload-config kubeadm --config FILE',
+    );
+  } else if (!/v1(beta4)?$/.test(api.kubeadm.apiVersion ?? 'v1')) {
+    const text = `kubeadm-config has the format ${api.kubeadm.apiVersion}, which kubeadm v1.37 cannot read`;
+    yield note('kubeadm-config-old', text, 'an upgrade to v1.31 or later converts it: quorate upgrade');
+  }
+}
+
+function* versionFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+  const { version, api, takenAtMs } = survey;
+  const ended = endOfLifeDate(version, isoDate(new Date(takenAtMs)));
+  if (whyUnsupported(version) !== undefined) {
+    const text = `quorate has no binaries for Kubernetes ${version}: rehearsals and drills do not work, and backups are untested`;
+    yield fault(
+      'version-unsupported',
+      text,
+      'upgrade with kubeadm, one minor version at a time; quorate version lists the supported ones',
+    );
+  } else if (ended !== undefined)
+    yield fault('version-ended', `Kubernetes ${version} has had no security fixes since ${ended}`, 'quorate upgrade');
+  const behind = (api?.nodes ?? []).filter((node) => node.version !== api?.version);
+  if (behind.length > 0) {
+    const list = some(behind.map((node) => `${node.name} (${node.version})`));
+    yield note('version-skew', `kubelets with another version than the API's ${version}: ${list}`, 'quorate plan');
+  }
+  const tool = toolOf(survey);
+  if (tool === undefined) return;
+  const text = `${tool} manages this cluster, and its next run would undo upgrades, joins and a new endpoint`;
+  yield hasLevel(spec, 'manage')
+    ? fault('other-tool', text, `stop using ${tool}, or set spec.adopted.level to operate`)
+    : note('other-tool', text, `keep using ${tool} for those`);
+}
+
+function* certificateFindings({ machines, takenAtMs }: Survey): Iterable<Finding> {
+  for (const { name, role, facts } of reached(machines)) {
+    const due = daysLeftByPath(facts.certificates, takenAtMs)
+      // A kubelet renews its own certificates in time.
+      .filter(({ path, days }) => days < (path.includes('/kubelet') ? 0 : RENEW_BELOW_DAYS))
+      .sort((a, b) => a.days - b.days);
+    const [first] = due;
+    if (first === undefined) continue;
+    const more =
+      due.length === 1 ? '' : `, and ${count(due.length - 1, 'more certificate is', 'more certificates are')} due`;
+    const next = role === 'worker' ? 'quorate certs check' : 'quorate certs renew';
+    yield fault(
+      first.days < 0 ? 'certificates-expired' : 'certificates-expiring',
+      `${first.path} on ${name} ${describeExpiry(first.days)}${more}`,
+      next,
+    );
+  }
+}
+
+function* keyFindings(survey: Survey): Iterable<Finding> {
+  const planes = reached(planesOf(survey)).filter(({ facts }) => facts.layout.apiServer !== undefined);
+  const keyless = planes.filter(({ hasCaKey }) => hasCaKey === false);
+  if (keyless[0] !== undefined) {
+    const path = caKeyPathOf(keyless[0].facts);
+    const text = `${path} is missing on ${namesOf(keyless)}: certificates there cannot be renewed, and joins and a new endpoint are refused`;
+    const next =
+      keyless.length < planes.length
+        ? 'copy it from another control plane'
+        : 'bring the key back, or renew with your own CA';
+    yield fault('ca-key-missing', text, `${next}; to see when certificates expire: quorate certs check`);
+  }
+  const digests = planes.flatMap(({ facts }) => {
+    const path = flagOf(facts.layout.components['kube-apiserver'], 'service-account-signing-key-file');
+    return facts.files[path ?? '']?.sha256 ?? [];
+  });
+  if (new Set(digests).size > 1) {
+    const text = `the service account keys of ${namesOf(planes)} differ: a token of one API server may fail at another`;
+    yield fault('sa-key-differs', text, 'copy sa.key and sa.pub from the first control plane to the others');
+  }
+}
+
+function* manifestFindings({ machines }: Survey): Iterable<Finding> {
+  for (const { name, facts } of reached(machines)) {
+    for (const path of facts.layout.strayManifests) {
+      const text = `the kubelet on ${name} reads ${path} as a manifest, and a copy can win over the real file`;
+      yield fault('stray-manifest', text, shellJoin(['quorate', 'machine', 'exec', name, '--', 'mv', path, '/root/']));
+    }
+  }
+}
+
+function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+  const { members, machines } = survey;
+  const grow =
+    toolOf(survey) && !hasLevel(spec, 'manage')
+      ? `add them with ${toolOf(survey)}`
+      : 'add them to cluster.yaml as its comments show, then: quorate up';
+  if (planesOf(survey).length === 1 && survey.api !== undefined)
+    yield fault(
+      'one-control-plane',
+      `the API stops with ${planesOf(survey)[0]?.name}, the only control plane; three survive the loss of one`,
+      grow,
+    );
+  if (members === undefined) {
+    yield fault('etcd-unreadable', 'no etcd member lists the members, so they were not checked', 'quorate etcd status');
+    return;
+  }
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  if (voters % 2 === 0) {
+    const effect =
+      voters === 2 ? 'the loss of either stops the API' : `they survive no more failures than ${voters - 1}`;
+    yield fault(
+      'even-members',
+      `etcd has ${voters} voting members: ${effect}`,
+      `for ${voters + 1}, add a machine to cluster.yaml, then: quorate up`,
+    );
+  }
+  for (const member of members) {
+    const [address, name] = [peerAddress(member), member.name || member.id];
+    const remove = `quorate etcd member remove ${name}`;
+    const host = machines.find(
+      (one) => one.address === address || (member.name !== '' && one.facts?.layout.member?.name === member.name),
+    );
+    if (hostsIn(member.peerURLs.join(',')).every(isLoopback))
+      yield fault(
+        'member-loopback',
+        `etcd member ${name} has the peer address ${address}, so no other can join`,
+        'etcdctl member update, and the same address in its manifest',
+      );
+    else if (member.isLearner)
+      yield fault(
+        'member-learner',
+        `etcd member ${name} (${address}) is a learner: its join did not finish`,
+        host ? 'quorate up' : remove,
+      );
+    else if (host === undefined && survey.api !== undefined)
+      yield fault(
+        'member-without-node',
+        `etcd member ${name} (${address}) votes, but is not a node; it stays until you remove it`,
+        remove,
+      );
+    else if (member.status === undefined)
+      yield fault('member-down', `etcd member ${name} does not respond`, 'quorate recover');
+  }
+}
+
+const FINDERS: readonly Finder[] = [
+  accessFindings,
+  apiFindings,
+  certificateFindings,
+  memberFindings,
+  addressFindings,
+  keyFindings,
+  manifestFindings,
+  versionFindings,
+];
+
+const ORDER: readonly Finding['severity'][] = ['blocker', 'fault', 'note'];
+
+/** The most serious first. */
+export function findingsOf(survey: Survey, spec: ClusterSpec, more: readonly Finding[] = []): readonly Finding[] {
+  const all = [...FINDERS.flatMap((find) => [...find(survey, spec)]), ...more];
+  return ORDER.flatMap((severity) => all.filter((finding) => finding.severity === severity));
+}

@@ -1,0 +1,118 @@
+// Finds the way to each host over SSH, and reads its facts.
+import type { DriverOptions } from '../change/open-cluster.ts';
+import { readMachineFacts } from '../cluster/observe/machine-facts.ts';
+import type { Context } from '../core/context.ts';
+import { errorData, QuorateError } from '../core/errors.ts';
+import type { ErrorData } from '../core/events.ts';
+import { throwIfAborted } from '../core/wait.ts';
+import type { Machine } from '../machines/machine.ts';
+import { sshSettingsOf } from '../machines/ssh/host-name.ts';
+import type { MachineFacts } from '../node/facts.ts';
+import { DEFAULTS } from '../spec/defaults.ts';
+import { demoSpec } from '../spec/init.ts';
+import type { MachineSpec } from '../spec/types.ts';
+
+export type SshSpec = NonNullable<MachineSpec['ssh']>;
+
+/** One --host: `[NAME=][USER@]HOST[:PORT]`. */
+export interface HostChoice extends Partial<Pick<SshSpec, 'user' | 'port'>> {
+  /** A node's name, or an address in the cluster. */
+  readonly name?: string;
+  readonly host: string;
+}
+
+export interface AccessOptions extends Required<DriverOptions> {
+  readonly user?: string;
+  readonly port?: number;
+  readonly keyPath?: string;
+  readonly hosts: readonly HostChoice[];
+  /** For tests. Default: what `ssh -G` prints. */
+  readonly sshSettings?: typeof sshSettingsOf;
+}
+
+/** A host as far as it was reached: `facts` and `remote`, or `error`. */
+export interface ReachedHost {
+  readonly ssh: SshSpec;
+  readonly facts?: MachineFacts;
+  readonly remote?: Machine;
+  readonly error?: ErrorData;
+}
+
+/** What the cluster says about a host. */
+export interface WantedHost {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
+
+/** Undefined if the text has another form. */
+export function parseHostChoice(text: string): HostChoice | undefined {
+  const [, name, user, host, port] = /^(?:([^=@\s]+)=)?(?:([^\s=]+)@)?(\w[\w.-]*)(?::(\d{1,5}))?$/.exec(text) ?? [];
+  if (host === undefined || (port !== undefined && (Number(port) < 1 || Number(port) > 65535))) return undefined;
+  return { name, user, host, port: port === undefined ? undefined : Number(port) };
+}
+
+/** Never throws, except ABORTED. `name`: for messages. */
+export async function reachHost(
+  ctx: Context,
+  access: AccessOptions,
+  name: string,
+  choice: HostChoice,
+): Promise<ReachedHost> {
+  const { host, port = access.port ?? DEFAULTS.sshPort } = choice;
+  const configured = () => (access.sshSettings ?? sshSettingsOf)(ctx, host);
+  const user = choice.user ?? access.user ?? (await configured()).user ?? DEFAULTS.sshUser;
+  const ssh = { host, user, port, keyPath: access.keyPath };
+  const machine = { name, address: host, role: 'worker', labels: {}, taints: [], driver: 'ssh', ssh } as const;
+  const remote = access.drivers('ssh').machine(demoSpec(), machine);
+  try {
+    return { ssh, remote, facts: await readMachineFacts(ctx, remote) };
+  } catch (error) {
+    throwIfAborted(ctx);
+    return { ssh, error: errorData(error) };
+  }
+}
+
+export function isHostOf({ name, addresses }: WantedHost, facts: MachineFacts | undefined): boolean {
+  if (facts === undefined) return false;
+  const { node } = facts.layout;
+  // A node's addresses can include a virtual IP that another machine holds now.
+  return node?.name === name || facts.hostname.toLowerCase() === name || facts.addresses.includes(addresses[0] ?? '');
+}
+
+/** Tries --host, else an alias of the user's SSH configuration and each address. `known`: hosts already reached. */
+export async function findHost(
+  ctx: Context,
+  access: AccessOptions,
+  wanted: WantedHost,
+  known: readonly ReachedHost[],
+): Promise<ReachedHost> {
+  const { name, addresses } = wanted;
+  const chosen = access.hosts.find((choice) => choice.name === name || addresses.includes(choice.name ?? ''));
+  const reached = chosen === undefined ? known.find(({ facts }) => isHostOf(wanted, facts)) : undefined;
+  if (reached !== undefined) return reached;
+  const hosts = chosen === undefined ? [...(await aliasesOf(ctx, access, name)), ...addresses] : [];
+  const failures: ReachedHost[] = [];
+  for (const choice of chosen === undefined
+    ? (hosts.length > 0 ? hosts : [name]).map((host) => ({ host }))
+    : [chosen]) {
+    const host = await reachHost(ctx, access, name, choice);
+    if (isHostOf(wanted, host.facts)) return host;
+    failures.push(host.facts === undefined ? host : { ssh: host.ssh, error: otherHost(name, choice, host.facts) });
+  }
+  // A host that responds says more than an address that does not.
+  return failures.find(({ error }) => error?.code !== 'MACHINE_UNREACHABLE') ?? (failures[0] as ReachedHost);
+}
+
+async function aliasesOf(ctx: Context, access: AccessOptions, name: string): Promise<readonly string[]> {
+  const aliases: string[] = [];
+  for (const alias of new Set([name, name.replace(/^([a-z][^.]*)\..*/, '$1')])) {
+    const { hostname = alias } = await (access.sshSettings ?? sshSettingsOf)(ctx, alias);
+    if (hostname !== alias) aliases.push(alias);
+  }
+  return aliases;
+}
+
+function otherHost(name: string, { host }: HostChoice, { hostname }: MachineFacts): ErrorData {
+  const hint = `name the right host: quorate adopt --host ${name}=HOST`;
+  return errorData(new QuorateError('FOREIGN_MACHINE', `${host} is the host ${hostname}, not ${name}`, { hint }));
+}

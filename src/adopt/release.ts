@@ -1,0 +1,139 @@
+// Removes what quorate has added to an adopted cluster. The cluster keeps running.
+import { changeCluster } from '../change/change-cluster.ts';
+import { refuseOtherCluster } from '../change/engine/guard-adopted.ts';
+import { createToolbox } from '../change/engine/toolbox.ts';
+import { releaseMachine, stopTimers } from '../change/machine/release-machine.ts';
+import { type DriverOptions, type OpenCluster, openFleet } from '../change/open-cluster.ts';
+import { httpStatus } from '../cluster/kube/client.ts';
+import { connectKube } from '../cluster/kube/connect.ts';
+import { observe } from '../cluster/observe/observe.ts';
+import { mapLimit } from '../core/concurrency.ts';
+import type { Context } from '../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { findByName } from '../core/per-object.ts';
+import { firstLine } from '../core/text.ts';
+import { throwIfAborted } from '../core/wait.ts';
+import { healBeforeLeaving } from '../drills/heal.ts';
+import { RECORD_NAME } from '../node/cluster-record.ts';
+import { SCRIPTS_DIR } from '../node/paths.ts';
+import { identityOf } from '../spec/owners.ts';
+import { type ClusterSpec, loadBalancers } from '../spec/types.ts';
+
+export interface ReleaseOptions extends DriverOptions {
+  /** Gets the marked machines, and throws to decline. Not called when nothing is left. */
+  readonly confirm: (machines: readonly string[]) => Promise<void>;
+}
+
+export interface ReleaseReport {
+  readonly cluster: string;
+  readonly released: readonly string[];
+  /** Backups and other things that stay. */
+  readonly kept: readonly { readonly machine: string; readonly what: string }[];
+  /** Machines on which quorate's load balancer keeps running. */
+  readonly loadBalancers: readonly string[];
+  /** What could not be reached. Running the command again removes the rest. */
+  readonly skipped: readonly { readonly name: string; readonly reason: string }[];
+}
+
+const PARALLEL = 16;
+
+/** Throws USAGE, LOCKED, FOREIGN_MACHINE, DELETE_REFUSED. */
+export function release(ctx: Context, spec: ClusterSpec, options: ReleaseOptions): Promise<ReleaseReport> {
+  const identity = identityOf(spec);
+  if (identity === undefined) {
+    const hint = 'pass the file of an adopted cluster with -f; to destroy this one: quorate down';
+    throw new QuorateError('USAGE', `cluster ${spec.name} is not adopted: it cannot run without quorate's files`, {
+      hint,
+    });
+  }
+  return changeCluster(ctx, spec, { drivers: options.drivers, verb: 'release' }, async ({ alone }) => {
+    const cluster = await openWithRecorded(ctx, spec, options);
+    const seen = Object.values(cluster.observed.machines);
+    const marked = seen.flatMap(({ name, facts }) => (facts?.adopted?.id === identity.id ? [name] : []));
+    const skipped = seen.flatMap(({ name, error }) => (error ? [{ name, reason: firstLine(error.message) }] : []));
+    const isOwnApi = await servesThisCluster(ctx, cluster);
+    const base = { cluster: spec.name, loadBalancers: loadBalancers(spec).map(({ name }) => name) };
+    if (marked.length === 0 && !(isOwnApi && cluster.observed.kube?.record))
+      return { ...base, released: [], kept: [], skipped };
+    await options.confirm(marked);
+    return alone(cluster, async (own) => {
+      const result = await removeAll(own, cluster, marked, isOwnApi);
+      return { ...base, ...result, skipped: [...skipped, ...result.skipped] };
+    });
+  });
+}
+
+/** Also the machines that were dropped from cluster.yaml after they got their timers. */
+async function openWithRecorded(ctx: Context, spec: ClusterSpec, options: DriverOptions): Promise<OpenCluster> {
+  const open = async (leaving: ClusterSpec['machines']) => {
+    const fleet = openFleet(ctx, spec, { drivers: options.drivers, leaving });
+    return { fleet, observed: await observe(ctx, fleet, { parts: ['kube'] }) };
+  };
+  const named = await open([]);
+  const { record, nodes } = named.observed.kube ?? {};
+  const dropped = (record?.machines ?? []).filter(
+    ({ name }) => !findByName(spec.machines, name) && findByName(nodes, name),
+  );
+  return dropped.length === 0 ? named : open(dropped);
+}
+
+/** False if the hosts have been given to a new cluster, whose objects are not this one's to delete. */
+async function servesThisCluster(ctx: Context, { fleet, observed }: OpenCluster): Promise<boolean> {
+  try {
+    await refuseOtherCluster(ctx, createToolbox(fleet), observed);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'FOREIGN_MACHINE')) return false;
+    throw error;
+  }
+}
+
+async function removeAll(
+  ctx: Context,
+  cluster: OpenCluster,
+  marked: readonly string[],
+  isOwnApi: boolean,
+): Promise<Pick<ReleaseReport, 'released' | 'kept' | 'skipped'>> {
+  const { fleet } = cluster;
+  // No timer stops while any machine has an unfinished change.
+  await mapLimit(marked, PARALLEL, (name) => stopTimers(ctx, fleet, name, 'check'));
+  await healBeforeLeaving(ctx, fleet);
+  await mapLimit(marked, PARALLEL, (name) => stopTimers(ctx, fleet, name, 'stop'));
+  const skipped = isOwnApi ? await removeStored(ctx, cluster, marked) : [];
+  const kept = await mapLimit(marked, PARALLEL, async (machine) =>
+    (await releaseMachine(ctx, fleet, machine)).map((what) => ({ machine, what })),
+  );
+  return { released: marked, kept: kept.flat(), skipped };
+}
+
+/** What quorate keeps in the API and in etcd. A cluster that is down does not stop the release of its hosts. */
+async function removeStored(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  marked: readonly string[],
+): Promise<ReleaseReport['skipped']> {
+  const script = `${SCRIPTS_DIR}/share-files`;
+  const holder = fleet.controlPlanes.find(
+    ({ name }) => marked.includes(name) && observed.machines[name]?.facts?.files[script],
+  );
+  const removals: Readonly<Record<string, () => Promise<unknown>>> = {
+    "the machines' encrypted files below /quorate/files/ in etcd": async () => holder?.exec(ctx, [script, 'forget']),
+    [`the ConfigMap kube-system/${RECORD_NAME}`]: async () => {
+      const kube = await connectKube(ctx, fleet);
+      const core = kube.api(kube.library.CoreV1Api);
+      await kube
+        .request(`delete ${RECORD_NAME}`, () =>
+          core.deleteNamespacedConfigMap({ namespace: 'kube-system', name: RECORD_NAME }),
+        )
+        .catch((error: unknown) => (httpStatus(error) === 404 ? undefined : Promise.reject(error)));
+    },
+  };
+  const skipped: { name: string; reason: string }[] = [];
+  for (const [name, remove] of Object.entries(removals)) {
+    await remove().catch((error: unknown) => {
+      throwIfAborted(ctx);
+      skipped.push({ name, reason: firstLine(messageOf(error)) });
+    });
+  }
+  return skipped;
+}

@@ -1,0 +1,270 @@
+// Collects everything that adoption knows about a cluster. It changes nothing.
+
+import { hostsIn, isLoopback } from '../assess/model/layout.ts';
+import { releaseOf } from '../change/engine/guard-adopted.ts';
+import { readEtcd } from '../cluster/etcd/etcdctl.ts';
+import { peerAddress } from '../cluster/etcd/members.ts';
+import type { ObservedMember } from '../cluster/etcd/types.ts';
+import type { KubeClient } from '../cluster/kube/client.ts';
+import { mapLimit } from '../core/concurrency.ts';
+import type { Context } from '../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { firstLine } from '../core/text.ts';
+import { throwIfAborted } from '../core/wait.ts';
+import { withDiscoveredEtcdctl } from '../machines/etcdctl.ts';
+import type { MachineFacts } from '../node/facts.ts';
+import { caHashesOf } from '../node/joined.ts';
+import { parseIPv4 } from '../spec/cidr.ts';
+import { isSubdomain } from '../spec/syntax.ts';
+import type { Role } from '../spec/types.ts';
+import { type ApiNode, type ApiView, declined, readApi } from './api.ts';
+import { type AccessOptions, findHost, type HostChoice, type ReachedHost, reachHost } from './hosts.ts';
+import { readApiThrough, readIdFromDisk, resolveNames } from './through-host.ts';
+
+export interface SurveyedMachine extends ReachedHost {
+  readonly name: string;
+  readonly role: Role;
+  readonly address: string;
+  readonly node?: ApiNode;
+  /** Only for control planes that were reached. */
+  readonly hasCaKey?: boolean;
+}
+
+export interface Survey {
+  readonly id: string;
+  readonly ca: string;
+  readonly version: string;
+  /** Absent if no credentials can read the API; `apiProblem` says why. */
+  readonly api?: ApiView;
+  readonly apiProblem?: string;
+  /** Why the user's own kubeconfig does not work. */
+  readonly kubeconfigProblem?: string;
+  readonly machines: readonly SurveyedMachine[];
+  /** Absent if no member responds. */
+  readonly members?: readonly ObservedMember[];
+  /** The IPv4 addresses of the API's names, as a control plane resolves them. */
+  readonly resolved: Readonly<Record<string, readonly string[]>>;
+  readonly takenAtMs: number;
+}
+
+export interface SurveyOptions extends AccessOptions {
+  /** The user's kubeconfig: its server's host, and a client. */
+  readonly kubeconfig?: { readonly host?: string; connect(): Promise<KubeClient> };
+}
+
+const HOSTS_AT_ONCE = 32;
+
+/** Throws ADOPTION_DECLINED, USAGE, and the SSH error if no control plane is reachable. */
+export async function survey(ctx: Context, options: SurveyOptions): Promise<Survey> {
+  const { kubeconfig } = options;
+  const own = kubeconfig && (await attempt(ctx, () => readApi(ctx, kubeconfig.connect)));
+  const seeds = await reachSeeds(ctx, options, own?.api === undefined);
+  const { api, problem } = own?.api
+    ? own
+    : await attempt(ctx, () => readApiThrough(ctx, options, firstControlPlane(seeds, own?.problem)));
+  const nodes = api ? await reachNodes(ctx, options, api, seeds) : await withoutApi(ctx, options, seeds);
+  const plane = firstControlPlane(nodes.filter(({ role }) => role === 'control-plane'));
+  const resolved = await resolveNames(ctx, plane, namesOfApi(api, nodes));
+  const machines = [
+    ...(await mapLimit(nodes, HOSTS_AT_ONCE, (node) => withCaKey(ctx, node))),
+    ...(await reachEtcdHosts(ctx, options, nodes, seeds, resolved)),
+  ];
+  refuseUnusedChoices(options.hosts, machines);
+  const hashes = caHashesOf(plane.facts);
+  const ca = hashes.find((hash) => api?.caHashes.includes(hash)) ?? api?.caHashes[0] ?? hashes[0];
+  const version = releaseOf(
+    api?.version ?? /:(v[\d.]+)/.exec(plane.facts.layout.components['kube-apiserver']?.image ?? '')?.[1] ?? '',
+  );
+  if (ca === undefined) throw declined(`${plane.ssh.host} has no CA certificate at ${plane.facts.layout.caFile}`);
+  if (version === undefined) throw declined('its version of Kubernetes cannot be read');
+  return {
+    ...{ id: api?.id ?? (await readIdFromDisk(ctx, machines, problem)), ca, version },
+    ...{ api, apiProblem: problem, kubeconfigProblem: own?.problem },
+    ...{ machines, members: await readMembers(ctx, machines), resolved, takenAtMs: Date.now() },
+  };
+}
+
+async function attempt(ctx: Context, read: () => Promise<ApiView>): Promise<{ api?: ApiView; problem?: string }> {
+  try {
+    return { api: await read() };
+  } catch (error) {
+    throwIfAborted(ctx);
+    if (!hasCode(error, 'API_UNREACHABLE', 'API_AUTH_FAILED', 'KUBE_FAILED')) throw error;
+    return { problem: messageOf(error).replace(/\s*\n\s*/g, ' ') };
+  }
+}
+
+/** The hosts of --host without a name. Without the API also those with a name, or else the kubeconfig's server. */
+function reachSeeds(ctx: Context, options: SurveyOptions, needsWayIn: boolean): Promise<readonly ReachedHost[]> {
+  const chosen = options.hosts.filter(({ name }) => needsWayIn || name === undefined);
+  const server = options.kubeconfig?.host;
+  const choices = chosen.length === 0 && needsWayIn && server !== undefined ? [{ host: server }] : chosen;
+  return mapLimit(choices, HOSTS_AT_ONCE, (choice: HostChoice) =>
+    reachHost(ctx, options, choice.name ?? choice.host, choice),
+  );
+}
+
+export type ControlPlaneHost = ReachedHost & Required<Pick<ReachedHost, 'facts' | 'remote'>>;
+
+/** Prefers one whose API server runs. Throws why no host will do. */
+function firstControlPlane(hosts: readonly ReachedHost[], kubeconfigProblem?: string): ControlPlaneHost {
+  const reached = hosts.filter((host): host is ControlPlaneHost => host.facts !== undefined);
+  for (const { facts } of reached) refuseOtherKind(facts);
+  const planes = reached.filter(({ facts }) => facts.layout.components['kube-apiserver']?.manifest !== undefined);
+  const plane = planes.find(({ facts }) => facts.layout.components['kube-apiserver']?.pid !== undefined) ?? planes[0];
+  if (plane !== undefined) return plane;
+  const before = kubeconfigProblem === undefined ? '' : `the kubeconfig does not work (${kubeconfigProblem}), and `;
+  const hint = 'name a control plane: quorate adopt --host USER@HOST';
+  const error = hosts.find((host) => host.error !== undefined)?.error;
+  if (error !== undefined && reached.length === 0) {
+    const code = error.code as QuorateError['code'];
+    throw new QuorateError(code, `${before}${error.message}`, { hint: `${error.hint}; or ${hint}` });
+  }
+  if (hosts.length === 0) throw declined(`${before}no node is a control plane`);
+  const names = reached.map(({ ssh }) => ssh.host).join(', ');
+  throw declined(`${before}there is no static pod of kube-apiserver on ${names}`, `${hint}; or see: quorate assess`);
+}
+
+function refuseOtherKind({ cluster, foreign = [], hostname }: MachineFacts): void {
+  if (cluster !== undefined)
+    throw declined(
+      `quorate built it, as cluster ${cluster}`,
+      `its cluster.yaml is on ${hostname}: /etc/quorate/cluster.yaml`,
+    );
+  const other = foreign.find(({ name }) => name !== 'Kubernetes' && name !== 'etcd');
+  // Leftovers of another distribution beside kubeadm's files do no harm.
+  if (other !== undefined && !foreign.some(({ name }) => name === 'Kubernetes'))
+    throw declined(`it is ${other.name} (${other.place} on ${hostname}), which does not use kubeadm`);
+}
+
+const isIPv4 = (address: string | undefined): address is string => parseIPv4(address ?? '') !== undefined;
+
+/** Members are found by their peer address, so it comes first. An advertised address can be a virtual IP. */
+function addressOf(facts: MachineFacts | undefined, ofNode: readonly string[]): string | undefined {
+  const { member, apiServer, node } = facts?.layout ?? {};
+  const own = [...hostsIn(member?.peerUrls.join(',')), ...ofNode, node?.address, apiServer?.advertiseAddress];
+  const usable = own.filter((address) => isIPv4(address) && !isLoopback(address));
+  return usable.find((address) => facts?.addresses.includes(address ?? '')) ?? usable[0];
+}
+
+async function reachNodes(
+  ctx: Context,
+  options: SurveyOptions,
+  api: ApiView,
+  seeds: readonly ReachedHost[],
+): Promise<readonly SurveyedMachine[]> {
+  const usable = api.nodes.filter(({ os, addresses }) => os === 'linux' && addresses.some(isIPv4));
+  const plane = api.nodes.find((node) => node.isControlPlane && !usable.includes(node));
+  if (plane !== undefined) throw declined(`control plane ${plane.name} has no IPv4 address`);
+  const machines = await mapLimit(usable, HOSTS_AT_ONCE, async (node): Promise<SurveyedMachine> => {
+    const addresses = node.addresses.filter(isIPv4);
+    const host = await findHost(ctx, options, { name: node.name, addresses }, seeds);
+    const isControlPlane = host.facts
+      ? host.facts.layout.apiServer !== undefined || node.isControlPlane
+      : node.isControlPlane;
+    const address = addressOf(host.facts, addresses) ?? '';
+    return { ...host, name: node.name, role: isControlPlane ? 'control-plane' : 'worker', address, node };
+  });
+  return [...machines].sort(
+    (a, b) => a.role.localeCompare(b.role) || a.name.localeCompare(b.name, 'en', { numeric: true }),
+  );
+}
+
+/** The hosts that the user named, and the control planes that their etcd flags name. */
+async function withoutApi(
+  ctx: Context,
+  options: SurveyOptions,
+  seeds: readonly ReachedHost[],
+): Promise<readonly SurveyedMachine[]> {
+  const peers = seeds.flatMap(({ facts }) =>
+    hostsIn(facts?.layout.components.etcd?.flags.get('initial-cluster')?.at(-1)),
+  );
+  const others = [...new Set(peers)].filter(
+    (peer) => !isLoopback(peer) && !seeds.some(({ facts }) => facts?.addresses.includes(peer)),
+  );
+  const found = await mapLimit(others, HOSTS_AT_ONCE, (host) => reachHost(ctx, options, host, { host }));
+  return [...seeds, ...found].flatMap((host): SurveyedMachine[] => {
+    const { node, apiServer } = host.facts?.layout ?? {};
+    const address = addressOf(host.facts, [host.ssh.host, ...(host.facts?.addresses.slice(0, 1) ?? [])]);
+    if (node?.server === undefined || address === undefined) return [];
+    return [{ ...host, name: node.name, role: apiServer === undefined ? 'worker' : 'control-plane', address }];
+  });
+}
+
+async function withCaKey(ctx: Context, machine: SurveyedMachine): Promise<SurveyedMachine> {
+  const { role, facts, remote } = machine;
+  if (role !== 'control-plane' || facts === undefined || remote === undefined) return machine;
+  const { exitCode } = await remote.exec(ctx, ['test', '-s', caKeyPathOf(facts)], { allowFailure: true });
+  return { ...machine, hasCaKey: exitCode === 0 };
+}
+
+export function caKeyPathOf({ layout }: MachineFacts): string {
+  return layout.caFile.replace(/\.\w+$/, '.key');
+}
+
+function namesOfApi(api: ApiView | undefined, machines: readonly SurveyedMachine[]): readonly string[] {
+  const urls = machines.flatMap(({ facts }) =>
+    [facts?.layout.node?.server ?? [], facts?.layout.apiServer?.etcdServers ?? []].flat(),
+  );
+  const { pods, configMaps } = api?.recording.objects ?? {};
+  const named = [pods, configMaps].flatMap((list) => (list?.seen ? list.items.map(({ apiHost }) => apiHost) : []));
+  return [...new Set([...hostsIn(urls.join(',')), ...named])].flatMap((host) =>
+    host && !isIPv4(host) && isSubdomain(host) ? host : [],
+  );
+}
+
+/** The hosts in --etcd-servers that are not control planes. Throws ADOPTION_DECLINED for a mixed topology. */
+async function reachEtcdHosts(
+  ctx: Context,
+  options: SurveyOptions,
+  nodes: readonly SurveyedMachine[],
+  seeds: readonly ReachedHost[],
+  resolved: Survey['resolved'],
+): Promise<readonly SurveyedMachine[]> {
+  const servers = hostsIn(nodes.flatMap(({ facts }) => facts?.layout.apiServer?.etcdServers ?? []).join(','));
+  const hosts = [...new Set(servers)].map((host) => ({ name: host, addresses: resolved[host] ?? [host] }));
+  const nodeAt = ([address = '']: readonly string[]) =>
+    nodes.find((node) => node.address === address || node.facts?.addresses.includes(address));
+  const outside = hosts.filter(
+    ({ addresses }) => !isLoopback(addresses[0] ?? '') && nodeAt(addresses)?.role !== 'control-plane',
+  );
+  const [first] = outside;
+  if (first === undefined) return [];
+  const worker = outside.map(({ addresses }) => nodeAt(addresses)).find(Boolean);
+  if (worker !== undefined)
+    throw declined(`etcd runs on the worker ${worker.name}, and cluster.yaml gives each machine one role`);
+  if (outside.length < hosts.length)
+    throw declined(
+      `etcd runs both on control planes and on ${first.name}, and cluster.yaml has either stacked or external etcd`,
+    );
+  return mapLimit(outside, HOSTS_AT_ONCE, async (wanted): Promise<SurveyedMachine> => {
+    const host = await findHost(ctx, options, wanted, seeds);
+    const address = addressOf(host.facts, wanted.addresses);
+    if (address === undefined) throw declined(`the etcd server ${wanted.name} has no IPv4 address`);
+    const name = host.facts?.hostname.toLowerCase() ?? '';
+    const isUsable = isSubdomain(name) && name !== 'localhost';
+    return { ...host, name: isUsable ? name : `etcd-${address.replaceAll('.', '-')}`, role: 'etcd', address };
+  });
+}
+
+function refuseUnusedChoices(choices: readonly HostChoice[], machines: readonly SurveyedMachine[]): void {
+  const unused = choices.find(({ host }) => !machines.some(({ ssh }) => ssh.host === host));
+  if (unused === undefined) return;
+  const text = `--host ${unused.name ?? unused.host} is unreachable, or is neither a node nor an etcd server of the cluster`;
+  const hint = `write --host NAME=HOST with one of: ${machines.map(({ name }) => name).join(', ')}`;
+  throw new QuorateError('USAGE', text, { hint });
+}
+
+async function readMembers(ctx: Context, machines: readonly SurveyedMachine[]): Promise<Survey['members']> {
+  const holders = machines.flatMap(({ facts, remote }) =>
+    facts?.layout.components.etcd?.pid && remote ? [withDiscoveredEtcdctl(remote)] : [],
+  );
+  try {
+    const members = holders.length === 0 ? undefined : (await readEtcd(ctx, holders)).members;
+    return members && [...members].sort((a, b) => peerAddress(a).localeCompare(peerAddress(b)));
+  } catch (error) {
+    throwIfAborted(ctx);
+    ctx.emit('note', { text: `cannot list the etcd members: ${firstLine(messageOf(error))}` });
+    return undefined;
+  }
+}

@@ -1,0 +1,111 @@
+// The packages and binaries that quorate's timers and commands need on a host of an adopted cluster.
+import { rehearsalPrograms } from '../../artifacts/catalog.ts';
+import { goArch } from '../../artifacts/components.ts';
+import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { installPackages } from '../../machines/packages.ts';
+import { type NodeInput, PLACEMENTS } from '../../node/component.ts';
+import { ADDED_PACKAGES_PATH, TOOLS_STAMP_PATH } from '../../node/components/adoption.ts';
+import { textFile } from '../../node/file.ts';
+import { TOOLS_DIR } from '../../node/paths.ts';
+import { renderScript } from '../../node/script.ts';
+import copyTools from '../../node/scripts/copy-etcd-tools.sh';
+import { nearestRelease } from '../../spec/releases.ts';
+import { isFileOutdated } from '../files/managed-files.ts';
+import type { Step } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
+
+const ETCD_TOOLS = ['etcdctl', 'etcdutl'];
+const COPY_SCRIPT = renderScript(copyTools);
+
+/** Each package has a command of the same name. socat carries API requests and the probes of drills over SSH. */
+function neededPackages({ spec, machine }: NodeInput): readonly string[] {
+  const ofTimers = PLACEMENTS.caHosts.has(spec, machine) ? ['age', 'curl', 'jq', 'openssl'] : [];
+  const hasBucket = machine.role === 'control-plane' && spec.etcd.snapshots.s3 !== undefined;
+  return [...ofTimers, ...(hasBucket ? ['rclone'] : []), 'socat'];
+}
+
+/** Every Debian system has some of the packages that facts list. */
+function hasDpkg({ facts }: NodeInput): boolean {
+  return facts.packages.length > 0;
+}
+
+/** quorate installs only Debian packages. Throws HOST_PACKAGES_MISSING if another system lacks a command. */
+export async function requireCommands(ctx: Context, remote: Machine, input: NodeInput): Promise<void> {
+  const needed = hasDpkg(input) ? [] : neededPackages(input);
+  if (needed.length === 0) return;
+  const script = 'for name; do command -v "$name" >/dev/null || echo "$name"; done';
+  const missing = await linesOf(ctx, remote, ['sh', '-c', script, 'commands', ...needed]);
+  if (missing.length === 0) return;
+  const text = `${remote.name} lacks ${missing.join(', ')}, and quorate installs no packages on ${input.facts.os.name}`;
+  throw new QuorateError('HOST_PACKAGES_MISSING', text, {
+    hint: `on ${remote.name}, install them, for example: dnf install ${missing.join(' ')}`,
+    data: { machine: remote.name, packages: missing },
+  });
+}
+
+export function adoptedPackageSteps(input: NodeInput): readonly Step[] {
+  const { name } = input.machine;
+  const missing = hasDpkg(input) ? neededPackages(input).filter((one) => !input.facts.packages.includes(one)) : [];
+  if (missing.length === 0) return [];
+  const title = `install the packages ${missing.join(', ')}`;
+  const run: Step['run'] = (ctx, tools) => addPackages(ctx, tools, input, missing);
+  return [{ id: `${name}/packages`, lane: name, machine: name, title, why: 'not installed', run }];
+}
+
+/** Lists the packages before they are installed, and their dependencies after it, for `quorate release`. */
+async function addPackages(ctx: Context, tools: Toolbox, input: NodeInput, missing: readonly string[]): Promise<void> {
+  const remote = tools.fleet.machine(input.machine.name);
+  const before = new Set(await installedPackages(ctx, remote));
+  const known = Buffer.from((await remote.readFile(ctx, ADDED_PACKAGES_PATH)) ?? '').toString();
+  const list = (names: readonly string[]) => {
+    const all = new Set([...known.split('\n'), ...names.filter((one) => !before.has(one))].filter(Boolean));
+    return remote.writeFiles(ctx, [textFile(ADDED_PACKAGES_PATH, `${[...all].join('\n')}\n`)]);
+  };
+  await list(missing);
+  await installPackages(ctx, remote, input.facts, missing, {}, tools.bundle);
+  await list(await installedPackages(ctx, remote));
+}
+
+/** Includes removed packages whose configuration is left: a purge would delete it. */
+function installedPackages(ctx: Context, remote: Machine): Promise<readonly string[]> {
+  return linesOf(ctx, remote, ['dpkg-query', '-W', `-f=\${Package}\\n`]);
+}
+
+export function etcdToolSteps(input: NodeInput): readonly Step[] {
+  const { spec, machine, facts } = input;
+  const stamp = textFile(TOOLS_STAMP_PATH, `${facts.layout.components.etcd?.image ?? spec.kubernetesVersion}\n`);
+  if (!PLACEMENTS.caHosts.has(spec, machine) || !isFileOutdated(facts, stamp)) return [];
+  return [
+    {
+      id: `${machine.name}/tools`,
+      lane: machine.name,
+      machine: machine.name,
+      title: `put ${ETCD_TOOLS.join(' and ')} into ${TOOLS_DIR}`,
+      why: facts.files[TOOLS_STAMP_PATH] === undefined ? 'not present yet' : 'etcd has another version',
+      run: async (ctx, tools) => {
+        const remote = tools.fleet.machine(machine.name);
+        const missing = await linesOf(ctx, remote, ['sh', '-c', COPY_SCRIPT, 'copy-tools', ...ETCD_TOOLS]);
+        if (missing.length > 0) await uploadTools(ctx, tools, input, missing);
+        await remote.writeFiles(ctx, [stamp]);
+      },
+    },
+  ];
+}
+
+async function uploadTools(ctx: Context, tools: Toolbox, input: NodeInput, names: readonly string[]): Promise<void> {
+  const { spec, machine, facts } = input;
+  if (facts.arch !== goArch()) {
+    const text = `${machine.name} has no ${names.join(' or ')}, and is ${facts.arch} while this host is ${goArch()}`;
+    const hint = `on ${machine.name}, copy them from a release of etcd to /usr/local/bin; or run quorate on ${facts.arch}`;
+    throw new QuorateError('MACHINE_UNFIT', text, { hint });
+  }
+  const wanted = rehearsalPrograms(nearestRelease(spec.kubernetesVersion)).filter(({ name }) => names.includes(name));
+  for (const { artifact, path } of await tools.artifacts(ctx, wanted))
+    await tools.fleet.machine(machine.name).upload(ctx, path, `${TOOLS_DIR}/${artifact.name}`, 0o755);
+}
+
+async function linesOf(ctx: Context, remote: Machine, argv: readonly string[]): Promise<readonly string[]> {
+  return (await remote.exec(ctx, argv)).stdout.split('\n').filter(Boolean);
+}
