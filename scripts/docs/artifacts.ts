@@ -1,6 +1,7 @@
 import { projects } from '../../src/artifacts/build/index.ts';
 import { allArtifacts, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
+import { ADDONS } from '../../src/node/addons/catalogue.ts';
 import { code, page, table } from './markdown.ts';
 
 export function renderArtifactsPage(): string {
@@ -11,7 +12,7 @@ export function renderArtifactsPage(): string {
     artifacts.filter((artifact): artifact is Extract<Artifact, { kind: K }> => artifact.kind === kind);
   return page(
     'Artifacts',
-    `The upstream binaries and images of a cluster, with pinned versions. This release supports Kubernetes ${versions.map(code).join(', ')}; the tables show ${code(versions[0] ?? '')}. Only clusters with [monitoring](../guides/monitoring.md) get Prometheus, Alertmanager and node_exporter, and each cluster has either flannel or [Cilium](cluster-yaml.md). Where the files come from: [Downloads](../guides/downloads.md).`,
+    `The upstream binaries, images and manifests of a cluster, with pinned versions. This release supports Kubernetes ${versions.map(code).join(', ')}; the tables show ${code(versions[0] ?? '')}. A cluster gets only those of its [add-ons](#add-ons), and node_exporter only with [monitoring](../guides/monitoring.md). Where the files come from: [Downloads](../guides/downloads.md).`,
     [
       '## Binaries on the machines',
       table(
@@ -23,14 +24,30 @@ export function renderArtifactsPage(): string {
         ['image', 'reference'],
         of('image').map(({ name, reference }) => [name, code(reference)]),
       ),
+      '## Manifests',
+      table(
+        ['manifest', 'version'],
+        of('manifest').map(({ name, version }) => [name, version]),
+      ),
+      '## Add-ons',
+      table(
+        ['add-on', 'field of cluster.yaml', 'images and manifests'],
+        ADDONS.map(({ about, setting, images = [], manifests = [] }) => [
+          about,
+          setting === undefined ? 'always' : code(setting),
+          [...images, ...manifests].join(', '),
+        ]),
+      ),
       `Only quorate's own tests use ${forTests.map(code).join(', ')}.`,
       '## Builds from source',
       'quorate builds components from source if it cannot download them. These builds differ from the official ones:',
       [
-        `- CoreDNS, flannel and metrics-server use the library versions of Kubernetes. [Why](../adr/0016-source-builds.md)`,
+        `- CoreDNS, flannel, metrics-server, MetalLB and local-path-provisioner use the library versions of Kubernetes. [Why](../adr/0016-source-builds.md)`,
         `- CoreDNS lacks the plugins ${projects.COREDNS_EXCLUDED_PLUGINS.map(code).join(', ')}.`,
         `- flannel lacks the backends ${projects.FLANNEL_EXCLUDED_BACKENDS.map(code).join(', ')}.`,
         '- Cilium has no Envoy, so HTTP rules in policies do not work. [Why](../adr/0019-cilium-image.md)',
+        "- busybox is Debian's `busybox-static`.",
+        "- Traefik cannot be compiled from its Go module. Its image is packed from upstream's release, or on amd64 from conda-forge's build if `micromamba` is installed.",
         '- Prometheus and Alertmanager have an API but no web UI. Prometheus finds targets only by file, static list and DNS.',
       ].join('\n'),
     ],

@@ -19,9 +19,10 @@ export interface FileKey {
   readonly file: string;
 }
 
-/** A binary keeps its name; an image is an archive. */
+const SUFFIXES: Readonly<Record<Artifact['kind'], string>> = { binary: '', image: '.oci.tar', manifest: '.yaml' };
+
 export function fileKey({ kind, name, version, fips }: Artifact): FileKey {
-  return { ...binaryKey({ name, version, fips }), file: kind === 'image' ? `${name}.oci.tar` : name };
+  return { ...binaryKey({ name, version, fips }), file: name + SUFFIXES[kind] };
 }
 
 interface Build {
@@ -127,7 +128,7 @@ async function takeOver(key: FileKey, record: FileRecord, uid: number): Promise<
 async function makeOwn({ file }: FileKey, path: string): Promise<void> {
   if (await isForeign(path, (await stat(path)).uid))
     await chown(path, process.geteuid?.() ?? 0, process.getegid?.() ?? 0);
-  await chmod(path, /\.tar(\.gz)?$/.test(file) ? 0o644 : 0o755);
+  await chmod(path, /\.(tar(\.gz)?|yaml)$/.test(file) ? 0o644 : 0o755);
 }
 
 /** Like lookUpCache, and always reads the content. */

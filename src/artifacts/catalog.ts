@@ -1,6 +1,6 @@
 // Every file that clusters need, by name and version. recipes.ts says where each comes from.
 import { type ComponentVersions, componentVersions, supportedKubernetesVersions } from './components.ts';
-import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact } from './types.ts';
+import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact, ManifestArtifact, ManifestName } from './types.ts';
 
 export { type ComponentVersions, componentVersions, supportedKubernetesVersions } from './components.ts';
 
@@ -29,16 +29,59 @@ const IMAGES = {
   'metrics-server': (v) => `registry.k8s.io/metrics-server/metrics-server:${v.metricsServer}`,
   prometheus: (v) => `quay.io/prometheus/prometheus:${v.prometheus}`,
   alertmanager: (v) => `quay.io/prometheus/alertmanager:${v.alertmanager}`,
+  'metallb-controller': (v) => `quay.io/metallb/controller:${v.metallb}`,
+  'metallb-speaker': (v) => `quay.io/metallb/speaker:${v.metallb}`,
+  'local-path-provisioner': (v) => `docker.io/rancher/local-path-provisioner:${v.localPathProvisioner}`,
+  busybox: (v) => `docker.io/library/busybox:${v.busybox}`,
+  traefik: (v) => `docker.io/library/traefik:${v.traefik}`,
   agnhost: () => `registry.k8s.io/e2e-test-images/agnhost:${AGNHOST_VERSION}`,
 } as const satisfies Record<string, (versions: ComponentVersions) => string>;
 
 export type ImageName = keyof typeof IMAGES;
 
-const MONITORING_IMAGES: readonly ImageName[] = ['prometheus', 'alertmanager'];
-const NETWORK_IMAGES: Readonly<Record<string, readonly ImageName[]>> = {
-  flannel: ['flannel'],
-  cilium: ['cilium', 'cilium-operator'],
+const MANIFEST_VERSIONS: Readonly<Record<ManifestName, keyof ComponentVersions>> = {
+  'metallb-manifest': 'metallb',
+  'local-path-manifest': 'localPathProvisioner',
+  'gateway-api-manifest': 'gatewayApi',
 };
+
+/** The definitions in gateway-api-manifest: the standard channel. */
+export const GATEWAY_API_RESOURCES: readonly string[] = [
+  ...['backendtlspolicies', 'gatewayclasses', 'gateways', 'grpcroutes'],
+  ...['httproutes', 'listenersets', 'referencegrants', 'tlsroutes'],
+];
+
+/** When a cluster has an add-on, and the files that it then needs. */
+export interface AddonFiles {
+  readonly isWanted: (needs: ArtifactRequirements) => boolean;
+  readonly images: readonly ImageName[];
+  readonly manifests?: readonly ManifestName[];
+}
+
+function hasNetwork(name: string): AddonFiles['isWanted'] {
+  return ({ networking = { cni: 'flannel' } }) => networking.cni === name || networking.former === name;
+}
+
+/** The files that only some clusters need. The catalogue of add-ons (node/addons/catalogue.ts) builds on this table. */
+export const ADDON_FILES = {
+  'kube-proxy': { isWanted: ({ networking }) => !networking?.cilium?.kubeProxyReplacement, images: ['kube-proxy'] },
+  flannel: { isWanted: hasNetwork('flannel'), images: ['flannel'] },
+  cilium: { isWanted: hasNetwork('cilium'), images: ['cilium', 'cilium-operator'] },
+  monitoring: { isWanted: ({ monitoring }) => monitoring?.enabled === true, images: ['prometheus', 'alertmanager'] },
+  metallb: {
+    isWanted: ({ services }) => (services?.addresses.length ?? 0) > 0,
+    images: ['metallb-controller', 'metallb-speaker'],
+    manifests: ['metallb-manifest'],
+  },
+  'local-path': {
+    isWanted: ({ storage }) => storage?.local === true,
+    images: ['local-path-provisioner', 'busybox'],
+    manifests: ['local-path-manifest'],
+  },
+  gateway: { isWanted: ({ gateway }) => gateway === true, images: ['traefik'], manifests: ['gateway-api-manifest'] },
+} as const satisfies Record<string, AddonFiles>;
+
+const OPTIONAL: readonly AddonFiles[] = Object.values(ADDON_FILES);
 
 /** The part of a ClusterSpec that decides which artifacts a cluster needs. */
 export interface ArtifactRequirements {
@@ -51,6 +94,9 @@ export interface ArtifactRequirements {
     readonly former?: string;
     readonly cilium?: { readonly kubeProxyReplacement: boolean };
   };
+  readonly services?: { readonly addresses: readonly string[] };
+  readonly storage?: { readonly local: boolean };
+  readonly gateway?: boolean;
 }
 
 /** For manifests: registry.k8s.io/etcd:3.6.16-0. Throws SPEC_UNSUPPORTED. */
@@ -58,19 +104,19 @@ export function imageReference(name: ImageName, kubernetesVersion: string): stri
   return IMAGES[name](componentVersions(kubernetesVersion));
 }
 
-/** Everything that the machines of a cluster need, binaries first. Throws SPEC_UNSUPPORTED. */
+/** Throws SPEC_UNSUPPORTED. */
+export function manifestArtifact(name: ManifestName, kubernetesVersion: string): ManifestArtifact {
+  return { kind: 'manifest', name, version: componentVersions(kubernetesVersion)[MANIFEST_VERSIONS[name]] };
+}
+
+/** Everything that a cluster needs, binaries first. Throws SPEC_UNSUPPORTED. */
 export function requiredArtifacts(needs: ArtifactRequirements): readonly Artifact[] {
-  const { kubernetesVersion, monitoring, networking, fips } = needs;
+  const { kubernetesVersion, fips } = needs;
   const versions = componentVersions(kubernetesVersion);
-  const isMonitored = monitoring?.enabled === true;
-  const { cni: network, former, cilium } = networking ?? { cni: 'flannel' };
-  const unused: readonly string[] = [
-    'agnhost',
-    ...(isMonitored ? [] : MONITORING_IMAGES),
-    ...Object.entries(NETWORK_IMAGES).flatMap(([name, images]) => (name === network || name === former ? [] : images)),
-    ...(cilium?.kubeProxyReplacement ? ['kube-proxy'] : []),
-  ];
+  const isMonitored = ADDON_FILES.monitoring.isWanted(needs);
+  const unused = ['agnhost', ...OPTIONAL.flatMap(({ isWanted, images }) => (isWanted(needs) ? [] : images))];
   const names = (Object.keys(IMAGES) as ImageName[]).filter((name) => !unused.includes(name));
+  const manifests = OPTIONAL.flatMap(({ isWanted, manifests = [] }) => (isWanted(needs) ? manifests : []));
   const cni = ['bridge', 'ptp', 'loopback', 'host-local', 'portmap', 'bandwidth'];
   const artifacts = [
     ...binaries(['kubelet', 'kubectl', 'kubeadm'], versions.kubernetes),
@@ -80,18 +126,25 @@ export function requiredArtifacts(needs: ArtifactRequirements): readonly Artifac
     ...binaries(cni, versions.cniPlugins, '/opt/cni/bin'),
     ...(isMonitored ? [nodeExporter(kubernetesVersion)] : []),
     ...names.map((name) => imageOf(name, versions)),
+    ...manifests.map((name) => manifestArtifact(name, kubernetesVersion)),
   ];
   return withFips(artifacts, fips);
 }
 
 /** The artifacts' FIPS variants (built with Go's validated module) if FIPS is on; otherwise unchanged. */
 export function withFips<A extends Artifact>(artifacts: readonly A[], isWanted = false): readonly A[] {
-  return isWanted ? artifacts.map((artifact) => ({ ...artifact, fips: FIPS_MODULE })) : artifacts;
+  if (!isWanted) return artifacts;
+  return artifacts.map((artifact) => (artifact.kind === 'manifest' ? artifact : { ...artifact, fips: FIPS_MODULE }));
 }
 
 /** Registries of the images that quorate installs: registry.k8s.io and others. Throws SPEC_UNSUPPORTED. */
-export function upstreamRegistries(kubernetesVersion: string): readonly string[] {
-  const artifacts = requiredArtifacts({ kubernetesVersion, monitoring: { enabled: true } });
+export function upstreamRegistries({
+  kubernetesVersion,
+  services,
+  storage,
+  gateway,
+}: ArtifactRequirements): readonly string[] {
+  const artifacts = requiredArtifacts({ kubernetesVersion, monitoring: { enabled: true }, services, storage, gateway });
   return [...new Set(artifacts.flatMap((a) => (a.kind === 'image' ? [a.reference.replace(/\/.*$/, '')] : [])))];
 }
 
@@ -111,20 +164,23 @@ export function testArtifacts(): readonly Artifact[] {
   ];
 }
 
-/** The images of a pod network; none if its owner installs it. Throws SPEC_UNSUPPORTED. */
-export function networkImages(kubernetesVersion: string, cni: string): readonly ImageArtifact[] {
+/** The images and manifests of one add-on. Throws SPEC_UNSUPPORTED. */
+export function addonArtifacts(kubernetesVersion: string, { images, manifests = [] }: AddonFiles): readonly Artifact[] {
   const versions = componentVersions(kubernetesVersion);
-  return (NETWORK_IMAGES[cni] ?? []).map((name) => imageOf(name, versions));
+  return [
+    ...images.map((name) => imageOf(name, versions)),
+    ...manifests.map((name) => manifestArtifact(name, kubernetesVersion)),
+  ];
 }
 
 /**
- * Everything that can be pulled for a Kubernetes version: for every pod network, monitoring and tests. Throws
- * SPEC_UNSUPPORTED.
+ * Everything that can be pulled for a Kubernetes version: for every add-on and for tests. Throws SPEC_UNSUPPORTED.
  */
 export function allArtifacts(kubernetesVersion: string): readonly Artifact[] {
+  const needs = { kubernetesVersion, monitoring: { enabled: true } };
   return [
-    ...requiredArtifacts({ kubernetesVersion, monitoring: { enabled: true } }),
-    ...networkImages(kubernetesVersion, 'cilium'),
+    ...requiredArtifacts(needs),
+    ...OPTIONAL.flatMap((files) => (files.isWanted(needs) ? [] : addonArtifacts(kubernetesVersion, files))),
     ...testArtifacts(),
   ];
 }

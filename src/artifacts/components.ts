@@ -20,6 +20,13 @@ export interface ComponentVersions {
   readonly prometheus: string;
   readonly alertmanager: string;
   readonly nodeExporter: string;
+  readonly metallb: string;
+  readonly localPathProvisioner: string;
+  /** Creates and deletes the directories of local volumes. */
+  readonly busybox: string;
+  readonly traefik: string;
+  /** The version that Traefik is built with. */
+  readonly gatewayApi: string;
 }
 
 type Parts = Omit<ComponentVersions, 'kubernetes'>;
@@ -66,6 +73,11 @@ const COMPONENTS: Parts = {
   prometheus: 'v3.15.0',
   alertmanager: 'v0.34.2',
   nodeExporter: 'v1.12.1',
+  metallb: 'v0.16.2',
+  localPathProvisioner: 'v0.0.37',
+  busybox: '1.37.0-musl',
+  traefik: 'v3.7.1',
+  gatewayApi: 'v1.5.1',
 };
 
 /** The first is the default. */

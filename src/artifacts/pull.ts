@@ -31,7 +31,8 @@ import { imageLocations } from './download/places.ts';
 import { readRegistryAccess } from './download/registry-access.ts';
 import { downloadSource } from './download/releases.ts';
 import { cachedArtifact, listArtifacts, lookUpArtifact } from './list.ts';
-import { type BinaryRecipe, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
+import { fetchManifest, manifestUrls } from './manifests.ts';
+import { type BinaryRecipe, binariesFor, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
 import { type BinarySource, groupBy } from './source.ts';
 import type { Artifact, CachedArtifact, ImageArtifact } from './types.ts';
 
@@ -106,8 +107,10 @@ async function fill(
   await checkHostTools(missing);
   // Before the builds, which can take half an hour: a package mirror may be unreachable.
   const packers = new Map<Artifact, Packer>();
-  for (const artifact of missing)
+  for (const artifact of missing) {
     if (artifact.kind === 'image') packers.set(artifact, await preparePacker(ctx, artifact, network));
+    if (artifact.kind === 'manifest') await fetchManifest(ctx, artifact, network);
+  }
   const wanted = new Map(missing.flatMap(binariesFor).map((recipe) => [cachePath(binaryKey(recipe)), recipe]));
   await fetchBinaries(
     ctx,
@@ -210,10 +213,6 @@ async function checkHostTools(artifacts: readonly Artifact[]): Promise<void> {
   });
 }
 
-function binariesFor(artifact: Artifact): readonly BinaryRecipe[] {
-  return artifact.kind === 'binary' ? [recipeOfBinary(artifact)] : recipesOfImage(artifact).binaries;
-}
-
 /**
  * Asks the sources in order; each is asked for what earlier sources lacked. The caller holds the lock of the cache.
  * Throws ARTIFACT_UNAVAILABLE with the reasons of every source.
@@ -293,7 +292,9 @@ export function upstreamUrls(artifacts: readonly Artifact[], registries?: Regist
   const urls = artifacts.flatMap((artifact) =>
     artifact.kind === 'image'
       ? imageLocations(artifact.reference, registries).map(({ url }) => `${new URL(url).origin}/v2/`)
-      : (recipeOfBinary(artifact).release?.checksumUrl ?? []),
+      : artifact.kind === 'manifest'
+        ? manifestUrls(artifact)
+        : (recipeOfBinary(artifact).release?.checksumUrl ?? []),
   );
   return [...new Map(urls.map((url) => [new URL(url).host, url])).values()];
 }

@@ -28,6 +28,13 @@ export interface ReleaseFile {
   readonly signing?: FileSigning;
 }
 
+export interface CondaPackage {
+  /** name=version=build */
+  readonly spec: string;
+  /** Of the binary in the package. */
+  readonly sha256: string;
+}
+
 export interface BinaryRecipe {
   readonly name: string;
   readonly version: string;
@@ -36,6 +43,8 @@ export interface BinaryRecipe {
   readonly source: string;
   /** Absent if upstream publishes no binary with a checksum. */
   readonly release?: ReleaseFile;
+  /** Tried if the release cannot be downloaded. */
+  readonly conda?: CondaPackage;
   readonly fips?: FipsModule;
 }
 
@@ -64,6 +73,7 @@ export function binaryRecipes(kubernetesVersion: string, arch: string = goArch()
     ...nodePrograms(versions, arch),
     ...addOns(versions, arch),
     ...podNetworks(versions),
+    ...forApplications(versions, arch),
     ...forTests(versions, arch),
   ];
 }
@@ -161,6 +171,36 @@ function podNetworks({ kubernetes, flannel, cilium }: ComponentVersions): readon
   ];
 }
 
+/** By version and architecture. */
+const TRAEFIK_IN_CONDA: Readonly<Record<string, CondaPackage>> = {
+  'v3.7.1 amd64': {
+    spec: 'traefik=3.7.1=h1266ff2_0',
+    sha256: 'd7c2a9516e14603c86653449dbca21a8cdad7169c6a434d2178be9d36f81f158',
+  },
+};
+
+function forApplications(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
+  const { kubernetes, metallb, localPathProvisioner, traefik } = versions;
+  return [
+    ...['controller', 'speaker'].map((name) =>
+      recipe(`metallb-${name}`, projects.metallb(metallb, kubernetes), `go.universe.tf/metallb/${name}`),
+    ),
+    recipe(
+      'local-path-provisioner',
+      projects.localPathProvisioner(localPathProvisioner, kubernetes),
+      'github.com/rancher/local-path-provisioner',
+    ),
+    {
+      ...recipe('traefik', projects.traefik(traefik), 'github.com/traefik/traefik/v3/cmd/traefik', {
+        url: github('traefik/traefik', traefik, `traefik_${traefik}_linux_${arch}.tar.gz`),
+        checksum: `traefik_${traefik}_checksums.txt`,
+        entry: 'traefik',
+      }),
+      conda: TRAEFIK_IN_CONDA[`${traefik} ${arch}`],
+    },
+  ];
+}
+
 function forTests({ prometheus }: ComponentVersions, arch: string): readonly BinaryRecipe[] {
   return [
     ofPrometheus('prometheus', projects.prometheus(prometheus), 'promtool', '/cmd/promtool', arch),
@@ -216,6 +256,12 @@ export function recipesOfImage(artifact: ImageArtifact): { image: ImageRecipe; b
   return { image, binaries: image.files.map(({ binary }) => recipeNamed(artifact, binary)) };
 }
 
+/** The binaries that an artifact is or contains. Throws ARTIFACT_UNAVAILABLE. */
+export function binariesFor(artifact: Artifact): readonly BinaryRecipe[] {
+  if (artifact.kind === 'manifest') return [];
+  return artifact.kind === 'binary' ? [recipeOfBinary(artifact)] : recipesOfImage(artifact).binaries;
+}
+
 export function unknownArtifactError({ name, version }: Artifact): QuorateError {
   return new QuorateError('ARTIFACT_UNAVAILABLE', `${name} ${version} is not in the catalog`, {
     hint: 'run: quorate artifacts list',
@@ -241,5 +287,5 @@ function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {
   // Upstream publishes no FIPS builds.
   return fips === undefined
     ? found
-    : { ...found, fips, project: projects.withFips(found.project, fips), release: undefined };
+    : { ...found, fips, project: projects.withFips(found.project, fips), release: undefined, conda: undefined };
 }

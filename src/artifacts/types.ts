@@ -1,4 +1,4 @@
-// Types of the binaries and images that a cluster needs. catalog.ts pins the versions.
+// Types of the binaries, images and manifests that a cluster needs. catalog.ts pins the versions.
 
 /** A program that is installed on machines. */
 export interface BinaryArtifact {
@@ -20,15 +20,26 @@ export interface ImageArtifact {
   readonly fips?: FipsModule;
 }
 
+export type ManifestName = 'metallb-manifest' | 'local-path-manifest' | 'gateway-api-manifest';
+
+/** Upstream's YAML for an add-on. It stays on the operator's host. */
+export interface ManifestArtifact {
+  readonly kind: 'manifest';
+  readonly name: ManifestName;
+  readonly version: string;
+  /** The same file serves clusters with and without FIPS. */
+  readonly fips?: undefined;
+}
+
 /** Version of Go's FIPS-validated cryptographic module that binaries are built with. Absent: not a FIPS build. */
 export type FipsModule = 'v1.0.0';
 
-export type Artifact = BinaryArtifact | ImageArtifact;
+export type Artifact = BinaryArtifact | ImageArtifact | ManifestArtifact;
 
 /** An artifact in the cache, complete and verified. */
 export interface CachedArtifact {
   readonly artifact: Artifact;
-  /** The binary, or an OCI image archive (tar). */
+  /** The binary, the YAML, or an OCI image archive (tar). */
   readonly path: string;
   readonly sha256: string;
   readonly sizeBytes: number;

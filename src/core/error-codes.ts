@@ -296,6 +296,11 @@ export const ERRORS = {
     meaning: 'a machine belongs to another cluster',
     hint: "check its address in cluster.yaml; to delete the other cluster's data on it: quorate up --wipe-foreign NAME",
   },
+  ADDON_CONFLICT: {
+    family: 'precondition',
+    meaning: 'an add-on would overwrite objects that quorate did not create',
+    hint: 'switch the add-on off in cluster.yaml, or hand the objects over with the command in the error',
+  },
   DELETE_REFUSED: {
     family: 'precondition',
     meaning: 'a directory was not deleted, because something is mounted in it or still uses it',

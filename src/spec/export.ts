@@ -1,4 +1,5 @@
 import { writeYaml } from '../core/yaml.ts';
+import { applicationSettings } from './applications.ts';
 import type { ClusterSpec, MachineSpec } from './types.ts';
 
 const MIB = 2 ** 20;
@@ -43,6 +44,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       // Clusters created before the monitoring field existed store this text on their control planes without the field.
       monitoring:
         enabled || alertmanagerConfig || runbookBaseURL ? { enabled, alertmanagerConfig, runbookBaseURL } : undefined,
+      ...applicationSettings(spec),
       ...{ featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy },
       security: spec.security,
       allowSchedulingOnControlPlanes: spec.machines.some(({ takesWorkloads }) => takesWorkloads) || undefined,

@@ -24,6 +24,9 @@ export const CILIUM_HEALTH_PORT = 4240;
 export const CILIUM_AGENT_METRICS_PORT = 9962;
 export const CILIUM_OPERATOR_METRICS_PORT = 9963;
 export const HUBBLE_METRICS_PORT = 9965;
+/** TCP and UDP: MetalLB's speakers detect a dead node through it. */
+export const MEMBERLIST_PORT = 7946;
+export const METALLB_METRICS_PORT = 9120;
 
 /** Ports already used on control planes and load balancers, which the endpoint cannot use. */
 export const PORTS_IN_USE: ReadonlySet<number> = new Set([

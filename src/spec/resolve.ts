@@ -1,5 +1,6 @@
 // From a checked cluster.yaml to the frozen ClusterSpec that all other code reads.
 import { assignAddresses, gatewayOf, machineNetworkOf } from './addresses.ts';
+import { applicationSettings } from './applications.ts';
 import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './cidr.ts';
 import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
@@ -39,6 +40,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       rollingUpdate: spec.rollingUpdate,
       powerOffCommand: spec.powerOffCommand,
       monitoring: spec.monitoring,
+      ...applicationSettings(spec),
       ...resolveSettings(spec),
       // Copied to each control plane, so that labels and taints follow from the machine alone.
       machines: spec.machines.map((machine, index) => ({

@@ -7,6 +7,7 @@ import { MIN_SHUTDOWN_DELAY_SECONDS } from './balancer-timing.ts';
 import { DUAL_STACK_PATTERN, IPV4_PATTERN } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
 import { adopted } from './schema/adopted.ts';
+import { applications } from './schema/applications.ts';
 import { cilium } from './schema/cilium.ts';
 import { cloud } from './schema/cloud.ts';
 import { components } from './schema/components.ts';
@@ -131,6 +132,7 @@ const spec = z.strictObject({
   ),
   ...maintenance,
   monitoring: fieldDocs(monitoring.prefault({}), 'Metrics and alerts of the cluster.', { enabled: true }),
+  ...applications,
   ...components,
   security: fieldDocs(security.optional(), 'What pods may do.', { podSecurity: { enforce: 'baseline' } }),
   allowSchedulingOnControlPlanes: fieldDocs(

@@ -1,5 +1,6 @@
 // The cluster specification: cluster.yaml with all defaults, frozen.
 import { memoizeByObject } from '../core/per-object.ts';
+import type { ApplicationSettings } from './applications.ts';
 import type { ComponentSettings, ConfigFields, ExtraArgs } from './component-settings.ts';
 
 /** Only control planes and workers are Kubernetes nodes (isNode). */
@@ -187,7 +188,7 @@ export interface Adoption {
   readonly apiServerPort?: number;
 }
 
-export interface ClusterSpec extends ComponentSettings {
+export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly name: string;
   readonly adopted?: Adoption;
   /** With the v: v1.36.3. */

@@ -11,7 +11,7 @@ import { modulesOf, planBuilds } from '../../src/artifacts/build/projects.ts';
 import { goEnv } from '../../src/artifacts/build/tools.ts';
 import { buildDir } from '../../src/artifacts/cache.ts';
 import { requiredArtifacts, supportedKubernetesVersions } from '../../src/artifacts/catalog.ts';
-import { recipeOfBinary, recipesOfImage } from '../../src/artifacts/recipes.ts';
+import { binariesFor } from '../../src/artifacts/recipes.ts';
 import { runCommand } from '../../src/core/command.ts';
 import { silentContext } from '../../src/core/context.ts';
 
@@ -21,9 +21,7 @@ const MODULES = '{{with .Module}}{{.Path}} {{.Version}}{{end}}';
 
 /** The builds of a release that compile programs of more than one project. */
 function jointBuilds(kubernetesVersion: string) {
-  const recipes = requiredArtifacts({ kubernetesVersion }).flatMap((artifact) =>
-    artifact.kind === 'binary' ? [recipeOfBinary(artifact)] : recipesOfImage(artifact).binaries,
-  );
+  const recipes = requiredArtifacts({ kubernetesVersion }).flatMap(binariesFor);
   return planBuilds(recipes).filter(({ projects }) => projects.some(({ builtWith }) => builtWith !== undefined));
 }
 

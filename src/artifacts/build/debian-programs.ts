@@ -5,6 +5,7 @@ import { runCommand } from '../../core/command.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { exists } from '../../core/file.ts';
 import { makeStagingDir, mapDiskFullError } from '../cache.ts';
 import { goArch } from '../components.ts';
 import { downloadPackages } from '../download/apt.ts';
@@ -80,6 +81,8 @@ async function download(
 async function libraryEntries(ctx: Context, root: string, programs: readonly TarEntry[]): Promise<readonly TarEntry[]> {
   const loader = LOADERS[goArch()];
   if (loader === undefined) throw new RangeError(`images have no Debian programs for ${goArch()}`);
+  // Packages of static programs do not depend on the C library.
+  if (!(await exists(join(root, loader.file)))) return [];
   const files = programs.filter(({ type }) => type === 'file').map(({ path }) => join(root, path));
   const isLinked = await mapLimit(files, 16, isElf);
   const { stdout } = await bash(ctx, listLibraries, [

@@ -9,6 +9,7 @@ import { fileEntry, type TarEntry } from '../oci.ts';
 /** Programs of this host that images may contain. */
 const HOST_TOOLS: Readonly<Record<string, { readonly path: string; readonly debianPackage: string }>> = {
   nft: { path: '/usr/sbin/nft', debianPackage: 'nftables' },
+  sh: { path: '/bin/sh', debianPackage: 'dash' },
 };
 
 /** The Debian packages of the programs that are not installed. */

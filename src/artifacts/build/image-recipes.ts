@@ -109,6 +109,20 @@ const RECIPES: readonly ImageRecipe[] = [
   // Without upstream's example configuration: the cluster mounts its own.
   oneBinary('prometheus', '/bin/prometheus', { user: '65534', directories: ['/prometheus'] }),
   oneBinary('alertmanager', '/bin/alertmanager', { user: '65534', directories: ['/alertmanager'] }),
+  oneBinary('metallb-controller', '/controller'),
+  oneBinary('metallb-speaker', '/speaker'),
+  oneBinary('local-path-provisioner', '/usr/bin/local-path-provisioner'),
+  // Debian's shell runs busybox's other commands without links.
+  {
+    name: 'busybox',
+    files: [],
+    packages: ['busybox-static'],
+    links: { '/usr/bin/sh': 'busybox' },
+    entrypoint: [],
+    cmd: ['sh'],
+  },
+  // The shell brings the dynamic loader, which conda-forge's build needs.
+  oneBinary('traefik', `${LOCAL_BIN}/traefik`, { hostTools: ['sh'] }),
   oneBinary('agnhost', '/agnhost', { cmd: ['pause'], directories: ['/uploads'] }),
 ];
 

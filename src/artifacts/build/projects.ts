@@ -45,6 +45,7 @@ export interface SourceProject {
   readonly edits?: Readonly<Record<string, SourceEdit>>;
   readonly tools: readonly BuildTool[];
   readonly fips?: FipsModule;
+  readonly whyUnbuildable?: string;
 }
 
 /** The variant of this project that is built with Go's FIPS module. */
@@ -130,6 +131,9 @@ const SUMS: Readonly<Record<string, string>> = {
   'github.com/cilium/cilium@v1.20.5': 'h1:kqhMiKzzcSm6rScvoNW4E6Ev3qoXR9xsxiBhNGucNn4=',
   'github.com/versity/versitygw@v1.8.0': 'h1:au+wI+aybno/STsQiSm35Uu6Q6iK5MWReQxgO6SEMFc=',
   'sigs.k8s.io/metrics-server@v0.9.0': 'h1:nlqqZ2H0Xfko8eJC/1qaNVVT17hu4rxndkOi22KTZ4w=',
+  'go.universe.tf/metallb@v0.16.2': 'h1:RCSAGoZmqcvTg0e56+Okbwz8iTuQVX30JpKX5mYEPUM=',
+  'github.com/rancher/local-path-provisioner@v0.0.37': 'h1:xRGhYXH31HtfbYWA9Qe8zAqCmHuw4dDRZNrDlWe0OQg=',
+  'sigs.k8s.io/gateway-api@v1.5.1': 'h1:RqVRIlkhLhUO8wOHKTLnTJA6o/1un4po4/6M1nRzdd0=',
   'github.com/prometheus/prometheus@v0.315.0': 'h1:sFGZWmC2Hk9N1NBJGCnXYZb5hyLCq8yuAMoEjLAg6ac=',
   'github.com/prometheus/alertmanager@v0.34.2': 'h1:4oOnHs4J41X9n+7MucFjA3I5i5MtasjWTnIY27q5Qkw=',
   'github.com/prometheus/node_exporter@v1.12.1': 'h1:LzcZ6SqJRH2EULBz3Paa1t1uzQaaoo9domuz8FQDkiY=',
@@ -188,6 +192,31 @@ export function metricsServer(version: string, kubernetesVersion: string): Sourc
     builtWith: kubernetes(kubernetesVersion),
     flags: [`-X k8s.io/client-go/pkg/version.gitVersion=${version}`],
   });
+}
+
+export function metallb(version: string, kubernetesVersion: string = DEFAULT_KUBERNETES_VERSION): SourceProject {
+  return goProject('metallb', [goModule('go.universe.tf/metallb', version)], {
+    builtWith: kubernetes(kubernetesVersion),
+  });
+}
+
+export function localPathProvisioner(
+  version: string,
+  kubernetesVersion: string = DEFAULT_KUBERNETES_VERSION,
+): SourceProject {
+  return goProject('local-path-provisioner', [goModule('github.com/rancher/local-path-provisioner', version)], {
+    builtWith: kubernetes(kubernetesVersion),
+    flags: [`-X main.VERSION=${version}`],
+  });
+}
+
+/** Only its definitions are used. */
+export function gatewayApi(version: string): SourceProject {
+  return goProject('gateway-api', [goModule('sigs.k8s.io/gateway-api', version)]);
+}
+
+export function traefik(version: string): SourceProject {
+  return goProject('traefik', [], { version, whyUnbuildable: 'its Go module lacks a directory that its go.mod names' });
 }
 
 const prometheusVersionFlag = (version: string) =>

@@ -2,11 +2,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Origin } from '../cache.ts';
 import { goArch } from '../components.ts';
+import { manifestUrls } from '../manifests.ts';
 import { recipeOfBinary, recipesOfImage } from '../recipes.ts';
 import type { Artifact } from '../types.ts';
 
 export interface SbomComponent {
-  readonly type: 'application' | 'container' | 'library' | 'platform';
+  readonly type: 'application' | 'container' | 'data' | 'library' | 'platform';
   readonly name: string;
   readonly version: string;
   /** An SPDX expression; absent if unknown. */
@@ -23,8 +24,8 @@ export interface SbomComponent {
   readonly parts?: readonly SbomComponent[];
 }
 
-/** All projects of the catalogue have this licence. */
-const UPSTREAM_LICENCE = 'Apache-2.0';
+/** All other projects of the catalogue are under Apache-2.0. */
+const LICENCES: Readonly<Record<string, string>> = { busybox: 'GPL-2.0-only', traefik: 'MIT' };
 
 /** `digest`: of an image, as container runtimes show it. */
 export function sbomComponent(
@@ -34,8 +35,15 @@ export function sbomComponent(
   const { name, version } = artifact;
   const { digest, ...file } = found;
   const url = upstreamReference(artifact, found.source);
-  const common = { name, version, licence: UPSTREAM_LICENCE, ...file, ...(url === undefined ? {} : { url }) };
+  const common = {
+    name,
+    version,
+    licence: LICENCES[name] ?? 'Apache-2.0',
+    ...file,
+    ...(url === undefined ? {} : { url }),
+  };
   if (artifact.kind === 'binary') return { type: 'application', purl: purl('generic', name, version), ...common };
+  if (artifact.kind === 'manifest') return { type: 'data', purl: purl('generic', name, version), ...common };
   const repository = artifact.reference.slice(0, artifact.reference.lastIndexOf(':'));
   const qualifiers = { arch: goArch(), repository_url: repository, tag: version };
   const id = repository.slice(repository.lastIndexOf('/') + 1);
@@ -48,6 +56,7 @@ export function sbomComponent(
  */
 export function upstreamReference(artifact: Artifact, source?: Origin): string | undefined {
   if (artifact.kind === 'image' && source !== 'pack') return `https://${artifact.reference}`;
+  if (artifact.kind === 'manifest') return manifestUrls(artifact)[0]?.replace(/\/[^/]*$/, '/');
   const recipe = artifact.kind === 'binary' ? recipeOfBinary(artifact) : recipesOfImage(artifact).binaries[0];
   const [module] = recipe?.project.modules ?? [];
   const code = module && `https://pkg.go.dev/${module.path}@${module.version}`;

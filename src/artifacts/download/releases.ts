@@ -8,7 +8,8 @@ import { binaryKey, makeStagingDir, partialDir, storeInCache } from '../cache.ts
 import { currentLock, type Lock, lockMismatchError } from '../lock.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe, ReleaseFile } from '../recipes.ts';
-import { type BinarySource, failAll, groupBy } from '../source.ts';
+import { type BinarySource, failAll, groupBy, isFatal } from '../source.ts';
+import { downloadFromConda } from './conda.ts';
 import { verifyFileSignature } from './file-signature.ts';
 import { type ReleaseNetwork, readText, releaseNetwork } from './http.ts';
 import { CONCURRENCY, downloadEach, refuseInterrupted } from './interrupted.ts';
@@ -26,12 +27,26 @@ export function downloadSource(network = releaseNetwork(), concurrency = CONCURR
       const errors = await downloadEach(ctx, groups, (group) => downloadGroup(ctx, network, group, files), concurrency);
       const failed = [...errors].flatMap(([group, error]) => group.map((recipe) => [recipe, error] as const));
       refuseInterrupted(failed);
-      return new Map([
-        ...failAll(unpublished, 'upstream publishes no binary with a checksum'),
-        ...failed.map(([recipe, error]) => [recipe, messageOf(error)] as const),
-      ]);
+      const failures = new Map(failAll(unpublished, 'upstream publishes no binary with a checksum'));
+      for (const [recipe, error] of failed) {
+        const reason = await orFromConda(ctx, recipe, messageOf(error));
+        if (reason !== undefined) failures.set(recipe, reason);
+      }
+      return failures;
     },
   };
+}
+
+/** Returns why the binary is still missing. */
+async function orFromConda(ctx: Context, recipe: BinaryRecipe, reason: string): Promise<string | undefined> {
+  if (recipe.conda === undefined) return reason;
+  try {
+    await downloadFromConda(ctx, recipe, recipe.conda);
+    return undefined;
+  } catch (error) {
+    if (isFatal(error)) throw error;
+    return `${reason}; from conda-forge: ${messageOf(error)}`;
+  }
 }
 
 /** All binaries of one release file. */

@@ -8,7 +8,7 @@ import { fileGroupInput } from '../files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { backupKeySteps } from '../steps/backup-key.ts';
 import { credentialSteps } from '../steps/bucket-credentials.ts';
-import { objectSteps } from '../steps/cluster-objects.ts';
+import { objectSteps, refuseForeignAddons } from '../steps/cluster-objects.ts';
 import { exporterSteps } from '../steps/exporter.ts';
 import { joinSteps } from '../steps/join-worker.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
@@ -22,6 +22,7 @@ export const formCluster: Phase = {
   id: 'form-cluster',
   title: 'Form the cluster',
   needs: ['kube'],
+  precheck: refuseForeignAddons,
   plan: (spec, observed) => {
     const objects = objectSteps(spec, observed);
     return [

@@ -6,13 +6,12 @@ import { type AlertmanagerFile, readAlertmanagerFile } from '../../cluster/obser
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { monitoring } from '../../node/addons/catalogue.ts';
 import { alertmanagerConfig, alertmanagerSecret, configDigest } from '../../node/monitoring/alertmanager.ts';
 import { monitoringNamespace } from '../../node/monitoring/index.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-
-export const MONITORING_LANE = 'monitoring';
 
 const SECRET_KEY = addonKey(alertmanagerSecret(''));
 
@@ -36,7 +35,7 @@ export function alertmanagerConfigSteps(spec: ClusterSpec, observed: Observed): 
   return [
     {
       id: 'alertmanager-config',
-      lane: MONITORING_LANE,
+      lane: monitoring.step.lane,
       title: path === undefined ? 'configure Alertmanager without receivers' : `configure Alertmanager from ${path}`,
       why: seen === undefined ? 'not present yet' : 'the cluster has another configuration',
       run: (ctx, tools) => applyConfig(ctx, tools, spec),

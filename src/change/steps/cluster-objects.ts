@@ -1,26 +1,25 @@
-import { addonDigest, addonKey, stampAddon } from '../../cluster/kube/addons.ts';
-import { applyObject } from '../../cluster/kube/client.ts';
+// The steps that apply and delete the objects of the catalogue of add-ons.
+import { readFile } from 'node:fs/promises';
+import { addonDigest, addonKey, MANAGED_SELECTOR, objectOfKey, stampAddon } from '../../cluster/kube/addons.ts';
+import { applyAddonObject, isForeign, releaseIfEdited } from '../../cluster/kube/apply-addon.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/wait.ts';
-import { awsObjects } from '../../node/addons/aws/index.ts';
-import { defaultDenyPolicy, deniesByDefault } from '../../node/addons/cilium/default-deny.ts';
-import { refuseHttpRules } from '../../node/addons/cilium/refuse-http.ts';
-import { addonGroups, type Stages } from '../../node/addons/index.ts';
-import { podNetworkOf } from '../../node/cni.ts';
-import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
-import { monitoringObjects } from '../../node/monitoring/index.ts';
+import type { Addon, AddonInput, ObjectName } from '../../node/addons/addon.ts';
+import { addonsOf, monitoring, networking } from '../../node/addons/catalogue.ts';
+import { addonObjects, removableObjects, type Stages, stagesOf } from '../../node/addons/index.ts';
+import { isUpstreamPatch, parseManifest, patchUpstream } from '../../node/addons/upstream.ts';
 import type { KubeObject } from '../../node/object.ts';
-import { scaledWorkload } from '../../node/slow-machines.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { SERVING_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { alertmanagerConfigSteps, expectedConfig, MONITORING_LANE } from './alertmanager-config.ts';
+import { alertmanagerConfigSteps, expectedConfig } from './alertmanager-config.ts';
 import { ciliumRolloutSteps } from './cilium-rollout.ts';
 
 /** Parallel requests. More would only queue in a new API server. */
@@ -30,62 +29,54 @@ const API_DEADLINE_MS = 60_000;
 /** The API accepts Cilium's custom resources only after the Cilium operator has started. */
 const OPERATOR_DEADLINE_MS = 300_000;
 
-/**
- * Nodes become Ready once the network runs, so it has its own lane. metrics-server needs the kubelets' serving
- * certificates, so it follows them in their lane.
- */
+/** `afterCertificates` follow the kubelets' serving certificates in their lane. */
 export function objectSteps(spec: ClusterSpec, observed: Observed): { first: Step[]; afterCertificates: Step[] } {
-  const { access, networking, dns, metrics, monitoring = [], cloud = [] } = groupsOf(spec, observed);
-  return {
-    first: [
-      ...applySteps(observed, [...networking, guestObjects(spec, observed)], {
-        id: 'network-objects',
-        lane: 'network',
-      }),
-      ...ciliumRolloutSteps(spec, observed, 'network'),
-      ...applySteps(observed, [...dns, ...access], { id: 'cluster-objects', lane: 'cluster' }),
-      ...alertmanagerConfigSteps(spec, observed),
-      ...applySteps(observed, monitoring, { id: 'monitoring-objects', lane: MONITORING_LANE }),
-      ...applySteps(observed, cloud, { id: 'cloud-objects', lane: 'cloud' }),
-    ],
-    afterCertificates: applySteps(observed, metrics, { id: 'metrics-objects', lane: SERVING_LANE }),
-  };
+  const first = stepsAfter(undefined, spec, observed).flatMap(({ addon, steps }) => [
+    ...(addon === monitoring ? alertmanagerConfigSteps(spec, observed) : []),
+    ...steps,
+    ...(addon === networking ? ciliumRolloutSteps(spec, observed, addon.step.lane) : []),
+  ]);
+  const later = stepsAfter('certificates', spec, observed).flatMap(({ steps }) => steps);
+  return { first, afterCertificates: later.map((step) => ({ ...step, lane: SERVING_LANE })) };
 }
 
 /** The objects of the pod network and of kube-proxy alone. */
 export function networkObjectSteps(spec: ClusterSpec, observed: Observed, lane: string): Step[] {
-  return applySteps(observed, groupsOf(spec, observed).networking, { id: 'network-objects', lane });
+  return applySteps(observed, stagesOf(networking, spec, inputOf(spec, observed)), { ...networking.step, lane });
 }
 
 /** The network policies that cluster.yaml asks for. */
 export function policySteps(spec: ClusterSpec, observed: Observed): Step[] {
-  const { policies = [] } = groupsOf(spec, observed);
-  return applySteps(observed, policies, { id: 'policy-objects', lane: 'network' }, OPERATOR_DEADLINE_MS);
+  return stepsAfter('pod-network', spec, observed).flatMap(({ steps }) => steps);
 }
 
-function guestObjects(spec: ClusterSpec, observed: Observed): readonly KubeObject[] {
-  const names = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
-  return names.length === 0
-    ? []
-    : podNetworkOf(spec)
-        .guestObjects(spec, names.sort())
-        .map((object) => scaledWorkload(spec, object));
+/** A step that add-ons share comes with the first of them. */
+function stepsAfter(
+  after: Addon['step']['after'],
+  spec: ClusterSpec,
+  observed: Observed,
+): readonly { readonly addon: Addon; readonly steps: Step[] }[] {
+  const input = inputOf(spec, observed);
+  const addons = addonsOf(spec).filter(({ step }) => step.after === after);
+  return addons.flatMap((addon) => {
+    const sharing = addons.filter(({ step }) => step.id === addon.step.id);
+    if (sharing[0] !== addon) return [];
+    const stages = sharing.flatMap((one) => stagesOf(one, spec, input));
+    return [{ addon, steps: applySteps(observed, stages, addon.step) }];
+  });
 }
 
 /** At most one step: applies the objects that are missing or differ. */
-function applySteps(
-  observed: Observed,
-  stages: Stages,
-  about: Pick<Step, 'id' | 'lane'>,
-  deadlineMs = API_DEADLINE_MS,
-): Step[] {
+function applySteps(observed: Observed, stages: Stages, { id, lane, after }: Addon['step']): Step[] {
+  const deadlineMs = after === 'pod-network' ? OPERATOR_DEADLINE_MS : API_DEADLINE_MS;
   const digests = observed.kube?.addons ?? {};
   const stale = stages.map((stage) => stage.filter((object) => digests[addonKey(object)] !== addonDigest(object)));
   const objects = stale.flat();
   if (objects.length === 0) return [];
   return [
     {
-      ...about,
+      id,
+      lane,
       title: `apply ${count(objects.length, 'object')} (${kindsOf(objects)})`,
       why: observed.kube === undefined ? 'the cluster is new' : 'missing or differ from what this release ships',
       run: (ctx, tools) => applyAll(ctx, tools, stale, deadlineMs),
@@ -94,43 +85,85 @@ function applySteps(
 }
 
 /** cluster-info contains the CA certificate, which a new cluster does not have yet. */
-function groupsOf(spec: ClusterSpec, observed: Observed): ReturnType<typeof addonGroups> {
+function inputOf(spec: ClusterSpec, observed: Observed): AddonInput {
   const path = certificatePath('ca');
   const pems = controlPlanes(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[path]);
-  const alertmanagerConfig = expectedConfig(spec, observed);
-  const envoy = hasEnvoy(spec, observed);
-  return addonGroups(spec, {
+  const guests = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
+  return {
     caCertificate: pems.find((pem) => pem !== undefined) ?? '',
-    alertmanagerConfig,
-    hasEnvoy: envoy,
-  });
+    alertmanagerConfig: expectedConfig(spec, observed),
+    hasEnvoy: hasEnvoy(spec, observed),
+    guests: guests.sort(),
+    applied: Object.keys(observed.kube?.addons ?? {}).map(objectOfKey),
+  };
+}
+
+/** Throws ADDON_CONFLICT if applying an add-on would overwrite an installation of the user's. */
+export async function refuseForeignAddons(ctx: Context, tools: Toolbox, observed: Observed): Promise<void> {
+  const { spec } = tools.fleet;
+  const applied = observed.kube?.addons;
+  if (applied === undefined) return;
+  for (const addon of addonsOf(spec).filter(({ mayBeForeign }) => mayBeForeign)) {
+    const objects = addon.objects(spec, inputOf(spec, observed));
+    const fresh = objects.filter((object) => object.kind !== 'Namespace' && !(addonKey(object) in applied));
+    const found = await mapLimit(fresh, CONCURRENCY, async (object) => isForeign(await tools.kube(ctx), object));
+    const foreign = fresh.filter((_object, index) => found[index]);
+    if (foreign.length > 0) throw conflictError(addon, foreign);
+  }
+}
+
+function conflictError({ setting }: Addon, foreign: readonly KubeObject[]): QuorateError {
+  const names = foreign.map(({ kind, metadata }) => `${kind.toLowerCase()}/${metadata.name}`);
+  const namespace = foreign.find(({ metadata }) => metadata.namespace !== undefined)?.metadata.namespace;
+  const command = ['kubectl label --overwrite', ...(namespace ? ['-n', namespace] : []), ...names, MANAGED_SELECTOR];
+  const shown = names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ');
+  return new QuorateError(
+    'ADDON_CONFLICT',
+    `${setting} would overwrite objects that quorate did not create: ${shown}`,
+    {
+      hint: `to keep your installation, remove ${setting} from cluster.yaml; to replace it, stop its controller and hand the objects over: ${command.join(' ')}`,
+      data: { objects: foreign.map(addonKey) },
+    },
+  );
 }
 
 /**
- * At most one step: deletes the objects that the cluster has stopped needing. Only objects listed here are deleted:
- * people copy labels, and the namespace may contain their objects.
+ * At most one step: deletes the objects that the cluster has stopped needing. Only objects that an add-on names are
+ * deleted: people copy labels, and its namespace may contain their objects.
  */
 export function retireObjectSteps(spec: ClusterSpec, observed: Observed): Step[] {
-  const monitoring = [...monitoringObjects(spec), alertmanagerSecret('')].filter(({ kind }) => kind !== 'Namespace');
-  const wanted = new Set(spec.cloud?.provider === 'aws' ? awsObjects(spec).map(addonKey) : []);
-  const objects = [
-    ...awsObjects({ ...spec, cloud: { provider: 'aws' } }).filter((object) => !wanted.has(addonKey(object))),
-    ...(spec.monitoring.enabled ? [] : monitoring),
-    ...(manuallyJoinedNodes(spec, observed).length > 0 ? [] : podNetworkOf(spec).guestObjects(spec, [])),
-    ...(hasEnvoy(spec, observed) ? refuseHttpRules() : []),
-    ...(deniesByDefault(spec) ? [] : [defaultDenyPolicy(spec)]),
-  ];
-  const gone = objects.map(addonKey).filter((key) => observed.kube?.addons[key] !== undefined);
-  if (gone.length === 0) return [];
+  const input = inputOf(spec, observed);
+  const wanted = new Set(addonObjects(spec, input).map(addonKey));
+  const isGone = (key: string) => !wanted.has(key) && observed.kube?.addons[key] !== undefined;
+  const retired = removableObjects(spec, input)
+    .map(({ addon, objects }) => ({ addon, objects: objects.filter((object) => isGone(addonKey(object))) }))
+    .filter(({ objects }) => objects.length > 0);
+  const gone = new Map(retired.flatMap(({ objects }) => objects).map((object) => [addonKey(object), object]));
+  if (gone.size === 0) return [];
+  const warnings = retired.flatMap(({ addon }) =>
+    addon.whenRemoved === undefined || addonsOf(spec).includes(addon) ? [] : [{ warning: addon.whenRemoved }],
+  );
   return [
     {
       id: 'retired-objects',
       lane: 'cluster',
-      title: `delete ${count(gone.length, 'object')} (${gone.map(shortKey).join(', ')})`,
+      title: `delete ${count(gone.size, 'object')} (${[...gone.keys()].map(shortKey).join(', ')})`,
       why: 'no longer needed by cluster.yaml',
-      run: async (ctx, tools) => deleteAddons(ctx, await tools.kube(ctx), gone),
+      ...(warnings.length === 0 ? {} : { explain: async () => warnings }),
+      run: (ctx, tools) => retire(ctx, tools, gone),
     },
   ];
+}
+
+async function retire(ctx: Context, tools: Toolbox, objects: ReadonlyMap<string, ObjectName>): Promise<void> {
+  const kube = await tools.kube(ctx);
+  const keys: string[] = [];
+  for (const [key, object] of objects) {
+    if ('seed' in object && (await releaseIfEdited(kube, objectOfKey(key))))
+      ctx.emit('note', { text: `${shortKey(key)} stays, because it was edited` });
+    else keys.push(key);
+  }
+  await deleteAddons(ctx, kube, keys);
 }
 
 function shortKey(key: string): string {
@@ -139,14 +172,25 @@ function shortKey(key: string): string {
 }
 
 async function applyAll(ctx: Context, tools: Toolbox, stages: Stages, deadlineMs: number): Promise<void> {
-  for (const stage of stages)
-    await mapLimit(stage, CONCURRENCY, (object) => applyWithRetries(ctx, tools, object, deadlineMs));
+  const manifest = await readManifests(ctx, tools, stages.flat());
+  for (const stage of stages) {
+    // The digest is that of the patch, which plans know without the manifest.
+    const objects = stage.map(stampAddon).map((one) => (isUpstreamPatch(one) ? patchUpstream(manifest, one) : one));
+    await mapLimit(objects, CONCURRENCY, (object) => applyWithRetries(ctx, tools, object, deadlineMs));
+  }
+}
+
+async function readManifests(ctx: Context, tools: Toolbox, objects: readonly KubeObject[]): Promise<KubeObject[]> {
+  const wanted = new Map(objects.filter(isUpstreamPatch).map(({ upstream }) => [upstream.name, upstream]));
+  if (wanted.size === 0) return [];
+  const files = await tools.artifacts(ctx, [...wanted.values()]);
+  return (await Promise.all(files.map(({ path }) => readFile(path, 'utf8')))).flatMap(parseManifest);
 }
 
 async function applyWithRetries(ctx: Context, tools: Toolbox, object: KubeObject, deadlineMs: number): Promise<void> {
   const condition = `${addonKey(object)} is applied`;
   await waitFor(ctx, { condition, deadlineMs, intervalMs: 400 }, async () => {
-    await applyObject(await tools.startingKube(ctx), stampAddon(object));
+    await applyAddonObject(await tools.startingKube(ctx), object);
     return true;
   });
 }
@@ -159,8 +203,11 @@ function kindsOf(objects: readonly KubeObject[]): string {
 }
 
 /** Whether all nodes have Envoy. false: some node lacks it, or will. undefined: unknown, so nothing changes. */
-export function hasEnvoy({ machines: planned, networking }: ClusterSpec, observed: Observed): boolean | undefined {
-  if (networking.cilium === undefined) return undefined;
+export function hasEnvoy(
+  { machines: planned, networking: { cilium } }: ClusterSpec,
+  observed: Observed,
+): boolean | undefined {
+  if (cilium === undefined) return undefined;
   const nodes = planned.filter(isNode).map(({ name }) => {
     const { state, facts } = observed.machines[name] ?? {};
     if (facts?.hasEnvoy !== undefined) return facts.hasEnvoy;

@@ -45,7 +45,7 @@ function canRun(spec: ClusterSpec, { nodes }: ObservedKube, { kind }: ObservedKu
 export const workloadsReady: Condition = {
   id: 'addons',
   needsKubeOnly: true,
-  title: 'network, proxy, DNS and metrics run',
+  title: 'the pods of all add-ons run',
   check: (spec, observed) => {
     const { kube, kubeError, inspection } = observed;
     if (!kube) return apiUnavailable(kubeError);

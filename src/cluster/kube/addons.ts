@@ -1,42 +1,38 @@
 // The objects that quorate applies carry a label that finds them and a digest that tells whether they are up to date.
 import { createHash } from 'node:crypto';
 import type { KubernetesObject } from '@kubernetes/client-node';
+import { COMMON_KINDS, KINDS, NAME_ANNOTATION, type ObjectName } from '../../node/addons/addon.ts';
+import { ADDONS } from '../../node/addons/catalogue.ts';
 import type { KubeObject } from '../../node/object.ts';
-import type { KubeClient } from './client.ts';
+import { httpStatus, type KubeClient } from './client.ts';
 import { type Kind, listKind } from './list.ts';
 
 /** Kubernetes' recommended label for "who manages this object". */
-export const MANAGED_BY = { 'app.kubernetes.io/managed-by': 'quorate' } as const;
+export const MANAGED_LABEL = 'app.kubernetes.io/managed-by';
+export const MANAGED_BY = { [MANAGED_LABEL]: 'quorate' } as const;
 /** MANAGED_BY as a label selector. */
 export const MANAGED_SELECTOR = 'app.kubernetes.io/managed-by=quorate';
 /** Hex SHA-256 of the object as quorate rendered it. */
 export const DIGEST_ANNOTATION = 'quorate/digest';
 
-/** Every kind that an add-on may have; reading them all is a dozen small requests. */
-export const ADDON_KINDS: readonly Kind[] = [
-  ['v1', 'Namespace'],
-  ['v1', 'ServiceAccount'],
-  ['v1', 'ConfigMap'],
-  ['v1', 'Secret'],
-  ['v1', 'Service'],
-  ['apps/v1', 'DaemonSet'],
-  ['apps/v1', 'Deployment'],
-  ['policy/v1', 'PodDisruptionBudget'],
-  ['rbac.authorization.k8s.io/v1', 'ClusterRole'],
-  ['rbac.authorization.k8s.io/v1', 'ClusterRoleBinding'],
-  ['rbac.authorization.k8s.io/v1', 'Role'],
-  ['rbac.authorization.k8s.io/v1', 'RoleBinding'],
-  ['apiregistration.k8s.io/v1', 'APIService'],
-  ['storage.k8s.io/v1', 'CSIDriver'],
-  ['storage.k8s.io/v1', 'StorageClass'],
-  ['admissionregistration.k8s.io/v1', 'ValidatingAdmissionPolicy'],
-  ['admissionregistration.k8s.io/v1', 'ValidatingAdmissionPolicyBinding'],
-  ['cilium.io/v2', 'CiliumClusterwideNetworkPolicy'],
-];
+const CUSTOM_KINDS: readonly Kind[] = ADDONS.flatMap(({ customKinds = [] }) => customKinds);
+const OTHER_KINDS = new Map(
+  [...COMMON_KINDS, ...ADDONS.flatMap(({ kinds = [] }) => kinds)].map((one) => [one[1], one]),
+);
+
+/** Every kind that an add-on may have. */
+export const ADDON_KINDS: readonly Kind[] = [...OTHER_KINDS.values(), ...CUSTOM_KINDS];
 
 /** `kind/namespace/name`; the namespace is empty for cluster-wide kinds. */
 export function addonKey(object: Pick<KubernetesObject, 'kind' | 'metadata'>): string {
   return `${object.kind}/${object.metadata?.namespace ?? ''}/${object.metadata?.name ?? ''}`;
+}
+
+/** The reverse of addonKey. */
+export function objectOfKey(key: string): ObjectName & { readonly apiVersion: string } {
+  const [kind = '', namespace = '', name = ''] = key.split('/');
+  const apiVersion = ADDON_KINDS.find(([, known]) => known === kind)?.[0] ?? 'v1';
+  return { apiVersion, kind, metadata: { name, ...(namespace === '' ? {} : { namespace }) } };
 }
 
 /** Hex SHA-256 of the object as rendered, before it is stamped. The order of its keys counts. */
@@ -56,10 +52,40 @@ export function stampAddon(object: KubeObject): KubeObject {
   };
 }
 
-/** Digests of all add-on objects in the cluster, by key. */
+/** Digests of all add-on objects in the cluster, by key. It takes a small request for each kind. */
 export async function readAddons(kube: KubeClient): Promise<Record<string, string>> {
-  const lists = await Promise.all(ADDON_KINDS.map((kind) => listKind(kube, kind, MANAGED_SELECTOR)));
+  const list = async (kinds: readonly Kind[]) =>
+    (await Promise.all(kinds.map((kind) => listKind(kube, kind, MANAGED_SELECTOR)))).flat();
+  const [definitions, others] = await Promise.all([
+    listDefinitions(kube),
+    list([...OTHER_KINDS.values()].filter((kind) => kind !== KINDS.definition)),
+  ]);
+  const isDefined = ([apiVersion]: Kind) =>
+    definitions.some(({ metadata }) => metadata?.name?.endsWith(`.${apiVersion.split('/')[0]}`));
+  const items = [...others, ...definitions, ...(await list(CUSTOM_KINDS.filter(isDefined)))];
   return Object.fromEntries(
-    lists.flat().map((item) => [addonKey(item), item.metadata?.annotations?.[DIGEST_ANNOTATION] ?? '']),
+    items.filter(isOriginal).map((item) => [addonKey(item), item.metadata?.annotations?.[DIGEST_ANNOTATION] ?? '']),
   );
+}
+
+function isOriginal({ metadata }: KubernetesObject): boolean {
+  return (metadata?.annotations?.[NAME_ANNOTATION] ?? metadata?.name) === metadata?.name;
+}
+
+/** Only their metadata: the schemas of Gateway API have a megabyte. */
+function listDefinitions(kube: KubeClient): Promise<readonly KubernetesObject[]> {
+  const { ApiextensionsV1Api, setHeaderOptions } = kube.library;
+  const accept = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
+  return kube.request('list CustomResourceDefinition objects', async () => {
+    try {
+      const { items } = await kube
+        .api(ApiextensionsV1Api)
+        .listCustomResourceDefinition({ labelSelector: MANAGED_SELECTOR }, setHeaderOptions('Accept', accept));
+      return items.map(({ metadata }) => ({ kind: KINDS.definition[1], metadata }));
+    } catch (error) {
+      // A starting API server briefly lacks API groups.
+      if (httpStatus(error) === 404) return [];
+      throw error;
+    }
+  });
 }

@@ -1,7 +1,7 @@
 // Deletes objects that quorate applied and that the cluster no longer needs.
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
-import { ADDON_KINDS, readAddons } from './addons.ts';
+import { objectOfKey, readAddons } from './addons.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 
 /** A Service of type LoadBalancer or a finalizer can take a while. */
@@ -19,11 +19,8 @@ export async function deleteAddons(ctx: Context, kube: KubeClient, keys: readonl
 }
 
 async function deleteOne(kube: KubeClient, key: string): Promise<void> {
-  const [kind = '', namespace = '', name = ''] = key.split('/');
-  const apiVersion = ADDON_KINDS.find(([, known]) => known === kind)?.[0] ?? 'v1';
-  const metadata = { name, ...(namespace === '' ? {} : { namespace }) };
   try {
-    await kube.request(`delete ${key}`, () => kube.objects.delete({ apiVersion, kind, metadata }));
+    await kube.request(`delete ${key}`, () => kube.objects.delete(objectOfKey(key)));
   } catch (error) {
     if (httpStatus(error) !== 404) throw error;
   }

@@ -1,8 +1,9 @@
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { messageOf } from '../../core/errors.ts';
+import type { Kind } from '../../node/addons/addon.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 
-export type Kind = readonly [apiVersion: string, kind: string];
+export type { Kind };
 
 /** Objects of all namespaces; none if the API does not serve the kind. Throws API_UNREACHABLE, KUBE_FAILED. */
 export function listKind<T extends KubernetesObject>(

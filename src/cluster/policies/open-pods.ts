@@ -1,6 +1,6 @@
 // The running pods that lose connections when the cluster starts to deny by default.
 import type { V1Pod } from '@kubernetes/client-node';
-import { exemptNamespaces } from '../../node/addons/cilium/default-deny.ts';
+import { exemptNamespaces } from '../../node/addons/catalogue.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type IsolatingPolicy, readIsolatingPolicies } from '../hubble/isolation.ts';
 import type { KubeClient } from '../kube/client.ts';

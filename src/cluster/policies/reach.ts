@@ -1,6 +1,6 @@
 // Whether network policies may be the reason that a connection of quorate's checks fails.
 import type { V1ObjectMeta } from '@kubernetes/client-node';
-import { defaultDenyPolicy } from '../../node/addons/cilium/default-deny.ts';
+import { DEFAULT_DENY_NAME } from '../../node/addons/cilium/default-deny.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { hasEnforcer } from './unenforced.ts';
@@ -34,6 +34,6 @@ export async function readPolicyCoverage(kube: KubeClient, spec: ClusterSpec): P
       ]),
   );
   // quorate's own policy leaves kube-system open.
-  const own = defaultDenyPolicy(spec).metadata.name;
+  const own = DEFAULT_DENY_NAME;
   return { areEnforced: true, mayGuardDns: lists.some(({ items }) => items.some((one) => one.metadata?.name !== own)) };
 }

@@ -29,9 +29,10 @@ const isBinary = (cached: CachedArtifact): cached is CachedBinary => cached.arti
 const isImage = (cached: CachedArtifact): cached is CachedImage => cached.artifact.kind === 'image';
 
 export function nodeImageId(cached: readonly CachedArtifact[]): string {
-  const lines = cached.map(({ artifact, sha256 }) =>
-    artifact.kind === 'binary' ? `${artifact.installPath} ${sha256}` : `${artifact.reference} ${sha256}`,
-  );
+  const lines = [
+    ...cached.filter(isBinary).map(({ artifact, sha256 }) => `${artifact.installPath} ${sha256}`),
+    ...cached.filter(isImage).map(({ artifact, sha256 }) => `${artifact.reference} ${sha256}`),
+  ];
   return digest(['layout 2', ...lines.sort()].join('\n'));
 }
 

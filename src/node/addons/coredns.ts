@@ -1,10 +1,18 @@
 // CoreDNS, as kubeadm deploys it, but never with both replicas on one machine.
 import { imageReference } from '../../artifacts/catalog.ts';
+import { canonicalZone } from '../../spec/applications.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
 import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from './rbac.ts';
-import { addonTolerations, disruptionBudget, NO_SURGE_STRATEGY, replicaCount, spreadReplicas } from './replicated.ts';
+import {
+  addonTolerations,
+  disruptionBudget,
+  NO_SURGE_STRATEGY,
+  replicaCount,
+  restartOn,
+  spreadReplicas,
+} from './replicated.ts';
 
 const NAMESPACE = 'kube-system';
 const LABELS = { 'k8s-app': 'kube-dns' };
@@ -42,9 +50,7 @@ function corefile(spec: ClusterSpec): string {
        ttl 30
     }
     prometheus :9153
-    forward . /etc/resolv.conf {
-       max_concurrent 1000
-    }
+${forwarding(spec)}
     cache 30 {
        disable success ${domain}
        disable denial ${domain}
@@ -54,6 +60,16 @@ function corefile(spec: ClusterSpec): string {
     loadbalance
 }
 `;
+}
+
+/** The first matching zone wins, so longer ones come first. In one server block, the cluster's own names stay ahead. */
+function forwarding({ dns }: ClusterSpec): string {
+  const zones = Object.entries(dns?.forward ?? {}).map(([zone, servers]) => [canonicalZone(zone), servers] as const);
+  const depth = (zone: string) => (zone === '.' ? 0 : zone.length);
+  return [...new Map([['.', ['/etc/resolv.conf']], ...zones])]
+    .sort(([a], [b]) => depth(b) - depth(a) || (a < b ? -1 : 1))
+    .map(([zone, servers]) => `    forward ${zone} ${servers.join(' ')} {\n       max_concurrent 1000\n    }`)
+    .join('\n');
 }
 
 function deployment(spec: ClusterSpec): KubeObject {
@@ -66,7 +82,8 @@ function deployment(spec: ClusterSpec): KubeObject {
       selector: { matchLabels: LABELS },
       strategy: NO_SURGE_STRATEGY,
       template: {
-        metadata: { labels: LABELS },
+        // CoreDNS would reload the file by itself, but only after up to two minutes.
+        metadata: { labels: LABELS, ...(spec.dns && restartOn(forwarding(spec))) },
         spec: {
           ...spreadReplicas(LABELS),
           containers: [container(spec)],

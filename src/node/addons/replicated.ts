@@ -1,10 +1,15 @@
 // What add-ons with two replicas have in common.
+import { createHash } from 'node:crypto';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeObject } from '../object.ts';
 
 const COPIES = 2;
 /** A replica leaves a lost node after 30 s, not after 5 min: everything else needs DNS to recover. */
 export const NODE_FAILURE_TOLERATIONS = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 30 } as const;
+export const LOST_NODE_TOLERATIONS: readonly object[] = [
+  { key: 'node.kubernetes.io/not-ready', ...NODE_FAILURE_TOLERATIONS },
+  { key: 'node.kubernetes.io/unreachable', ...NODE_FAILURE_TOLERATIONS },
+];
 
 /** The replica count: two, or one in a single-node cluster. */
 export function replicaCount(spec: ClusterSpec): number {
@@ -37,8 +42,7 @@ export function addonTolerations({ cloud }: Pick<ClusterSpec, 'cloud'>): readonl
     ...(cloud?.provider === 'external' ? [{ key, operator: 'Exists', effect: 'NoSchedule' }] : []),
     { key: 'CriticalAddonsOnly', operator: 'Exists' },
     { key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' },
-    { key: 'node.kubernetes.io/not-ready', ...NODE_FAILURE_TOLERATIONS },
-    { key: 'node.kubernetes.io/unreachable', ...NODE_FAILURE_TOLERATIONS },
+    ...LOST_NODE_TOLERATIONS,
   ];
 }
 
@@ -62,3 +66,14 @@ export function disruptionBudget(
 
 /** No surge: with two machines, a third replica could not be scheduled. */
 export const NO_SURGE_STRATEGY = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } } as const;
+
+/** A patch for upstream's probes, which report a pod as ready only after 10 s, and allow a busy node 1 s. */
+export const PROMPT_PROBES = {
+  livenessProbe: { initialDelaySeconds: 60, timeoutSeconds: 5 },
+  readinessProbe: { initialDelaySeconds: null, periodSeconds: 2, timeoutSeconds: 2 },
+} as const;
+
+/** Metadata of a pod template that replaces the pods when `config` changes. */
+export function restartOn(config: string): { readonly annotations: Readonly<Record<string, string>> } {
+  return { annotations: { 'quorate/config': createHash('sha256').update(config).digest('hex').slice(0, 16) } };
+}

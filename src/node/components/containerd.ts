@@ -1,6 +1,7 @@
 // containerd and the command-line tools that speak to it.
 import { imageReference } from '../../artifacts/catalog.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
+import { RUNC_SHIM, type RuntimeSpec } from '../../spec/applications.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { rootFile, textFile } from '../file.ts';
@@ -19,7 +20,9 @@ export const containerd: Component = {
   about: 'Runs containers. A new version or configuration drains the node first.',
   runsOn: PLACEMENTS.nodes,
   files: [
-    textFile('/etc/containerd/config.toml', ({ spec, facts }) => containerdConfig(spec, facts), { restarts: UNIT }),
+    textFile('/etc/containerd/config.toml', ({ spec, facts, machine }) => containerdConfig(spec, facts, machine), {
+      restarts: UNIT,
+    }),
     textFile(unitPath(UNIT), ({ facts, spec }) => containerdUnit(facts, spec.proxy !== undefined)),
     rootFile(PROXY_PATH, proxyFile, { restarts: UNIT }),
     textFile('/etc/crictl.yaml', crictlConfig),
@@ -32,7 +35,7 @@ export const containerd: Component = {
 };
 
 /** See docs/cri/config.md of containerd 2.x. */
-export function containerdConfig(spec: ClusterSpec, facts: MachineFacts): string {
+export function containerdConfig(spec: ClusterSpec, facts: MachineFacts, machine?: MachineSpec): string {
   return `version = 3
 root = '/var/lib/containerd'
 state = '/run/containerd'
@@ -60,11 +63,33 @@ state = '/run/containerd'
 [${RUNTIME}.containerd.runtimes.runc.options]
   # The kubelet's cgroupDriver has to say the same.
   SystemdCgroup = ${facts.cgroup === 'v2'}
-
+${furtherRuntimes(spec, facts, machine)}
 [${RUNTIME}.cni]
   bin_dirs = ['/opt/cni/bin']
   conf_dir = '/etc/cni/net.d'
 `;
+}
+
+function furtherRuntimes({ containerd }: ClusterSpec, facts: MachineFacts, machine?: MachineSpec): string {
+  const isSelected = ({ nodeSelector = {} }: RuntimeSpec) =>
+    Object.entries(nodeSelector).every(([key, value]) => machine?.labels[key] === value);
+  return Object.entries(containerd?.runtimes ?? {})
+    .filter(([, runtime]) => isSelected(runtime))
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, { binary, type = RUNC_SHIM, options }]) => {
+      const ofRunc = type === RUNC_SHIM ? { BinaryName: binary, SystemdCgroup: facts.cgroup === 'v2' } : {};
+      const lines = Object.entries({ ...ofRunc, ...options })
+        .filter(([, value]) => value !== undefined)
+        .map(([key, value]) => `  ${/^[\w-]+$/.test(key) ? key : toToml(key)} = ${toToml(value)}\n`);
+      const table = `${RUNTIME}.containerd.runtimes.${name}`;
+      return `\n[${table}]\n  runtime_type = '${type}'\n${lines.length === 0 ? '' : `\n[${table}.options]\n${lines.join('')}`}`;
+    })
+    .join('');
+}
+
+/** TOML reads JSON's scalars, but needs DEL escaped. */
+function toToml(value: unknown): string {
+  return JSON.stringify(value).replaceAll('\x7f', '\\u007f');
 }
 
 /** Overwrites the file when the proxy is removed from cluster.yaml, so that its password does not remain. */

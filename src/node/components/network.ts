@@ -21,6 +21,7 @@ import {
   loadBalancers,
   type MachineSpec,
 } from '../../spec/types.ts';
+import { addonsOf } from '../addons/catalogue.ts';
 import { FLANNEL_NODES, podNetworkOf } from '../cni.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
@@ -124,7 +125,8 @@ const INTERNAL_PORTS = [
 /** Ports that are closed to everything outside the cluster. */
 function internalPorts(spec: ClusterSpec): string {
   const monitored = spec.monitoring.enabled ? [HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT] : [];
-  return [...INTERNAL_PORTS, ...monitored, ...(podNetworkOf(spec).internalPorts?.(spec) ?? [])].join(', ');
+  const ofAddons = addonsOf(spec).flatMap(({ ports }) => ports?.tcp ?? []);
+  return [...INTERNAL_PORTS, ...monitored, ...ofAddons, ...(podNetworkOf(spec).internalPorts?.(spec) ?? [])].join(', ');
 }
 
 /**
@@ -147,14 +149,13 @@ ${balancers.length === 0 ? '' : `${addressSet('load_balancers', balancers)}\n`} 
         ip saddr @machines tcp dport { ${internal} } accept
         ip saddr ${spec.networking.podSubnet} tcp dport { ${internal} } accept
         tcp dport { ${ETCD_CLIENT_PORT}, ${ETCD_PEER_PORT}, ${internal} } counter drop
-${tunnelRules(spec)}${balancers.length === 0 ? '' : '        ip protocol vrrp ip saddr != @load_balancers counter drop\n'}    }
+${udpRules(spec)}${balancers.length === 0 ? '' : '        ip protocol vrrp ip saddr != @load_balancers counter drop\n'}    }
 `,
   );
 }
 
-function tunnelRules(spec: ClusterSpec): string {
-  return podNetworkOf(spec)
-    .tunnelPorts(spec)
+function udpRules(spec: ClusterSpec): string {
+  return [...podNetworkOf(spec).tunnelPorts(spec), ...addonsOf(spec).flatMap(({ ports }) => ports?.udp ?? [])]
     .map(
       (port) => `        ip saddr != @machines udp dport ${port} counter drop
         meta nfproto ipv6 udp dport ${port} counter drop

@@ -56,11 +56,9 @@ function caPath(registry: string): string {
 }
 
 /** API roots of mirrors by registry, for those that have any. */
-function mirrored({
-  registries: settings = {},
-  kubernetesVersion,
-}: ClusterSpec): ReadonlyMap<string, readonly string[]> {
-  const ours = upstreamRegistries(kubernetesVersion);
+function mirrored(spec: ClusterSpec): ReadonlyMap<string, readonly string[]> {
+  const settings = spec.registries ?? {};
+  const ours = upstreamRegistries(spec);
   const names = new Set([...Object.keys(settings.mirrors ?? {}), ...(settings.default === undefined ? [] : ours)]);
   return new Map([...names].sort().map((name) => [name, mirrorsOf(settings, name, ours.includes(name))]));
 }

@@ -2,6 +2,7 @@ import type { Finding } from '../problem.ts';
 import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { ADOPTED_CHECKS } from './adopted.ts';
+import { checkApplications } from './applications.ts';
 import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
@@ -39,6 +40,7 @@ const CHECKS: readonly Check[] = [
   checkRegistries,
   checkProxy,
   checkComponents,
+  checkApplications,
 ];
 
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */

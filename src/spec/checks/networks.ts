@@ -23,7 +23,7 @@ interface Network {
 }
 
 /** RFC 6890, "Special-Purpose IP Address Registries". */
-const RESERVED: readonly (readonly [string, string])[] = [
+export const RESERVED: readonly (readonly [string, string])[] = [
   ['0.0.0.0/8', 'this network'],
   ['127.0.0.0/8', 'loopback'],
   ['169.254.0.0/16', 'link-local'],

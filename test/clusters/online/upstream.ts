@@ -9,7 +9,7 @@ import { binaryKey, cachePath, withCacheLock } from '../../../src/artifacts/cach
 import { requiredArtifacts, withRehearsalPrograms } from '../../../src/artifacts/catalog.ts';
 import { downloadSource } from '../../../src/artifacts/download/releases.ts';
 import { fetchBinaries } from '../../../src/artifacts/pull.ts';
-import { recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes.ts';
+import { binariesFor } from '../../../src/artifacts/recipes.ts';
 import { RUNC_KEYS } from '../../../src/artifacts/signatures/runc-keys.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { type Entry, type Published, publish } from '../../helpers/replica/publish.ts';
@@ -19,7 +19,7 @@ import { LAUNCHER, ROOT, VERSION } from '../../support/cli.ts';
 export async function publishFromCache(dir: string): Promise<Published> {
   const ctx = silentContext();
   const artifacts = withRehearsalPrograms(requiredArtifacts({ kubernetesVersion: VERSION }), VERSION);
-  const recipes = artifacts.flatMap((it) => (it.kind === 'image' ? recipesOfImage(it).binaries : recipeOfBinary(it)));
+  const recipes = artifacts.flatMap(binariesFor);
   const distinct = [...new Map(recipes.map((recipe) => [recipe.name, recipe])).values()];
   await withCacheLock(ctx, () => fetchBinaries(ctx, distinct, [downloadSource(), buildSource()]));
   const published = await publish(join(dir, 'objects'), {

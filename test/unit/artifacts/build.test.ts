@@ -4,7 +4,7 @@ import { checkDownload, renderWrapperGoMod } from '../../../src/artifacts/build/
 import { planBuilds, type SourceBuild } from '../../../src/artifacts/build/projects.ts';
 import { describeMissing, goEnv, memoryLimitMiB } from '../../../src/artifacts/build/tools.ts';
 import { requiredArtifacts, supportedKubernetesVersions, testArtifacts } from '../../../src/artifacts/catalog.ts';
-import { type BinaryRecipe, binaryRecipes, recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes.ts';
+import { type BinaryRecipe, binariesFor, binaryRecipes } from '../../../src/artifacts/recipes.ts';
 import type { Artifact } from '../../../src/artifacts/types.ts';
 
 /** The one build that makes these programs of the newest release. */
@@ -16,9 +16,7 @@ function buildOf(...names: string[]): SourceBuild {
 }
 
 function recipesOf(artifacts: readonly Artifact[]): readonly BinaryRecipe[] {
-  const recipes = artifacts.flatMap((artifact) =>
-    artifact.kind === 'binary' ? [recipeOfBinary(artifact)] : recipesOfImage(artifact).binaries,
-  );
+  const recipes = artifacts.flatMap(binariesFor);
   return [...new Map(recipes.map((recipe) => [`${recipe.name} ${recipe.version}`, recipe])).values()];
 }
 

@@ -11,7 +11,8 @@ import {
   supportedKubernetesVersions,
   testArtifacts,
 } from '../../../src/artifacts/catalog.ts';
-import { binaryRecipes, recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes.ts';
+import { manifestUrls } from '../../../src/artifacts/manifests.ts';
+import { binariesFor, binaryRecipes, recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
 
 const everything = supportedKubernetesVersions().flatMap(allArtifacts);
@@ -35,7 +36,9 @@ describe('catalog', () => {
 
   it('lists the binaries and images of a cluster, with install paths and upstream names', () => {
     const lines = requiredArtifacts({ kubernetesVersion: 'v1.36.3' }).map((artifact) =>
-      artifact.kind === 'binary' ? `${artifact.installPath} ${artifact.version}` : artifact.reference,
+      artifact.kind === 'binary'
+        ? `${artifact.installPath} ${artifact.version}`
+        : artifact.kind === 'image' && artifact.reference,
     );
     expect(lines).toMatchInlineSnapshot(`
       [
@@ -88,8 +91,9 @@ describe('catalog', () => {
 
   it('knows how to make every artifact of every version', () => {
     for (const artifact of everything) {
-      const recipes = artifact.kind === 'binary' ? [recipeOfBinary(artifact)] : recipesOfImage(artifact).binaries;
-      expect(recipes.length).toBeGreaterThan(0);
+      const packages = artifact.kind === 'image' ? (recipesOfImage(artifact).image.packages ?? []) : [];
+      const sources = artifact.kind === 'manifest' ? manifestUrls(artifact) : [...binariesFor(artifact), ...packages];
+      expect(sources.length, artifact.name).toBeGreaterThan(0);
     }
   });
 
@@ -99,8 +103,7 @@ describe('catalog', () => {
     expect(validated.map(({ name }) => name)).toEqual(ordinary.map(({ name }) => name));
     const built = { release: undefined, fips: 'v1.0.0', project: { fips: 'v1.0.0' } };
     for (const artifact of validated) {
-      const recipes = artifact.kind === 'binary' ? [recipeOfBinary(artifact)] : recipesOfImage(artifact).binaries;
-      for (const recipe of recipes) expect(recipe).toMatchObject(built);
+      for (const recipe of binariesFor(artifact)) expect(recipe).toMatchObject(built);
     }
     const paths = [...ordinary, ...validated].map((artifact) => relativePath(fileKey(artifact)));
     expect(new Set(paths).size).toBe(2 * ordinary.length);

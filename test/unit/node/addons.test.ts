@@ -86,7 +86,7 @@ describe('add-ons', () => {
       expectOrder('ServiceAccount', 'DaemonSet');
       expectOrder('ServiceAccount', 'Deployment');
     }
-    const { networking, dns } = addonGroups(spec, INPUT);
+    const { networking = [], dns = [] } = addonGroups(spec, INPUT);
     expect([networking.length, dns.length], 'namespaces, prerequisites, workloads').toEqual([3, 2]);
   });
 

@@ -15,7 +15,7 @@ function cluster(settings: Partial<CiliumSettings> = {}, overrides: Partial<Clus
 }
 
 function networkObjects(spec: ClusterSpec): readonly KubeObject[] {
-  return addonGroups(spec, { caCertificate: 'CERT' }).networking.flat();
+  return addonGroups(spec, { caCertificate: 'CERT' }).networking?.flat() ?? [];
 }
 
 function configOf(spec: ClusterSpec): Readonly<Record<string, string>> {

@@ -1,12 +1,12 @@
 // Every file and object as text. A change here is a change on users' machines: read the difference before accepting it.
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments, parse as parseYaml } from 'yaml';
-import { addonGroups, addonObjects } from '../../../src/node/addons/index.ts';
+import { addonObjects } from '../../../src/node/addons/index.ts';
 import { toYaml } from '../../../src/node/object.ts';
 import { isNode } from '../../../src/spec/types.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { asText, everyFile, machineOf, makeFacts, RESTRICTED_HOST } from './helpers.ts';
-import { CA, fileDifferences, objectDifferences, REFERENCE } from './reference-cluster.ts';
+import { CA, fileDifferences, goldenGroups, objectDifferences, REFERENCE } from './reference-cluster.ts';
 
 const GOLDEN = '../../golden/manifests';
 
@@ -57,7 +57,7 @@ describe('the reference cluster', () => {
   });
 
   it('has these objects', async () => {
-    const text = Object.entries(addonGroups(REFERENCE, { caCertificate: CA }))
+    const text = Object.entries(goldenGroups(REFERENCE))
       .map(([group, stages]) => `# group ${group}\n${stages.flat().map(toYaml).join('---\n')}`)
       .join('---\n');
     await expect(text).toMatchFileSnapshot(`${GOLDEN}/3cp-2w/objects.yaml`);

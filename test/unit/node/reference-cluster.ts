@@ -1,5 +1,5 @@
 // The one cluster whose golden files are complete. The golden files of other clusters hold their differences from it.
-import { addonObjects } from '../../../src/node/addons/index.ts';
+import { addonGroups, type Stages } from '../../../src/node/addons/index.ts';
 import type { RenderedFile } from '../../../src/node/file.ts';
 import { type KubeObject, toYaml } from '../../../src/node/object.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
@@ -18,11 +18,21 @@ export function fileDifferences(name: string, files: readonly RenderedFile[]): s
   return differences(byPath(reference), byPath(files));
 }
 
+/** The add-ons in the order of the golden files. */
+export function goldenGroups(spec: ClusterSpec): Readonly<Record<string, Stages>> {
+  const { access = [], ...others } = addonGroups(spec, { caCertificate: CA });
+  return { access, ...others };
+}
+
 /** How the add-ons of a cluster differ from those of the reference. */
 export function objectDifferences(spec: ClusterSpec): string {
   const nameOf = ({ kind, metadata }: KubeObject) =>
     [kind, metadata.namespace, metadata.name].filter(Boolean).join(' ');
   const byName = (of: ClusterSpec): Sections =>
-    new Map(addonObjects(of, { caCertificate: CA }).map((object) => [nameOf(object), toYaml(object)]));
+    new Map(
+      Object.values(goldenGroups(of))
+        .flat(2)
+        .map((object) => [nameOf(object), toYaml(object)]),
+    );
   return differences(byName(REFERENCE), byName(spec));
 }

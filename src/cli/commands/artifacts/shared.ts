@@ -2,7 +2,14 @@
 import { Argument, Option } from 'commander';
 import type { BundleOpener } from '../../../artifacts/bundle/open.ts';
 import { upstreamReference } from '../../../artifacts/bundle/sbom.ts';
-import { allArtifacts, networkImages, requiredArtifacts, testArtifacts, withFips } from '../../../artifacts/catalog.ts';
+import {
+  ADDON_FILES,
+  addonArtifacts,
+  allArtifacts,
+  requiredArtifacts,
+  testArtifacts,
+  withFips,
+} from '../../../artifacts/catalog.ts';
 import { type ListedArtifact, listArtifacts } from '../../../artifacts/list.ts';
 import { archiveDigest } from '../../../artifacts/oci.ts';
 import { discoverRelease } from '../../../artifacts/releases/learn.ts';
@@ -75,8 +82,9 @@ export async function selectArtifacts(
     return { kubernetesVersion, registries, artifacts: withFips(named, fips) };
   }
   const monitoring = { enabled: flags.withMonitoring === true || monitored.enabled };
-  const required = requiredArtifacts({ kubernetesVersion, monitoring, networking, fips });
-  const added = flags.withCilium && networking.cni !== 'cilium' ? networkImages(kubernetesVersion, 'cilium') : [];
+  const required = requiredArtifacts({ ...spec, kubernetesVersion, monitoring, networking, fips });
+  const added =
+    flags.withCilium && networking.cni !== 'cilium' ? addonArtifacts(kubernetesVersion, ADDON_FILES.cilium) : [];
   return {
     kubernetesVersion,
     registries,

@@ -1,6 +1,5 @@
 // One policy for the whole cluster, because NetworkPolicies would miss namespaces that are created later.
 import type { ClusterSpec } from '../../../spec/types.ts';
-import { MONITORING_NAMESPACE } from '../../monitoring/names.ts';
 import type { KubeObject } from '../../object.ts';
 
 /** Cilium gives every pod this label. */
@@ -12,22 +11,19 @@ export function deniesByDefault({ security }: ClusterSpec): boolean {
   return security?.networkPolicy?.default === 'deny';
 }
 
-export function exemptNamespaces({ security }: ClusterSpec): readonly string[] {
-  const exempt = security?.networkPolicy?.exemptNamespaces ?? [];
-  return [...new Set(['kube-system', MONITORING_NAMESPACE, DRILL_NAMESPACE, ...exempt])];
-}
+export const DEFAULT_DENY_NAME = 'quorate-default-deny';
 
-export function defaultDenyPolicy(spec: ClusterSpec): KubeObject {
+export function defaultDenyPolicy(exempt: readonly string[]): KubeObject {
   return {
     apiVersion: 'cilium.io/v2',
     kind: 'CiliumClusterwideNetworkPolicy',
-    metadata: { name: 'quorate-default-deny' },
+    metadata: { name: DEFAULT_DENY_NAME },
     spec: {
       endpointSelector: {
         matchExpressions: [
           // Cilium's health checks have endpoints without a namespace.
           { key: NAMESPACE_LABEL, operator: 'Exists' },
-          { key: NAMESPACE_LABEL, operator: 'NotIn', values: exemptNamespaces(spec) },
+          { key: NAMESPACE_LABEL, operator: 'NotIn', values: exempt },
         ],
       },
       // Unlike in a NetworkPolicy, an empty rule allows nothing.

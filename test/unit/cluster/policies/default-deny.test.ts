@@ -2,6 +2,7 @@ import type { V1Pod } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { hasPolicy, isolatingPolicies } from '../../../../src/cluster/hubble/isolation.ts';
 import { unisolatedPods } from '../../../../src/cluster/policies/open-pods.ts';
+import { exemptNamespaces } from '../../../../src/node/addons/catalogue.ts';
 import { defaultDenyPolicy } from '../../../../src/node/addons/cilium/default-deny.ts';
 import { addonObjects } from '../../../../src/node/addons/index.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
@@ -26,7 +27,7 @@ describe('deny by default', () => {
   });
 
   it("covers every namespace but the exempt ones and the cluster's own", () => {
-    const policies = read(defaultDenyPolicy(denying('ingress')));
+    const policies = read(defaultDenyPolicy(exemptNamespaces(denying('ingress'))));
     const all = ['default', 'shop', 'ingress', 'kube-system', 'quorate-monitoring', 'quorate-drill'];
     expect(all.filter((namespace) => hasPolicy(policies, namespace))).toEqual(['default', 'shop']);
   });
@@ -53,7 +54,7 @@ describe('deny by default', () => {
   });
 
   it('names only the pods of a namespace that stops being exempt', () => {
-    const before = read(defaultDenyPolicy(denying('ingress')));
+    const before = read(defaultDenyPolicy(exemptNamespaces(denying('ingress'))));
     const open = unisolatedPods(denying(), [pod('shop', 'web'), pod('ingress', 'proxy')], before);
     expect(open.map(({ names }) => names)).toEqual([['proxy']]);
   });

@@ -1,0 +1,145 @@
+// Every add-on, in the order of the plan. A new add-on is an entry here; its images are in artifacts/catalog.ts.
+import { ADDON_FILES } from '../../artifacts/catalog.ts';
+import { isOurs } from '../../spec/owners.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { podNetworkOf } from '../cni.ts';
+import { alertmanagerSecret } from '../monitoring/alertmanager.ts';
+import { monitoringObjects } from '../monitoring/index.ts';
+import { MONITORING_NAMESPACE } from '../monitoring/names.ts';
+import type { Addon, ObjectName } from './addon.ts';
+import { awsObjects } from './aws/index.ts';
+import { bootstrapObjects } from './bootstrap.ts';
+import { DRILL_NAMESPACE, defaultDenyPolicy, deniesByDefault } from './cilium/default-deny.ts';
+import { refuseHttpRules } from './cilium/refuse-http.ts';
+import { corednsObjects } from './coredns.ts';
+import { gateway } from './gateway.ts';
+import { kubeProxyObjects } from './kube-proxy.ts';
+import { localPath } from './local-path.ts';
+import { metallb } from './metallb.ts';
+import { metricsServerObjects } from './metrics-server.ts';
+import { runtimeClasses } from './runtime-classes.ts';
+
+const ADMISSION = 'admissionregistration.k8s.io/v1';
+const CLUSTER_STEP = { id: 'cluster-objects', lane: 'cluster' };
+
+/** A budget that outlives the second replica would block every drain. */
+const budgetOf = (name: string) => (): readonly ObjectName[] => [
+  { kind: 'PodDisruptionBudget', metadata: { name, namespace: 'kube-system' } },
+];
+
+/** Nodes become Ready once the network runs, so it has its own lane. */
+export const networking: Addon = {
+  id: 'networking',
+  about: 'kube-proxy, and flannel or Cilium',
+  setting: 'networking.cni',
+  part: 'pod-network',
+  images: [ADDON_FILES['kube-proxy'], ADDON_FILES.flannel, ADDON_FILES.cilium].flatMap(({ images }) => images),
+  objects: (spec, { hasEnvoy, guests = [] }) => [
+    ...(ADDON_FILES['kube-proxy'].isWanted(spec) ? kubeProxyObjects(spec) : []),
+    ...podNetworkOf(spec).objects(spec),
+    ...(hasEnvoy === false ? refuseHttpRules() : []),
+    ...(guests.length === 0 ? [] : podNetworkOf(spec).guestObjects(spec, guests)),
+  ],
+  step: { id: 'network-objects', lane: 'network' },
+  removable: (spec, { hasEnvoy }) => [
+    ...podNetworkOf(spec).guestObjects(spec, []),
+    ...(hasEnvoy ? refuseHttpRules() : []),
+  ],
+  kinds: [
+    [ADMISSION, 'ValidatingAdmissionPolicy'],
+    [ADMISSION, 'ValidatingAdmissionPolicyBinding'],
+  ],
+};
+
+const dns: Addon = {
+  id: 'dns',
+  about: 'CoreDNS',
+  part: 'dns',
+  images: ['coredns'],
+  objects: corednsObjects,
+  step: CLUSTER_STEP,
+  removable: budgetOf('coredns'),
+};
+
+const access: Addon = {
+  id: 'access',
+  about: "RBAC for joining nodes, and kubeadm's ConfigMaps",
+  part: 'cluster-objects',
+  objects: (spec, { caCertificate }) => bootstrapObjects(spec, caCertificate),
+  step: CLUSTER_STEP,
+};
+
+const metrics: Addon = {
+  id: 'metrics',
+  about: 'metrics-server',
+  part: 'addons',
+  images: ['metrics-server'],
+  objects: metricsServerObjects,
+  step: { id: 'metrics-objects', lane: 'serving-certificates', after: 'certificates' },
+  removable: budgetOf('metrics-server'),
+  kinds: [['apiregistration.k8s.io/v1', 'APIService']],
+};
+
+export const monitoring: Addon = {
+  id: 'monitoring',
+  about: 'Prometheus and Alertmanager',
+  setting: 'monitoring.enabled',
+  part: 'monitoring',
+  ...ADDON_FILES.monitoring,
+  objects: (spec, { alertmanagerConfig }) => monitoringObjects(spec, alertmanagerConfig),
+  step: { id: 'monitoring-objects', lane: 'monitoring' },
+  removable: (spec) => (spec.monitoring.enabled ? [] : [...monitoringObjects(spec), alertmanagerSecret('')]),
+};
+
+const cloud: Addon = {
+  id: 'cloud',
+  about: "AWS's cloud controller manager and EBS driver",
+  setting: 'cloud.provider',
+  part: 'addons',
+  isWanted: (spec) => spec.cloud?.provider === 'aws',
+  objects: awsObjects,
+  step: { id: 'cloud-objects', lane: 'cloud' },
+  removable: (spec) => awsObjects({ ...spec, cloud: { provider: 'aws' } }),
+  kinds: [
+    ['storage.k8s.io/v1', 'CSIDriver'],
+    ['storage.k8s.io/v1', 'StorageClass'],
+  ],
+};
+
+const policies: Addon = {
+  id: 'policies',
+  about: 'A policy that denies connections by default',
+  setting: 'security.networkPolicy',
+  part: 'pod-network',
+  isWanted: deniesByDefault,
+  objects: (spec) => [defaultDenyPolicy(exemptNamespaces(spec))],
+  step: { id: 'policy-objects', lane: 'network', after: 'pod-network' },
+  removable: () => [defaultDenyPolicy([])],
+  kinds: [['cilium.io/v2', 'CiliumClusterwideNetworkPolicy']],
+};
+
+export const ADDONS: readonly Addon[] = [
+  networking,
+  dns,
+  access,
+  metrics,
+  monitoring,
+  cloud,
+  metallb,
+  localPath,
+  gateway,
+  runtimeClasses,
+  policies,
+];
+
+/** The add-ons that the cluster has. */
+export function addonsOf(spec: ClusterSpec): readonly Addon[] {
+  return ADDONS.filter(({ part, isWanted }) => isOurs(spec, part) && (isWanted?.(spec) ?? true));
+}
+
+/** Namespaces whose pods keep their connections when the cluster denies connections by default. */
+export function exemptNamespaces(spec: ClusterSpec): readonly string[] {
+  const own = addonsOf(spec).flatMap(({ namespace }) => namespace ?? []);
+  const listed = spec.security?.networkPolicy?.exemptNamespaces ?? [];
+  return [...new Set(['kube-system', MONITORING_NAMESPACE, DRILL_NAMESPACE, ...own, ...listed])];
+}

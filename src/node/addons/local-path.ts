@@ -1,0 +1,99 @@
+// local-path-provisioner: a volume is a directory on the node of the first pod that uses it.
+import { ADDON_FILES, imageReference } from '../../artifacts/catalog.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { http2KeepaliveEnv } from '../failover.ts';
+import { type KubeObject, toYaml } from '../object.ts';
+import { type Addon, KINDS, seed, upstreamObjects } from './addon.ts';
+import { configMap } from './rbac.ts';
+import { addonTolerations, PROMPT_PROBES, restartOn } from './replicated.ts';
+
+const NAMESPACE = 'local-path-storage';
+const NAME = 'local-path-provisioner';
+const HELPER_FILE = 'helperPod.yaml';
+const STORAGE_CLASS = ['storage.k8s.io/v1', 'StorageClass'] as const;
+
+export const localPath: Addon = {
+  id: 'local-path',
+  about: 'local-path-provisioner and the StorageClass local-path',
+  setting: 'storage.local',
+  part: 'addons',
+  ...ADDON_FILES['local-path'],
+  objects,
+  step: { id: 'storage-objects', lane: 'storage' },
+  removable: objects,
+  whenRemoved: 'local volumes keep their data and stay usable, but none are created or deleted any more',
+  kinds: [STORAGE_CLASS],
+  mayBeForeign: true,
+  namespace: NAMESPACE,
+};
+
+const named = (name: string) => ({ name, namespace: NAMESPACE });
+
+function objects(spec: ClusterSpec): readonly KubeObject[] {
+  const upstream = upstreamObjects(spec, 'local-path-manifest');
+  const helper = toYaml(helperPod(spec));
+  // The helper pods mount a directory of their node.
+  const labels = Object.fromEntries(
+    ['enforce', 'audit', 'warn'].map((mode) => [`pod-security.kubernetes.io/${mode}`, 'privileged']),
+  );
+  const hasCloudVolumes = spec.cloud?.provider === 'aws' && spec.cloud.volumes !== false;
+  const annotations = { 'storageclass.kubernetes.io/is-default-class': String(!hasCloudVolumes) };
+  return [
+    upstream(KINDS.namespace, { name: NAMESPACE, labels }),
+    upstream(KINDS.deployment, named(NAME), {
+      spec: { template: { metadata: restartOn(helper), spec: provisionerPod(spec) } },
+    }),
+    upstream(KINDS.serviceAccount, named(`${NAME}-service-account`)),
+    upstream(KINDS.role, named(`${NAME}-role`)),
+    upstream(KINDS.roleBinding, named(`${NAME}-bind`)),
+    upstream(KINDS.clusterRole, { name: `${NAME}-role` }),
+    upstream(KINDS.clusterRoleBinding, { name: `${NAME}-bind` }),
+    // Users own the paths and scripts. The helper's image follows quorate, so it has a ConfigMap of its own.
+    seed(upstream(KINDS.configMap, named('local-path-config'), { data: { [HELPER_FILE]: null } })),
+    configMap(NAMESPACE, 'local-path-helper', { [HELPER_FILE]: helper }),
+    seed(upstream(STORAGE_CLASS, { name: 'local-path', annotations })),
+  ];
+}
+
+function provisionerPod(spec: ClusterSpec): object {
+  const sources = [
+    { configMap: { name: 'local-path-config', items: [{ key: 'config.json', path: 'config.json' }] } },
+    { configMap: { name: 'local-path-helper' } },
+  ];
+  return {
+    containers: [
+      {
+        name: NAME,
+        command: [NAME, 'start', '--config=/etc/config/config.json', `--helper-pod-file=/etc/config/${HELPER_FILE}`],
+        env: http2KeepaliveEnv(),
+        startupProbe: { initialDelaySeconds: null, periodSeconds: 1, failureThreshold: 120 },
+        ...PROMPT_PROBES,
+        securityContext: {
+          allowPrivilegeEscalation: false,
+          capabilities: { drop: ['ALL'] },
+          readOnlyRootFilesystem: true,
+          runAsNonRoot: true,
+          runAsUser: 65534,
+        },
+      },
+    ],
+    priorityClassName: 'system-cluster-critical',
+    tolerations: addonTolerations(spec),
+    volumes: [{ name: 'config-volume', projected: { sources } }],
+  };
+}
+
+/** Without tolerations, the provisioner lets it tolerate every taint. */
+function helperPod({ kubernetesVersion }: ClusterSpec): object {
+  const image = imageReference('busybox', kubernetesVersion);
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'helper-pod' },
+    spec: {
+      automountServiceAccountToken: false,
+      containers: [{ name: 'helper-pod', image, imagePullPolicy: 'IfNotPresent' }],
+      priorityClassName: 'system-node-critical',
+    },
+  };
+}

@@ -1,0 +1,163 @@
+// Checks of services, gateway, dns and containerd.
+import { type AddressRange, parseRange } from '../address-range.ts';
+import { canonicalZone, RUNC_SHIM } from '../applications.ts';
+import { formatCidr, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../cidr.ts';
+import { DEFAULTS } from '../defaults.ts';
+import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
+import { hasIPv6, IPV6_UNSUPPORTED, LABEL_NAME, LABEL_VALUE } from '../syntax.ts';
+import { RESERVED } from './networks.ts';
+import type { SpecView } from './view.ts';
+
+const ADDRESSES: SpecPath = ['spec', 'services', 'addresses'];
+const RANGE_FIX = 'write FIRST-LAST, a network or one address, for example: 10.87.0.200-10.87.0.249';
+
+export function* checkApplications(view: SpecView): Iterable<Finding> {
+  yield* checkRanges(view);
+  yield* checkGateway(view);
+  yield* checkForwarding(view);
+  yield* checkRuntimes(view);
+}
+
+type Taken = readonly [what: string, range: AddressRange | undefined];
+
+/** MetalLB would answer ARP for these addresses, or kube-proxy would capture their traffic. */
+function takenAddresses({ spec, machines, vip, gateway }: SpecView): readonly Taken[] {
+  const { podSubnet = DEFAULTS.podSubnet, serviceSubnet = DEFAULTS.serviceSubnet } = spec.networking ?? {};
+  const taken = (what: string, text?: string | null): Taken => [`${what} ${text}`, parseRange(text ?? '')];
+  return [
+    taken('the endpoint', vip),
+    taken("this host's address", gateway),
+    ...machines.map(({ title, address }) => taken(`${title}'s address`, address)),
+    taken('the pod subnet', podSubnet),
+    taken('the service subnet', serviceSubnet),
+    ...RESERVED.map(([network, meaning]): Taken => [`${network} (${meaning})`, parseCidr(network)]),
+  ];
+}
+
+function* checkRanges(view: SpecView): Iterable<Finding> {
+  const taken = [...takenAddresses(view)];
+  for (const [index, text] of (view.spec.services?.addresses ?? []).entries()) {
+    if (typeof text !== 'string') continue;
+    const path = [...ADDRESSES, index];
+    const range = parseRange(text);
+    const cidr = parseCidr(text);
+    const clash = taken.find(([, other]) => range && other && range.first <= other.last && other.first <= range.last);
+    if (range === undefined) {
+      yield invalid(
+        path,
+        `"${text}" is ${hasIPv6(text) ? `IPv6, ${IPV6_UNSUPPORTED}` : 'not a range of IPv4 addresses'}`,
+        RANGE_FIX,
+      );
+    } else if (range.first > range.last) {
+      yield invalid(path, `range ${text} ends before it begins`, `write: ${text.split('-').reverse().join('-')}`);
+    } else if (cidr !== undefined && hasHostBits(cidr)) {
+      yield invalid(path, `network ${text} has host bits set`, `write ${formatCidr(cidr)}, or FIRST-LAST`);
+    } else if (clash !== undefined) {
+      yield invalid(path, `range ${text} overlaps ${clash[0]}`, 'choose addresses that nothing else uses');
+    } else {
+      yield* checkReachable(view, path, text, range);
+      taken.push([`the range ${text}`, range]);
+    }
+  }
+}
+
+function* checkReachable(view: SpecView, path: SpecPath, text: string, range: AddressRange): Iterable<Finding> {
+  const network = view.machineNetwork;
+  // MetalLB is told to skip addresses that end in .0 or .255.
+  if (range.last - range.first < 2 && [range.first, range.last].every((one) => [0, 255].includes(one % 256))) {
+    yield invalid(path, `range ${text} has only addresses that end in .0 or .255, which are never assigned`, RANGE_FIX);
+  } else if (network !== undefined && (range.first < network.first || range.last > network.last)) {
+    const message = `range ${text} is not inside the machines' network ${formatCidr(network)}, so this host has no route to it`;
+    yield warning(path, message, `write, for example: ${nthAddress(network, 200)}-${nthAddress(network, 249)}`);
+  } else if (view.spec.cloud?.provider === 'aws') {
+    const message = "AWS's networks ignore ARP, and its cloud controller assigns addresses to the same Services";
+    yield invalid(path, message, 'remove services.addresses');
+  }
+}
+
+function* checkGateway({ spec }: SpecView): Iterable<Finding> {
+  if (spec.gateway !== true) return;
+  const path = ['spec', 'gateway'];
+  if (spec.fips === true) {
+    const message = 'the gateway has no FIPS build: Traefik cannot be compiled from its Go module';
+    yield invalid(path, message, 'remove gateway, and install a gateway that meets your requirements');
+  } else if ((spec.services?.addresses ?? []).length === 0 && spec.cloud === undefined) {
+    const message = "without services.addresses, the gateway is reachable only at its Service's node ports";
+    yield warning(path, message, 'add a free range, for example: services: { addresses: [10.87.0.200-10.87.0.249] }');
+  }
+}
+
+const ZONE = /^(?:\.|(?=.{1,253}$)[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*)$/;
+/** The limit of CoreDNS's forward plugin. */
+const MAX_SERVERS = 15;
+
+function* checkForwarding(view: SpecView): Iterable<Finding> {
+  const domain = view.spec.networking?.dnsDomain ?? DEFAULTS.dnsDomain;
+  const seen = new Set<string>();
+  for (const [written, servers] of Object.entries(view.spec.dns?.forward ?? {})) {
+    const path = ['spec', 'dns', 'forward', written];
+    const zone = canonicalZone(written);
+    const refuse = (message: string, fix: string) => invalid(path, message, fix, { at: 'key' });
+    if (!ZONE.test(zone)) {
+      yield refuse(
+        `"${written}" is not a DNS zone`,
+        'write a name such as corp.example.com; it includes all names below it',
+      );
+    } else if (`.${zone}`.endsWith(`.${domain}`)) {
+      yield refuse(`zone ${zone} is inside ${domain}, which the cluster DNS answers itself`, 'remove it');
+    } else if (seen.has(zone)) {
+      yield refuse(`zone ${zone} is listed twice`, 'list all its servers in one entry');
+    } else if (servers && (servers.length === 0 || servers.length > MAX_SERVERS)) {
+      yield refuse(`zone ${zone} has ${servers.length} servers`, `list 1 to ${MAX_SERVERS} addresses`);
+    }
+    seen.add(zone);
+    for (const [index, server] of (servers ?? []).entries())
+      if (typeof server === 'string') yield* checkServer(view, [...path, index], server);
+  }
+}
+
+function* checkServer({ spec }: SpecView, path: SpecPath, server: string): Iterable<Finding> {
+  const [, host = '', port = '53'] = /^([0-9.]+)(?::([1-9][0-9]{0,4}))?$/.exec(server) ?? [];
+  const services = parseCidr(spec.networking?.serviceSubnet ?? DEFAULTS.serviceSubnet);
+  if (parseIPv4(host) === undefined || Number(port) > 65535) {
+    yield invalid(
+      path,
+      `"${server}" is not the IPv4 address of a DNS server`,
+      'write, for example: 192.0.2.53 or 192.0.2.53:5353',
+    );
+  } else if (/^(127|0)\./.test(host) || host === (services && nthAddress(services, 10))) {
+    yield invalid(path, `${server} is CoreDNS itself, so queries would loop`, 'write an address that pods can reach');
+  }
+}
+
+/** An optional DNS name and a slash, then a name. */
+const LABEL_KEY = /^(?:[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?\/)?[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/;
+
+function* checkRuntimes({ spec, machines }: SpecView): Iterable<Finding> {
+  for (const [name, runtime] of Object.entries(spec.containerd?.runtimes ?? {})) {
+    const path = ['spec', 'containerd', 'runtimes', name];
+    const refuse = (message: string, fix: string) => invalid(path, message, fix, { at: 'key' });
+    if (!runtime) continue;
+    const { binary, type = RUNC_SHIM, options, nodeSelector } = runtime;
+    const labels = Object.entries(nodeSelector ?? {});
+    const wrong = labels.find(([key, value]) => !LABEL_KEY.test(key) || !LABEL_VALUE.test(value ?? ''));
+    if (name === 'runc') {
+      yield refuse("runc is quorate's default runtime", 'choose another name');
+    } else if (!LABEL_NAME.test(name)) {
+      yield refuse(`"${name}" is not a name for a RuntimeClass`, 'use at most 63 lower-case letters, digits and -');
+    } else if (binary === undefined && type === RUNC_SHIM && options === undefined) {
+      yield refuse(`runtime ${name} has no binary and no type`, 'write, for example: binary: /usr/bin/crun');
+    } else if (binary !== undefined && (type !== RUNC_SHIM || options?.BinaryName !== undefined)) {
+      yield refuse(`runtime ${name} has binary, and also another type or options.BinaryName`, 'keep one of them');
+    } else if (wrong !== undefined) {
+      yield invalid(
+        [...path, 'nodeSelector', wrong[0]],
+        `${wrong.join('=')} is not a label`,
+        'write, for example: example.com/gpu: "true"',
+      );
+    } else if (!machines.some(({ draft }) => labels.every(([key, value]) => draft.labels?.[key] === value))) {
+      const message = `no machine has the labels that runtime ${name} selects, so no node gets it`;
+      yield warning([...path, 'nodeSelector'], message, 'add them to the labels of its machines in cluster.yaml');
+    }
+  }
+}

@@ -1,0 +1,81 @@
+// What applications need from the cluster: addresses, volumes, a gateway, DNS zones and container runtimes.
+import * as z from 'zod';
+import { fieldDocs, patternString, text } from './field.ts';
+
+const GUIDE = 'See docs/guides/storage-and-ingress.md.';
+const EXAMPLE_RANGE = '10.87.0.200-10.87.0.249';
+
+const services = z.strictObject({
+  addresses: fieldDocs(
+    z.array(fieldDocs(text(), 'FIRST-LAST, a network, or one address.', EXAMPLE_RANGE)).default([]),
+    "Free addresses of the nodes' network. If there are any, MetalLB assigns them to Services of type LoadBalancer and " +
+      `announces them by ARP. ${GUIDE}`,
+    [EXAMPLE_RANGE],
+  ),
+});
+
+const storage = z.strictObject({
+  local: fieldDocs(
+    z.boolean().default(false),
+    'true: a default StorageClass whose volumes are directories on one node. They do not move with their pod, and backups ' +
+      `do not contain them. ${GUIDE}`,
+    true,
+  ),
+});
+
+const dns = z.strictObject({
+  forward: fieldDocs(
+    z.record(z.string(), z.array(text())).default({}),
+    'DNS servers by zone, as ADDRESS or ADDRESS:PORT. The zone "." replaces the servers in the nodes\' resolv.conf. A change ' +
+      'restarts CoreDNS.',
+    { 'corp.example.com': ['192.0.2.53', '192.0.2.54'] },
+  ),
+});
+
+const runtime = z.strictObject({
+  binary: fieldDocs(
+    patternString(/^\/.+$/, 'is not an absolute path').optional(),
+    "Path of a runtime with runc's interface on the nodes. quorate does not install it.",
+    '/usr/bin/nvidia-container-runtime',
+  ),
+  type: fieldDocs(
+    patternString(
+      /^[a-z0-9-]+(\.[a-z0-9-]+){2,}$/,
+      'is not the name of a shim, such as io.containerd.runsc.v1',
+    ).optional(),
+    "containerd's runtime_type, for a runtime with a shim of its own. Default: io.containerd.runc.v2.",
+    'io.containerd.runsc.v1',
+  ),
+  options: fieldDocs(
+    z.record(z.string(), z.union([z.string(), z.int(), z.boolean()])).optional(),
+    "The runtime's options in containerd's configuration.",
+    { ConfigPath: '/etc/containerd-runsc.toml' },
+  ),
+  nodeSelector: fieldDocs(
+    z.record(z.string(), z.string()).optional(),
+    'Only machines with these labels get the runtime, and its pods are scheduled there. Default: every node.',
+    { 'example.com/gpu': 'true' },
+  ),
+});
+
+const EXAMPLE_RUNTIMES = { nvidia: { binary: '/usr/bin/nvidia-container-runtime' } };
+
+const containerd = z.strictObject({
+  runtimes: fieldDocs(
+    z.record(z.string(), fieldDocs(runtime, 'A runtime.', EXAMPLE_RUNTIMES.nvidia)).default({}),
+    'Runtimes besides runc, by the name of their RuntimeClass. A change drains the affected nodes in turn.',
+    EXAMPLE_RUNTIMES,
+  ),
+});
+
+export const applications = {
+  services: fieldDocs(services.optional(), 'Services of type LoadBalancer.', { addresses: [EXAMPLE_RANGE] }),
+  storage: fieldDocs(storage.optional(), 'Persistent volumes.', { local: true }),
+  gateway: fieldDocs(
+    z.boolean().optional(),
+    `true: two replicas of Traefik serve Gateway API and Ingress, behind a Service of type LoadBalancer. ${GUIDE}`,
+    true,
+  ),
+  dns: fieldDocs(dns.optional(), 'The cluster DNS.', { forward: { 'corp.example.com': ['192.0.2.53'] } }),
+  containerd: fieldDocs(containerd.optional(), 'The container runtime.', { runtimes: EXAMPLE_RUNTIMES }),
+};
