@@ -197,6 +197,8 @@ export function metricsServer(version: string, kubernetesVersion: string): Sourc
 export function metallb(version: string, kubernetesVersion: string = DEFAULT_KUBERNETES_VERSION): SourceProject {
   return goProject('metallb', [goModule('go.universe.tf/metallb', version)], {
     builtWith: kubernetes(kubernetesVersion),
+    // The older release does not compile with Kubernetes' version of github.com/mdlayher/socket.
+    edits: { 'go.mod': (text) => text.replace('mdlayher/packet v1.0.0', 'mdlayher/packet v1.1.2') },
   });
 }
 
