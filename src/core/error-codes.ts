@@ -96,6 +96,11 @@ export const ERRORS = {
     meaning: 'another machine already uses the virtual IP',
     hint: 'choose a free address for controlPlaneEndpoint',
   },
+  ENDPOINT_IN_USE: {
+    family: 'precondition',
+    meaning: 'an address of the API would stop working while components of the cluster may still use it',
+    hint: 'list its clients: quorate endpoint clients',
+  },
   LOCKED: {
     family: 'precondition',
     meaning: 'another quorate command is changing this cluster',

@@ -1,6 +1,8 @@
 // What HAProxy and NGINX have in common.
 import { QuorateError } from '../core/errors.ts';
+import { balancerHosts, ownBalancerType, type ServedAddress, servedAddresses } from '../spec/previous-endpoints.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { PLACEMENTS, type Placement } from './component.ts';
 
 /** One socket to the client, one to the API server. */
 export const DESCRIPTORS_PER_CONNECTION = 2;
@@ -22,11 +24,23 @@ export function maxConnections(nofileHard: number): number {
 /**
  * Throws SPEC_UNSUPPORTED for a DNS name: the load balancer must bind one IP, as API servers use the same port.
  */
-export function virtualIp({ endpoint }: ClusterSpec): string {
-  if (endpoint.vip !== undefined) return endpoint.vip;
+export function boundAddresses(spec: ClusterSpec): readonly ServedAddress[] {
+  const { endpoint } = spec;
+  const addresses = servedAddresses(spec);
+  if (addresses.length > 0) return addresses;
   throw new QuorateError('SPEC_UNSUPPORTED', `controlPlaneEndpoint ${endpoint.host} is not an IP address`, {
     hint: 'use a free IP address in the machines’ network, or set loadBalancer: { type: external }',
   });
+}
+
+/** Machines that run quorate's load balancer, of any type unless one is given. */
+export function balancerPlacement(type?: 'haproxy' | 'nginx'): Placement {
+  return {
+    name: `${PLACEMENTS.balancers.name}${type === undefined ? '' : `, with type ${type}`}`,
+    has: (spec, machine) =>
+      (type === undefined || ownBalancerType(spec) === type) &&
+      balancerHosts(spec).some(({ name }) => name === machine.name),
+  };
 }
 
 /** Restarts the load balancer at once, always. */

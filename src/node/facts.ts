@@ -1,4 +1,5 @@
 // What is known about a machine.
+import type { EndpointFacts } from './endpoint-facts.ts';
 import type { AdoptedMark, Layout } from './layout.ts';
 
 /** Installed programs by path, as JSON. */
@@ -152,6 +153,8 @@ export interface MachineFacts {
   readonly startedMs?: Readonly<Record<string, number>>;
   /** Whether the image that its Cilium agent runs from has Envoy. Absent while no agent runs. */
   readonly hasEnvoy?: boolean;
+  /** Absent on a machine without kubeconfigs and load balancer. */
+  readonly endpoint?: EndpointFacts;
   readonly backup?: BackupState;
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;

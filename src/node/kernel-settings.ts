@@ -1,5 +1,6 @@
 // Kernel modules and settings, for machines and for the host of local machines.
-import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../spec/types.ts';
+import { balancerHosts, ownBalancerType } from '../spec/previous-endpoints.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../spec/types.ts';
 import { POD_NETWORK_MODULES, podNetworkOf } from './cni.ts';
 import type { MachineFacts } from './facts.ts';
 import { renderScript } from './script.ts';
@@ -56,7 +57,7 @@ const KUBELET = [
 ];
 
 function sysctlLines(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
-  const usesNginx = spec.loadBalancer.type === 'nginx' && loadBalancers(spec).some(({ name }) => name === machine.name);
+  const usesNginx = ownBalancerType(spec) === 'nginx' && balancerHosts(spec).some(({ name }) => name === machine.name);
   const isProtected = (machine.kubelet?.protectKernelDefaults ?? spec.kubelet?.protectKernelDefaults) === true;
   return [
     ...CONNECTIONS,

@@ -30,6 +30,13 @@ export const SCHEDULER_CONFIG_DIR = '/etc/kubernetes/kube-scheduler';
 export const SCHEDULER_CONFIG_PATH = `${SCHEDULER_CONFIG_DIR}/config.yaml`;
 export const AUDIT_LOG_DIR = '/var/log/kubernetes/audit';
 export const CONTAINERD_SOCKET = '/run/containerd/containerd.sock';
+export const HAPROXY_CONFIG_PATH = '/etc/haproxy/haproxy.cfg';
+export const NGINX_CONFIG_PATH = '/etc/nginx/nginx.conf';
+export const KEEPALIVED_CONFIG_PATH = '/etc/keepalived/keepalived.conf';
+/** A file for each unfinished step of an endpoint change (change/endpoint/). */
+export const ENDPOINT_PENDING_DIR = '/var/lib/quorate/endpoint/pending';
+/** What an endpoint change has replaced. */
+export const ENDPOINT_SAVED_DIR = '/var/lib/quorate/endpoint/saved';
 export const HAPROXY_STATS_SOCKET = '/var/lib/haproxy/stats';
 /** The pod network's configuration for containerd. The node is Ready once it exists. */
 export const CONFLIST_PATH = '/etc/cni/net.d/10-flannel.conflist';

@@ -9,6 +9,7 @@ import layoutAwk from './scripts/layout.awk';
 import certificates from './scripts/lib/certificates.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
 import deleteTrees from './scripts/lib/delete.sh';
+import endpoint from './scripts/lib/endpoint.sh';
 import etcdDisk from './scripts/lib/etcd-disk.sh';
 import etcdSandbox from './scripts/lib/etcd-sandbox.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
@@ -42,6 +43,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   certificates,
   'cluster-paths': clusterPaths,
   delete: deleteTrees,
+  endpoint,
   'etcd-disk': etcdDisk,
   'etcd-sandbox': etcdSandbox,
   'flannel-address': flannelAddress,

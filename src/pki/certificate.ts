@@ -115,7 +115,7 @@ export async function certificateRequest(
   return `${request.toString('pem')}\n`;
 }
 
-async function sign(x509: X509Library, params: Omit<X509CertificateCreateWithKeyParams, 'serialNumber'>) {
+export async function sign(x509: X509Library, params: Omit<X509CertificateCreateWithKeyParams, 'serialNumber'>) {
   const serialNumber = newSerialNumber();
   const certificate = await x509.X509CertificateGenerator.create({ ...params, serialNumber }, crypto);
   return `${certificate.toString('pem')}\n`;
@@ -185,7 +185,7 @@ function publicKeyDer(privateKeyPem: string): Uint8Array<ArrayBuffer> {
 }
 
 /** kubeadm's CAs have RSA keys by default, so those work too. Throws PKI_INVALID for other kinds. */
-async function importSigningKey(privateKeyPem: string): Promise<webcrypto.CryptoKey> {
+export async function importSigningKey(privateKeyPem: string): Promise<webcrypto.CryptoKey> {
   const key = createPrivateKey(privateKeyPem);
   const der = key.export({ type: 'pkcs8', format: 'der' });
   return webcrypto.subtle.importKey('pkcs8', der, signingAlgorithm(key), false, ['sign']);

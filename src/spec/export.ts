@@ -24,6 +24,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       adopted: spec.adopted,
       kubernetesVersion: spec.kubernetesVersion,
       controlPlaneEndpoint: name === undefined ? authority : `${name}:${port}`,
+      previousEndpoints: spec.previousEndpoints?.map(({ authority, type }) => ({ endpoint: authority, type })),
       certSANs: [...spec.certSANs],
       networking: { podSubnet, serviceSubnet, dnsDomain, cni, cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined },
       loadBalancer: {

@@ -2,6 +2,7 @@
 
 import { QuorateError } from '../core/errors.ts';
 import { API_SERVER_PORT } from './ports.ts';
+import { ownBalancerType } from './previous-endpoints.ts';
 import type { Adoption, AdoptionLevel, ClusterSpec } from './types.ts';
 
 /** quorate: renders and changes it. kubeadm: writes it, when quorate or the owner runs kubeadm. owner: nobody else. */
@@ -42,7 +43,7 @@ export const PARTS = Object.keys(ADOPTED_OWNERS) as readonly Part[];
 
 export function ownerOf(spec: ClusterSpec, part: Part): Owner {
   if (spec.adopted === undefined) return 'quorate';
-  if (part === 'balancer' && spec.loadBalancer.type === 'external') return 'owner';
+  if (part === 'balancer' && ownBalancerType(spec) === undefined) return 'owner';
   if (part === 'etcd' && spec.etcd.topology === 'external') return 'owner';
   return ADOPTED_OWNERS[part];
 }

@@ -4,6 +4,7 @@ import { applicationSettings } from './applications.ts';
 import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './cidr.ts';
 import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
+import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
 import type { CiliumSettings, ClusterSpec, DriverKind, Endpoint, MachineSpec, Networking } from './types.ts';
@@ -26,7 +27,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       adopted: spec.adopted,
       kubernetesVersion: withVPrefix(spec.kubernetesVersion),
       endpoint,
-      certSANs: endpoint.name === undefined ? spec.certSANs : [...new Set([...spec.certSANs, endpoint.name])],
+      ...resolveNames(spec, endpoint, addresses),
       networking: resolveNetworking(spec.networking),
       loadBalancer: {
         type: endpoint.isDirect ? 'external' : spec.loadBalancer.type,
@@ -57,6 +58,20 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
           : undefined,
     }),
   );
+}
+
+function resolveNames(
+  spec: ClusterFile['spec'],
+  { name }: Endpoint,
+  machineAddresses: readonly (string | undefined)[],
+): Pick<ClusterSpec, 'previousEndpoints' | 'certSANs'> {
+  const defaults = { type: spec.loadBalancer.type, machineAddresses, takenPort: takenPortOf(spec) };
+  const previous = (spec.previousEndpoints ?? []).map((entry) => resolvePreviousEndpoint(entry, defaults));
+  const more = [...(name === undefined ? [] : [name]), ...previous.map(({ host }) => host)];
+  return {
+    previousEndpoints: previous.length === 0 ? undefined : previous,
+    certSANs: more.length === 0 ? spec.certSANs : [...new Set([...spec.certSANs, ...more])],
+  };
 }
 
 function resolveNetworking(networking: ClusterFile['spec']['networking']): Networking {

@@ -15,6 +15,7 @@ import { etcd } from './schema/etcd.ts';
 import { cidr, fieldDocs, label, patternString, text } from './schema/field.ts';
 import { machine } from './schema/machine.ts';
 import { maintenance } from './schema/maintenance.ts';
+import { previousEndpoints } from './schema/previous-endpoints.ts';
 import { proxy } from './schema/proxy.ts';
 import { registries } from './schema/registries.ts';
 import { security } from './schema/security.ts';
@@ -108,6 +109,7 @@ const spec = z.strictObject({
       `${DEFAULTS.port}. Local machines are in the /24 of the virtual IP, and this host is its .1.`,
     '10.87.0.10:6443',
   ),
+  previousEndpoints,
   certSANs: fieldDocs(
     z.array(z.string()).default([...DEFAULTS.certSANs]),
     "More DNS names and IP addresses for the API servers' certificates.",

@@ -55,6 +55,14 @@ export interface Endpoint {
   readonly isDirect?: true;
 }
 
+export type BalancerType = 'haproxy' | 'nginx' | 'external';
+
+/** An old endpoint that still works. `host` is an IPv4 address or a DNS name. */
+export interface PreviousEndpoint extends Pick<Endpoint, 'host' | 'port' | 'authority'> {
+  /** external: quorate does not serve it, and only keeps it in the certificates. */
+  readonly type: BalancerType;
+}
+
 /** The URL for users: with the DNS name, if the cluster has one. */
 export function publicUrl({ host, port, name = host }: Endpoint): string {
   return `https://${name}:${port}`;
@@ -194,11 +202,13 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   /** With the v: v1.36.3. */
   readonly kubernetesVersion: string;
   readonly endpoint: Endpoint;
+  /** Absent if there is none. Their hosts are among certSANs. */
+  readonly previousEndpoints?: readonly PreviousEndpoint[];
   /** More names and addresses for the API servers' certificates. */
   readonly certSANs: readonly string[];
   readonly networking: Networking;
   readonly loadBalancer: {
-    readonly type: 'haproxy' | 'nginx' | 'external';
+    readonly type: BalancerType;
     /** Control planes prefer their own API server to an external load balancer. */
     readonly preferLocal?: boolean;
     /** Absent: the default. Read it through balancer-timing.ts. */

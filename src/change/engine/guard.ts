@@ -15,6 +15,7 @@ import { splitFamilies } from '../../spec/cidr.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.ts';
+import { refuseEndpointChange } from '../endpoint/guard.ts';
 import type { Phase } from '../step.ts';
 import { adoptedNameChange, changesVersion } from './guard-adopted.ts';
 import { networkChanges } from './guard-network.ts';
@@ -53,6 +54,7 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, p
     });
   }
   refuseForeignMachines(spec, observed);
+  refuseEndpointChange(spec, observed);
   refuseSkew(spec, observed);
 }
 
@@ -110,15 +112,14 @@ function refuseFailedLogins(spec: ClusterSpec, observed: Observed): void {
 /** The fields of kubeadm's ClusterConfiguration that are compared. */
 interface Built {
   readonly clusterName?: string;
-  readonly controlPlaneEndpoint?: string;
   readonly networking?: { readonly podSubnet?: string; readonly serviceSubnet?: string; readonly dnsDomain?: string };
 }
 
 function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const text = observed.kube?.clusterConfiguration;
   if (text === undefined) return [];
-  const { clusterName, controlPlaneEndpoint, networking: built } = (parse(text) ?? {}) as Built;
-  const { endpoint, networking } = spec;
+  const { clusterName, networking: built } = (parse(text) ?? {}) as Built;
+  const { networking } = spec;
   const compare = (field: string, was: string | undefined, is: string, why: string): FieldChange[] =>
     was === undefined || was === is ? [] : [{ field, was, is, why }];
   return [
@@ -127,12 +128,6 @@ function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
       isOurs(spec, 'pki') ? clusterName : undefined,
       spec.name,
       'certificates, kubeconfigs and the etcd token contain it',
-    ),
-    ...compare(
-      endpoint.name === undefined ? 'spec.controlPlaneEndpoint' : 'spec.loadBalancer.virtualIP',
-      isOurs(spec, 'cluster-objects') ? controlPlaneEndpoint : undefined,
-      endpoint.authority,
-      'every kubelet connects to this endpoint. A DNS name can be added: keep the address as loadBalancer.virtualIP',
     ),
     ...compare(
       'spec.networking.podSubnet',

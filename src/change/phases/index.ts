@@ -1,4 +1,5 @@
 import { hasLevel, type Level, type Owner, ownerOf, type Part } from '../../spec/owners.ts';
+import { finishEndpoint, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/phases.ts';
 import type { Phase } from '../step.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
@@ -46,19 +47,20 @@ export const PHASES: readonly Phase[] = [
   ...throughKubeadm(),
 
   // The endpoint
-  ...throughKubeadm(),
+  ...ours('control-plane', serveEndpoint),
+  ...throughKubeadm(serveEndpoint, ...MOVE_TO_ENDPOINT),
 
   // Joins
   ...throughKubeadm(),
 
   // DNS on several nodes
-  ...throughKubeadm(),
+  ...throughKubeadm(finishEndpoint),
 
   // Upgrades
   ...throughKubeadm(),
 
   ...ours('pki', prepareMachines),
-  ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes),
+  ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
   ...ours('cluster-objects', formCluster),
   ...ours('kubelet', rollWorkers),
   ...ours('host', removeMachines),

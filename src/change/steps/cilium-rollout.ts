@@ -16,6 +16,8 @@ const AGENTS: Workload = { kind: 'DaemonSet', namespace: 'kube-system', name: 'c
 const OPERATOR: Workload = { kind: 'Deployment', namespace: 'kube-system', name: 'cilium-operator' };
 /** For each pod. An agent compiles its BPF programs when it starts. */
 const POD_DEADLINE_MS = 300_000;
+const HINT =
+  'Cilium may reject a setting; read why: quorate kubectl -n kube-system logs -l k8s-app=cilium --tail 5 --prefix';
 
 /** At most one step, to follow the one that applies Cilium's objects. A migration restarts agents by itself. */
 export function ciliumRolloutSteps(spec: ClusterSpec, { kube }: Observed, lane: string): Step[] {
@@ -33,7 +35,8 @@ export function ciliumRolloutSteps(spec: ClusterSpec, { kube }: Observed, lane: 
       why: 'their settings change',
       explain: async () => [...explainIdentity(spec, kube.record), ...(down.length > 0 ? [{ warning: stalled }] : [])],
       // The agent of a lost node counts as the one that may be unavailable.
-      run: async (ctx, tools) => (down.length > 0 ? ctx.emit('warning', { text: stalled }) : awaitRollout(ctx, tools)),
+      run: async (ctx, tools) =>
+        down.length > 0 ? ctx.emit('warning', { text: stalled }) : awaitRollouts(ctx, tools, [AGENTS, OPERATOR], HINT),
     },
   ];
 }
@@ -55,8 +58,13 @@ function explainIdentity(
 }
 
 /** The deadline starts again whenever the rollout advances, because its length depends on the number of nodes. */
-async function awaitRollout(ctx: Context, tools: Toolbox): Promise<void> {
-  for (const workload of [AGENTS, OPERATOR]) {
+export async function awaitRollouts(
+  ctx: Context,
+  tools: Toolbox,
+  workloads: readonly Workload[],
+  hint: string,
+): Promise<void> {
+  for (const workload of workloads) {
     const condition = `${workload.name} runs with the new settings`;
     const seen = new Set<string | undefined>();
     while (!seen.has(undefined)) {
@@ -64,15 +72,12 @@ async function awaitRollout(ctx: Context, tools: Toolbox): Promise<void> {
       await waitFor(ctx, { condition, deadlineMs: POD_DEADLINE_MS, intervalMs: 2_000 }, async () => {
         const problem = await rolloutProblem(await tools.kube(ctx), workload);
         return seen.add(problem).size > known || (problem ?? true);
-      }).catch(withHint);
+      }).catch((error: unknown) => withHint(error, hint));
     }
   }
 }
 
-function withHint(error: unknown): never {
+function withHint(error: unknown, hint: string): never {
   if (!hasCode(error, 'WAIT_TIMED_OUT')) throw error;
-  throw new QuorateError('WAIT_TIMED_OUT', messageOf(error), {
-    cause: error,
-    hint: 'Cilium may reject a setting; read why: quorate kubectl -n kube-system logs -l k8s-app=cilium --tail 5 --prefix',
-  });
+  throw new QuorateError('WAIT_TIMED_OUT', messageOf(error), { cause: error, hint });
 }

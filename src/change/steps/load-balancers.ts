@@ -8,6 +8,8 @@ import { nginx } from '../../node/components/nginx.ts';
 import { localApiServerRouting } from '../../node/components/own-server.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { certificatePath } from '../../pki/names.ts';
+import { isOurs } from '../../spec/owners.ts';
+import { ownBalancerType } from '../../spec/previous-endpoints.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
@@ -28,9 +30,9 @@ export function balancerSteps(
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
   const runs = (component: Component) => runsThere(component, input.whole, machine);
-  const { type } = spec.loadBalancer;
+  const type = ownBalancerType(spec);
   const about =
-    type === 'external' ? localApiServerRouting : { id: 'load-balancer', what: `${type} and keepalived configuration` };
+    type === undefined ? localApiServerRouting : { id: 'load-balancer', what: `${type} and keepalived configuration` };
   return [
     // Remove unused components first, keepalived before the rest so that the virtual IP moves away. HAProxy and NGINX
     // would otherwise listen on the same address.
@@ -51,9 +53,13 @@ export function isLoadBalancerReady(spec: ClusterSpec, observed: Observed, machi
 function caSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
   if (!runsThere(haproxy, spec, machine) || machine.role === 'control-plane') return [];
   const seen = facts.files[CA_CERT_PATH]?.sha256;
-  const right = controlPlanes(spec)
-    .map(({ name }) => observed.machines[name]?.facts?.files[CA_CERT_PATH]?.sha256)
-    .find((sha256) => sha256 !== undefined);
+  const holder = controlPlanes(spec)
+    .map(({ name }) => {
+      const { layout, files } = observed.machines[name]?.facts ?? {};
+      return { name, path: layout?.caFile ?? '', sha256: files?.[layout?.caFile ?? '']?.sha256 };
+    })
+    .find(({ sha256 }) => sha256 !== undefined);
+  const right = holder?.sha256;
   if (seen !== undefined && (right === undefined || seen === right)) return [];
   return [
     {
@@ -62,13 +68,22 @@ function caSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, fa
       machine: machine.name,
       title: "write the cluster's CA certificate",
       why: seen === undefined ? 'not present yet' : 'the control planes have a different CA certificate',
-      run: (ctx, tools) => writeCa(ctx, tools, machine.name, seen),
+      run: async (ctx, tools) => {
+        const copy =
+          holder && !isOurs(spec, 'pki') && (await tools.fleet.machine(holder.name).readFile(ctx, holder.path));
+        await writeCa(ctx, tools, machine.name, copy || (await tools.shared(ctx)).cas.ca.certificate, seen);
+      },
     },
   ];
 }
 
-async function writeCa(ctx: Context, tools: Toolbox, name: string, seen: string | undefined): Promise<void> {
-  const content = (await tools.shared(ctx)).cas.ca.certificate;
+async function writeCa(
+  ctx: Context,
+  tools: Toolbox,
+  name: string,
+  content: string | Uint8Array,
+  seen: string | undefined,
+): Promise<void> {
   if (createHash('sha256').update(content).digest('hex') === seen) return;
   const machine = tools.fleet.machine(name);
   await machine.writeFiles(ctx, [{ path: CA_CERT_PATH, content, mode: 0o644 }]);

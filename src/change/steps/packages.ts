@@ -2,15 +2,16 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { installPackages, missingPackages } from '../../machines/packages.ts';
 import { proxyVariables } from '../../node/proxy.ts';
-import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
+import { balancerHosts, ownBalancerType } from '../../spec/previous-endpoints.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 
 /** Installs missing Debian packages. The image of a new local machine contains them. */
 export function packageSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const { facts } = clusterView(spec, observed).machine(machine.name);
   if (!facts) return [];
-  const { type } = spec.loadBalancer;
-  const isBalancer = type !== 'external' && loadBalancers(spec).some(({ name }) => name === machine.name);
+  const type = ownBalancerType(spec);
+  const isBalancer = balancerHosts(spec).some(({ name }) => name === machine.name);
   const missing = missingPackages(facts, {
     ...(isBalancer ? { balancer: type } : {}),
     isControlPlane: machine.role === 'control-plane',

@@ -9,6 +9,7 @@ import type { CommandNode } from '../command.ts';
 import { artifacts } from './artifacts/index.ts';
 import { certs } from './certs/index.ts';
 import { drill } from './drill/index.ts';
+import { endpoint } from './endpoint/index.ts';
 import { etcd } from './etcd/index.ts';
 import { hubble } from './hubble/index.ts';
 import { imports } from './import/index.ts';
@@ -71,7 +72,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     },
     { name: 'kubectl', summary: 'run kubectl against the cluster', load: () => import('./kubectl.ts') },
   ],
-  'Operate:': [machine, node, token, etcd, certs],
+  'Operate:': [machine, node, token, endpoint, etcd, certs],
   'Prove:': [
     {
       name: 'assess',

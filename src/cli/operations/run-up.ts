@@ -4,6 +4,7 @@ import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/opt
 import { changeResult, confirmPlan } from '../change.ts';
 import type { Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
+import { withEndpointClients } from './endpoint-clients.ts';
 import { showPlan } from './plan.ts';
 import { up } from './up.ts';
 
@@ -31,5 +32,5 @@ export async function runUp(session: Session, { options }: Invocation<UpFlags>):
     wipeForeign,
     confirm: confirmPlan(session),
   });
-  return changeResult(report);
+  return withEndpointClients(session, spec, report, changeResult(report));
 }

@@ -3,6 +3,7 @@ import { parseRecord, RECORD_NAME } from '../../node/cluster-record.ts';
 import { POD_DIGEST_ANNOTATION } from '../../node/static-pod.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { readAddons } from './addons.ts';
+import { readApiUsers } from './api-users.ts';
 import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
 import { componentOfLease, machineOfHolder } from './elections.ts';
@@ -16,17 +17,19 @@ export const COMPONENT_LEASES = ['kube-controller-manager', 'kube-scheduler'] as
 
 /** Reads everything of ObservedKube. Throws API_UNREACHABLE or KUBE_FAILED. */
 export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<ObservedKube> {
-  const [state, addons, config, recorded] = await Promise.all([
+  const [state, addons, config, recorded, apiUsers] = await Promise.all([
     readKubeState(kube, spec),
     readAddons(kube),
     readConfigMap(kube, 'kubeadm-config'),
     readConfigMap(kube, RECORD_NAME),
+    readApiUsers(kube),
   ]);
   const record = parseRecord(recorded);
   const clusterConfiguration = config?.ClusterConfiguration;
   return {
     ...state,
     addons,
+    ...(apiUsers.length === 0 ? {} : { apiUsers }),
     ...(clusterConfiguration === undefined ? {} : { clusterConfiguration }),
     ...(record === undefined ? {} : { record }),
   };

@@ -1,4 +1,5 @@
 import type { ClusterRecord } from '../../node/cluster-record.ts';
+import type { ApiUser } from './api-users.ts';
 
 /** A Node object in short. `roles`: from its node-role labels. `version`: of its kubelet. */
 export interface ObservedNode {
@@ -63,6 +64,8 @@ export interface ObservedKube extends KubeState {
   readonly addons: Readonly<Record<string, string>>;
   /** See node/cluster-record.ts; absent until the cluster is complete. */
   readonly record?: ClusterRecord;
+  /** Objects that hold an address of the API. */
+  readonly apiUsers?: readonly ApiUser[];
   /** From kubeadm-config, as YAML. */
   readonly clusterConfiguration?: string;
 }

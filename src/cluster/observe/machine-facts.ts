@@ -6,6 +6,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { HOST_PACKAGES } from '../../machines/packages.ts';
 import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
 import { MANAGED_PATHS, OBSERVED_UNITS } from '../../node/catalogue.ts';
+import { parseEndpointFacts } from '../../node/endpoint-facts.ts';
 import type {
   BackupState,
   FileState,
@@ -155,6 +156,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     running: [...new Set(of('running').map(([name = '']) => name))],
     ...parseStarts(of('started'), number('now') / 1e6),
     ...(facts.envoy === undefined ? {} : { hasEnvoy: facts.envoy === 'yes' }),
+    ...parseEndpointFacts(of('endpoint')),
     ...parseBackup(of('backup')),
   };
 }

@@ -1,39 +1,47 @@
 // The load balancer for the API servers: TCP passthrough at the virtual IP.
 
 import { certificatePath } from '../../pki/names.ts';
-import { API_SERVER_PORT, HAPROXY_METRICS_PORT } from '../../spec/ports.ts';
+import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
+import { HAPROXY_METRICS_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
-import { balancerDropIn, CONNECT_TIMEOUT_MS, maxConnections, virtualIp } from '../balancing.ts';
-import { type Component, dropInPath, PLACEMENTS } from '../component.ts';
+import { balancerDropIn, balancerPlacement, boundAddresses, CONNECT_TIMEOUT_MS, maxConnections } from '../balancing.ts';
+import { type Component, dropInPath, type NodeInput } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { failoverTimings } from '../failover.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { HAPROXY_STATS_SOCKET, SCRIPTS_DIR } from '../paths.ts';
+import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import checkHaproxy from '../scripts/check-haproxy.sh';
 
 /** Tells whether the local HAProxy works. */
 export const CHECK_HAPROXY_PATH = `${SCRIPTS_DIR}/check-haproxy`;
+const LASTING_CHECK_PATH = '/etc/keepalived/quorate-check-haproxy';
 const UNIT = 'haproxy.service';
+
+/** On the owner's hosts the load balancer outlasts `quorate release`, so it needs none of quorate's directories. */
+export function checkHaproxyPath(spec: ClusterSpec): string {
+  return isOurs(spec, 'host') ? CHECK_HAPROXY_PATH : LASTING_CHECK_PATH;
+}
 
 export const haproxy: Component = {
   id: 'haproxy',
   part: 'balancer',
   what: 'HAProxy configuration',
   about: 'Spreads connections to the virtual IP over the API servers that are ready.',
-  runsOn: {
-    name: `${PLACEMENTS.balancers.name}, with type haproxy`,
-    has: (spec, machine) => spec.loadBalancer.type === 'haproxy' && PLACEMENTS.balancers.has(spec, machine),
-  },
+  runsOn: balancerPlacement('haproxy'),
   files: [
     textFile(
-      '/etc/haproxy/haproxy.cfg',
+      HAPROXY_CONFIG_PATH,
       ({ whole, machine, facts }) => `${haproxyConfig(whole, facts)}${haproxyMetrics(whole, machine)}`,
       // Without -q, which hides the reasons (HAProxy 2.6).
       { reloads: UNIT, check: ['haproxy', '-c', '-f', '{}'] },
     ),
     textFile(dropInPath(UNIT), balancerDropIn, { restarts: UNIT }),
-    scriptFile(CHECK_HAPROXY_PATH, ({ machine }) => renderScript(checkHaproxy, { MACHINE: machine.name })),
+    ...[CHECK_HAPROXY_PATH, LASTING_CHECK_PATH].map((path) =>
+      scriptFile(path, ({ spec, machine }: NodeInput) =>
+        path === checkHaproxyPath(spec) ? renderScript(checkHaproxy, { MACHINE: machine.name }) : undefined,
+      ),
+    ),
   ],
   units: [UNIT],
   watches: [{ path: certificatePath('ca'), reloads: UNIT }],
@@ -43,16 +51,17 @@ export const haproxy: Component = {
 
 /** Identical on all load balancers. Throws SPEC_UNSUPPORTED when the endpoint is a DNS name. */
 export function haproxyConfig(spec: ClusterSpec, facts: MachineFacts): string {
+  const binds = boundAddresses(spec).map(({ authority }) => `    bind ${authority} transparent`);
   return `${globalSection(facts)}
 ${defaultsSection(spec)}
 frontend virtual-ip
     # transparent: the address may be on another machine just now; this one is ready to take it over.
-    bind ${virtualIp(spec)}:${spec.endpoint.port} transparent
+${binds.join('\n')}
     # When none is ready, any that takes connections is better: one that is only slow still answers.
     use_backend any-kube-apiserver if { nbsrv(kube-apiserver) eq 0 }
     default_backend kube-apiserver
 
-${backendSection(spec)}`;
+${backendSection(spec, facts)}`;
 }
 
 /** HAProxy's own exporter, for clusters with monitoring. */
@@ -116,8 +125,13 @@ ${readyzTimeoutMs === undefined ? '' : `    timeout check ${readyzTimeoutMs}ms\n
 `;
 }
 
-function backendSection(spec: ClusterSpec): string {
-  const servers = controlPlanes(spec).map(({ name, address }) => `    server ${name} ${address}:${API_SERVER_PORT}`);
+function backendSection(spec: ClusterSpec, facts: MachineFacts): string {
+  // An owner may have switched off anonymous requests. A response to one then shows only that the server is alive.
+  const status = isOurs(spec, 'control-plane') ? '200' : '200,401';
+  const caFile = isOurs(spec, 'pki') ? certificatePath('ca') : facts.layout.caFile;
+  const servers = controlPlanes(spec).map(
+    ({ name, address }) => `    server ${name} ${address}:${apiServerPortOf(spec)}`,
+  );
   const { readyzIntervalMs } = checkTimings(spec);
   const [comment, action] = hasOneServer(spec)
     ? ['The only API server keeps its sessions: while it is slow, new TLS handshakes would slow it further.', '']
@@ -132,9 +146,9 @@ function backendSection(spec: ClusterSpec): string {
     # Ready, not merely alive: while a server starts or drains, /readyz says so.
     option httpchk
     http-check send meth GET uri /readyz ver HTTP/1.1 hdr Host kubernetes
-    http-check expect status 200
+    http-check expect status ${status}
     # ${comment}
-    default-server check check-ssl verify required ca-file ${certificatePath('ca')} check-sni kubernetes verifyhost kubernetes inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2${action}
+    default-server check check-ssl verify required ca-file ${caFile} check-sni kubernetes verifyhost kubernetes inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2${action}
 ${servers.join('\n')}
 
 backend any-kube-apiserver

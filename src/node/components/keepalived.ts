@@ -1,14 +1,15 @@
 // The virtual IP: VRRP between the load balancer machines.
 import { createHash } from 'node:crypto';
-import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
-import { virtualIp } from '../balancing.ts';
-import { type Component, dropInPath, PLACEMENTS } from '../component.ts';
+import { balancerHosts, ownBalancerType } from '../../spec/previous-endpoints.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { balancerPlacement, boundAddresses } from '../balancing.ts';
+import { type Component, dropInPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { SCRIPTS_DIR } from '../paths.ts';
+import { KEEPALIVED_CONFIG_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import virtualIpMetrics from '../scripts/virtual-ip-metrics.sh';
-import { CHECK_HAPROXY_PATH } from './haproxy.ts';
+import { checkHaproxyPath } from './haproxy.ts';
 import { CHECK_NGINX_PATH } from './nginx.ts';
 
 /** Seconds. A backup takes over after three missed advertisements, in less than a second. */
@@ -29,16 +30,15 @@ export const keepalived: Component = {
   part: 'balancer',
   what: 'keepalived configuration',
   about: 'Keeps the virtual IP on a machine whose load balancer works.',
-  runsOn: PLACEMENTS.balancers,
+  runsOn: balancerPlacement(),
   files: [
     scriptFile(VIRTUAL_IP_METRICS_PATH, ({ spec }) =>
       spec.monitoring.enabled ? renderScript(virtualIpMetrics) : undefined,
     ),
-    textFile(
-      '/etc/keepalived/keepalived.conf',
-      ({ whole, machine, facts }) => keepalivedConfig(whole, machine, facts),
-      { reloads: UNIT, check: ['keepalived', '-t', '-f', '{}'] },
-    ),
+    textFile(KEEPALIVED_CONFIG_PATH, ({ whole, machine, facts }) => keepalivedConfig(whole, machine, facts), {
+      reloads: UNIT,
+      check: ['keepalived', '-t', '-f', '{}'],
+    }),
     textFile(dropInPath(UNIT), ({ spec }) => keepalivedDropIn(spec), { restarts: UNIT }),
   ],
   units: [UNIT],
@@ -47,22 +47,37 @@ export const keepalived: Component = {
 };
 
 /** 1 to 255. Clusters on one network must differ (openshift/installer #2966), so it depends on name and endpoint. */
-export function virtualRouterId(spec: ClusterSpec): number {
-  const digest = createHash('sha256').update(`${spec.name} ${spec.endpoint.authority}`).digest();
+export function virtualRouterId(spec: ClusterSpec, authority: string = spec.endpoint.authority): number {
+  const digest = createHash('sha256').update(`${spec.name} ${authority}`).digest();
   return 1 + (digest.readUInt32BE(0) % 255);
+}
+
+interface Instance {
+  readonly vip: string;
+  readonly id: number;
+}
+
+/** One for each virtual IP. An old address keeps its ID, by which keepalived recognizes its instance at a reload. */
+function instancesOf(spec: ClusterSpec): readonly Instance[] {
+  const listed = [...(spec.previousEndpoints ?? []), spec.endpoint].map(({ authority }) => authority);
+  const served = boundAddresses(spec);
+  const oldestFirst = listed.flatMap((one) => served.filter(({ authority }) => authority === one));
+  const instances: Instance[] = [];
+  for (const { vip, authority } of oldestFirst) {
+    if (instances.some((known) => known.vip === vip)) continue;
+    let id = virtualRouterId(spec, authority);
+    while (instances.some((known) => known.id === id)) id = 1 + (id % 255);
+    instances.push({ vip, id });
+  }
+  return instances;
 }
 
 /** Throws SPEC_UNSUPPORTED when the endpoint is a name. */
 export function keepalivedConfig(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): string {
-  const routers = loadBalancers(spec);
-  const peers = routers.filter((router) => router.name !== machine.name).map((router) => router.address);
-  const order = Math.max(
-    0,
-    routers.findIndex((router) => router.name === machine.name),
-  );
-  const { type } = spec.loadBalancer;
+  const type = ownBalancerType(spec);
   // A single load balancer has no peer to take over, so a slow check must not release the virtual IP.
-  const [seconds, rise] = peers.length === 0 ? [10, 1] : [1, 2];
+  const [seconds, rise] = peersOf(spec, machine).length === 0 ? [10, 1] : [1, 2];
+  const instances = instancesOf(spec).map((instance) => instanceBlock(spec, machine, facts, instance));
   return `# Written by quorate.
 global_defs {
     router_id ${machine.name}
@@ -90,21 +105,34 @@ vrrp_script ${type} {
     rise ${rise}
 }
 
-vrrp_instance kube_apiserver {
+${instances.join('\n')}`;
+}
+
+function peersOf(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
+  return balancerHosts(spec).flatMap(({ name, address }) => (name === machine.name ? [] : [address]));
+}
+
+function instanceBlock(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts, { vip, id }: Instance): string {
+  const order = Math.max(
+    0,
+    balancerHosts(spec).findIndex(({ name }) => name === machine.name),
+  );
+  const isCurrent = vip === spec.endpoint.vip;
+  return `vrrp_instance ${isCurrent ? 'kube_apiserver' : `previous_${vip.replaceAll('.', '_')}`} {
     # All start as backups: whoever is elected stays, even when one of higher priority returns.
     state BACKUP
     nopreempt
     interface ${facts.interface}
-    virtual_router_id ${virtualRouterId(spec)}
+    virtual_router_id ${id}
     priority ${TOP_PRIORITY - PRIORITY_STEP * order}
     advert_int ${ADVERT_SECONDS}
-${unicastBlock(machine.address, peers)}    virtual_ipaddress {
-        ${virtualIp(spec)}/32 dev ${facts.interface}
+${unicastBlock(machine.address, peersOf(spec, machine))}    virtual_ipaddress {
+        ${vip}/32 dev ${facts.interface}
     }
     track_script {
-        ${type}
+        ${ownBalancerType(spec)}
     }
-${notifyLine(spec)}}
+${isCurrent ? notifyLine(spec) : ''}}
 `;
 }
 
@@ -113,7 +141,7 @@ function notifyLine({ monitoring }: ClusterSpec): string {
 }
 
 function checkPath(spec: ClusterSpec): string {
-  return spec.loadBalancer.type === 'nginx' ? CHECK_NGINX_PATH : CHECK_HAPROXY_PATH;
+  return ownBalancerType(spec) === 'nginx' ? CHECK_NGINX_PATH : checkHaproxyPath(spec);
 }
 
 /** Unicast works in every network. keepalived refuses it without peers. */
@@ -128,7 +156,7 @@ ${peers.map((peer) => `        ${peer}\n`).join('')}    }
 /** Starts after the load balancer, so that the first check succeeds. */
 function keepalivedDropIn(spec: ClusterSpec): string {
   return `[Unit]
-After=quorate-network.service ${spec.loadBalancer.type}.service
+After=quorate-network.service ${ownBalancerType(spec)}.service
 StartLimitIntervalSec=0
 
 [Service]

@@ -13,14 +13,8 @@ import {
   NODE_EXPORTER_PORT,
   SCHEDULER_PORT,
 } from '../../spec/ports.ts';
-import {
-  type ClusterSpec,
-  controlPlanes,
-  etcdMachines,
-  isNode,
-  loadBalancers,
-  type MachineSpec,
-} from '../../spec/types.ts';
+import { balancerHosts } from '../../spec/previous-endpoints.ts';
+import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { addonsOf } from '../addons/catalogue.ts';
 import { FLANNEL_NODES, podNetworkOf } from '../cni.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
@@ -134,7 +128,7 @@ function internalPorts(spec: ClusterSpec): string {
  * load balancers. Port 6443, NodePorts and all other ports stay open.
  */
 export function firewallRules(spec: ClusterSpec): string {
-  const balancers = loadBalancers(spec);
+  const balancers = balancerHosts(spec);
   const internal = internalPorts(spec);
   return replaceTable(
     'inet',

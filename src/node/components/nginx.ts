@@ -5,16 +5,17 @@ import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import {
   balancerDropIn,
+  balancerPlacement,
+  boundAddresses,
   CONNECT_TIMEOUT_MS,
   DESCRIPTORS_PER_CONNECTION,
   maxConnections,
   SPARE_DESCRIPTORS,
-  virtualIp,
 } from '../balancing.ts';
-import { type Component, dropInPath, PLACEMENTS } from '../component.ts';
+import { type Component, dropInPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { SCRIPTS_DIR } from '../paths.ts';
+import { NGINX_CONFIG_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import checkNginx from '../scripts/check-nginx.sh';
 
@@ -32,12 +33,9 @@ export const nginx: Component = {
   part: 'balancer',
   what: 'NGINX configuration',
   about: 'Spreads connections to the virtual IP over the API servers.',
-  runsOn: {
-    name: `${PLACEMENTS.balancers.name}, with type nginx`,
-    has: (spec, machine) => spec.loadBalancer.type === 'nginx' && PLACEMENTS.balancers.has(spec, machine),
-  },
+  runsOn: balancerPlacement('nginx'),
   files: [
-    textFile('/etc/nginx/nginx.conf', ({ whole, facts }) => nginxConfig(whole, facts), {
+    textFile(NGINX_CONFIG_PATH, ({ whole, facts }) => nginxConfig(whole, facts), {
       reloads: UNIT,
       check: ['nginx', '-t', '-q', '-c', '{}'],
     }),
@@ -92,9 +90,10 @@ ${servers.join('')}    }
 }
 
 function serverBlock(spec: ClusterSpec): string {
+  const listens = boundAddresses(spec).map(({ authority }) => `        listen ${authority} so_keepalive=15s:5s:3;`);
   return `    server {
         # The address may be on another machine just now (net.ipv4.ip_nonlocal_bind); this one is ready to take it over.
-        listen ${virtualIp(spec)}:${spec.endpoint.port} so_keepalive=15s:5s:3;
+${listens.join('\n')}
         proxy_pass kube_apiserver;
         # The next server is tried for a client that has not been connected yet.
         proxy_connect_timeout ${CONNECT_TIMEOUT_MS}ms;

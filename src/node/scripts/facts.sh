@@ -3,6 +3,7 @@
 # paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
 # LOOK (look.pl) and NEXT_BOOT (next-boot.sh).
 # Every quorate command runs this on every machine, so it uses shell builtins where it can.
+. lib/endpoint.sh
 . lib/etcd-disk.sh
 . lib/foreign.sh
 . lib/layout.sh
@@ -186,6 +187,7 @@ EOT
 # shellcheck disable=SC2086 # a list
 command -v dpkg-query >/dev/null &&
   dpkg-query -W -f='package\t${Package}\t${db:Status-Status}\n' $HOST_PACKAGES 2>/dev/null
+endpoint_facts
 encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
 encoded renewal "$RENEWAL_STATE_PATH"

@@ -5,6 +5,7 @@ import { isMap, ownValue } from '../values.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkDrivers } from './machines.ts';
 import { checkDnsNames, checkNames } from './names.ts';
+import { checkPreviousEndpoints } from './previous-endpoints.ts';
 import {
   checkControlPlaneCount,
   checkEtcdMachines,
@@ -20,6 +21,7 @@ export const ADOPTED_CHECKS: readonly Check[] = [
   checkDnsNames,
   checkVersion,
   checkEndpoint,
+  checkPreviousEndpoints,
   checkOwnBalancer,
   checkSnapshots,
   checkRecipients,

@@ -10,6 +10,7 @@ import { checkDrivers, checkLabelsAndTaints, checkResources } from './machines.t
 import { checkDnsNames, checkNames } from './names.ts';
 import { checkNetworks, checkPodSubnet, checkServiceSubnet } from './networks.ts';
 import { checkPodNetwork } from './pod-network.ts';
+import { checkPreviousEndpoints } from './previous-endpoints.ts';
 import { checkProxy, checkRegistries } from './registries.ts';
 import { checkControlPlaneCount, checkEtcdMachines, checkLoadBalancers, checkWorkers, checkZones } from './roles.ts';
 import { checkKubernetesVersion, checkRecipients, checkSnapshots } from './support.ts';
@@ -20,6 +21,7 @@ const CHECKS: readonly Check[] = [
   checkDnsNames,
   checkKubernetesVersion,
   checkEndpoint,
+  checkPreviousEndpoints,
   checkNetworks,
   checkServiceSubnet,
   checkPodSubnet,

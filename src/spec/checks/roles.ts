@@ -6,6 +6,7 @@ import { DEFAULTS } from '../defaults.ts';
 import { type Finding, invalid, warning } from '../problem.ts';
 import { durationMs } from '../upstream/kinds.ts';
 import { failureTolerance, MAX_VOTERS, quorum } from '../voters.ts';
+import { previousEndpointsOf } from './previous-endpoints.ts';
 import { type CheckedMachine, groupBy, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
 
 /** With stacked etcd, each control plane is a voter. */
@@ -131,7 +132,7 @@ export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
   const [first] = balancers;
   if (first === undefined) return;
   const names = listNames(balancers.map(({ title }) => title));
-  if (isExternalLoadBalancer(view)) {
+  if (isExternalLoadBalancer(view) && !previousEndpointsOf(view).some((one) => one && one.type !== 'external')) {
     const message = `spec.loadBalancer.type external means your own load balancer, so the machines of role loadbalancer (${names}) have nothing to run`;
     yield invalid([...first.path, 'role'], message, 'remove them, or write: type: haproxy');
   } else if (balancers.length === 1) {

@@ -1,0 +1,145 @@
+// Points cluster-info, kube-proxy and the pod network away from old addresses.
+import type { KubernetesObject, V1ConfigMap, V1DaemonSet } from '@kubernetes/client-node';
+import {
+  type ApiUser,
+  HOST_VARIABLE,
+  MOVING_ANNOTATION,
+  PORT_VARIABLE,
+  SERVER_LINE,
+} from '../../cluster/kube/api-users.ts';
+import { rolloutProblem } from '../../cluster/kube/ca-bundle.ts';
+import type { KubeClient } from '../../cluster/kube/client.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { waitFor } from '../../core/wait.ts';
+import { splitEndpoint } from '../../spec/syntax.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { SERIAL_LANE, type Step } from '../step.ts';
+import { awaitRollouts } from '../steps/cilium-rollout.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { nameOf, oldAddresses, seenMachines, someOf } from './addresses.ts';
+import { checkConnected } from './connections.ts';
+import { verifyOrRollBack } from './rollback.ts';
+
+/** What `kubectl rollout restart` sets. */
+const RESTART_ANNOTATION = 'kubectl.kubernetes.io/restartedAt';
+const CONNECT_DEADLINE_MS = 60_000;
+
+/** Helm or another manager would undo a change, so those objects are left to the owner. */
+export function objectSteps(spec: ClusterSpec, observed: Observed): Step[] {
+  const old = oldAddresses(spec, observed);
+  const users = (observed.kube?.apiUsers ?? []).filter(
+    ({ address, moving, manager }) => manager === undefined && (moving !== undefined || old.includes(address)),
+  );
+  return users.map((user) => {
+    const isOld = old.includes(user.address);
+    const to = isOld ? spec.endpoint.authority : user.address;
+    const restarts =
+      user.readers.length === 0 ? '' : `, restart the pods of ${someOf(user.readers.map(({ name }) => name))}`;
+    return {
+      id: `${user.kind}/${user.namespace}/${user.name}`,
+      lane: SERIAL_LANE,
+      title: `point ${nameOf(user)} to ${to}${restarts}`,
+      why: isOld ? `it has ${user.address}` : 'its pods may not have restarted yet',
+      ...(restarts === '' ? {} : { replacesPods: true as const }),
+      run: (ctx, tools) => move(ctx, tools, observed, user, to),
+    };
+  });
+}
+
+async function move(ctx: Context, tools: Toolbox, observed: Observed, user: ApiUser, to: string): Promise<void> {
+  if (user.readers.length === 0) return setAddress(await tools.kube(ctx), user, to, null);
+  const now = () => new Date().toISOString();
+  const from = user.moving?.from ?? user.address;
+  // The same time again restarts nothing, so a resumed run only waits.
+  const since = user.address === to && user.moving ? user.moving.since : now();
+  const point = async (address: string, time: string) => {
+    const kube = await tools.kube(ctx);
+    await setAddress(kube, user, address, `${from} ${time}`);
+    const restart = { spec: { template: { metadata: { annotations: { [RESTART_ANNOTATION]: time } } } } };
+    for (const reader of user.kind === 'ConfigMap' ? user.readers : []) await patch(kube, reader, restart);
+  };
+  const finish = async () =>
+    patch(await tools.kube(ctx), user, { metadata: { annotations: { [MOVING_ANNOTATION]: null } } });
+  await point(to, since);
+  const stall = await whyStalled(await tools.kube(ctx), observed, user);
+  if (stall !== undefined) return ctx.emit('warning', { text: `${nameOf(user)} has ${to}, but ${stall}` });
+  const hint = `read why its pods fail: quorate kubectl -n ${user.namespace} get events`;
+  await verifyOrRollBack(
+    ctx,
+    { what: nameOf(user), hint },
+    async () => {
+      await awaitRollouts(ctx, tools, user.readers, hint);
+      if (user.name === 'kube-proxy') await awaitProxies(ctx, tools, observed, to);
+    },
+    () => point(from, now()).then(finish),
+  );
+  await finish();
+}
+
+/** A rollout that cannot finish stays marked, so that the old address counts as used and the next run checks again. */
+async function whyStalled(kube: KubeClient, observed: Observed, { readers }: ApiUser): Promise<string | undefined> {
+  // A node that only lacks its pod network is not Ready either, but its kubelet replaces pods.
+  const lost = (observed.kube?.nodes ?? []).flatMap(({ name, ready }) =>
+    ready || observed.machines[name]?.facts?.units['kubelet.service']?.active ? [] : [name],
+  );
+  for (const reader of readers.filter(({ kind }) => kind === 'DaemonSet')) {
+    if (lost.length > 0) return `its pods restart only once these nodes are back: ${someOf(lost)}`;
+    const isManual = (await read<V1DaemonSet>(kube, reader)).spec?.updateStrategy?.type === 'OnDelete';
+    if (isManual && (await rolloutProblem(kube, reader)) !== undefined)
+      return `${nameOf(reader)} has the strategy OnDelete: delete its pods, then run quorate up`;
+  }
+  return undefined;
+}
+
+/** kube-proxy has no readiness probe, so only its connection shows that it works. */
+async function awaitProxies(ctx: Context, { fleet }: Toolbox, observed: Observed, address: string): Promise<void> {
+  for (const { machine, facts } of seenMachines(observed, fleet.spec.machines)) {
+    if (facts.startedMs?.['kube-proxy'] === undefined) continue;
+    const condition = `kube-proxy on ${machine.name} uses ${address}`;
+    await waitFor(ctx, { condition, deadlineMs: CONNECT_DEADLINE_MS, intervalMs: 1_000 }, () =>
+      checkConnected(ctx, fleet.machine(machine.name), 'kube-proxy', address),
+    );
+  }
+}
+
+type Named = Pick<ApiUser, 'kind' | 'namespace' | 'name'>;
+
+const headerOf = ({ kind, namespace, name }: Named) => ({
+  apiVersion: kind === 'ConfigMap' ? 'v1' : 'apps/v1',
+  kind,
+  metadata: { namespace, name },
+});
+
+export function read<T extends KubernetesObject>(kube: KubeClient, object: Named): Promise<T> {
+  return kube.request(`read ${nameOf(object)}`, () => kube.objects.read<T>(headerOf(object)));
+}
+
+/** A strategic merge patch. */
+export async function patch(kube: KubeClient, object: Named, fields: Readonly<Record<string, object>>): Promise<void> {
+  const header = headerOf(object);
+  const body = { ...header, ...fields, metadata: { ...header.metadata, ...fields.metadata } };
+  await kube.request(`change ${nameOf(object)}`, () => kube.objects.patch(body));
+}
+
+/** One request changes the address and the mark. */
+async function setAddress(kube: KubeClient, user: ApiUser, address: string, mark: string | null): Promise<void> {
+  const { host, port } = splitEndpoint(address);
+  const variables = { [HOST_VARIABLE]: host, [PORT_VARIABLE]: String(port) };
+  const metadata = { annotations: { [MOVING_ANNOTATION]: mark } };
+  if (user.kind === 'ConfigMap') {
+    const { data = {} } = await read<V1ConfigMap>(kube, user);
+    const kubeconfigs = Object.entries(data)
+      .filter(([key]) => key.startsWith('kubeconfig'))
+      .map(([key, text]) => [key, text.replace(SERVER_LINE, `$1https://${address}`)]);
+    return patch(kube, user, { metadata, data: data[HOST_VARIABLE] ? variables : Object.fromEntries(kubeconfigs) });
+  }
+  const pod = (await read<V1DaemonSet>(kube, user)).spec?.template.spec;
+  const changed = (['initContainers', 'containers'] as const).flatMap((field) => {
+    const all = pod?.[field] ?? [];
+    const holders = all.filter(({ env }) => env?.some(({ name, value }) => name === HOST_VARIABLE && value));
+    const env = Object.entries(variables).map(([name, value]) => ({ name, value }));
+    return holders.length === 0 ? [] : [[field, holders.map(({ name }) => ({ name, env }))]];
+  });
+  await patch(kube, user, { metadata, spec: { template: { spec: Object.fromEntries(changed) } } });
+}

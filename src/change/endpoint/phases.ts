@@ -1,0 +1,164 @@
+// Gives a cluster its endpoint, or another one: serve it, prove it, then move the clients. Old addresses keep working.
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { waitFor } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { isOurs } from '../../spec/owners.ts';
+import { balancerHosts } from '../../spec/previous-endpoints.ts';
+import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import {
+  allControlPlanes,
+  fixOf,
+  isJoined,
+  nameOf,
+  oldAddresses,
+  type SeenMachine,
+  seenMachines,
+} from './addresses.ts';
+import { hostBalancerSteps, newVirtualIps, refuseObstacles, unusedBalancerSteps } from './balancer.ts';
+import { awaitOwnCertificate, certificateSteps, checkPresented, requireSigning } from './certificate.ts';
+import { clientWarnings, findClients } from './clients.ts';
+import { markDnsSteps, spreadDnsSteps } from './dns.ts';
+import { endingAddresses } from './guard.ts';
+import { kubeadmConfigSteps } from './kubeadm-config.ts';
+import { kubeconfigSteps } from './kubeconfigs.ts';
+import { objectSteps } from './objects.ts';
+
+/** keepalived needs two good checks and an election; an external load balancer may need much longer. */
+const ENDPOINT_DEADLINE_MS = 120_000;
+const MACHINES_AT_ONCE = 16;
+
+/** Without the API nothing shows which endpoint the cluster has, so these phases wait for it. */
+function phase(id: string, title: string, plan: Phase['plan']): Phase {
+  return {
+    id,
+    title,
+    needs: ['kube'],
+    needsRunningCluster: true,
+    plan: (spec, observed, results) => (observed.kube === undefined ? [] : plan(spec, observed, results)),
+  };
+}
+
+/** Load balancer hosts that are in the cluster, or that will be after the joins. */
+function hostsOf(spec: ClusterSpec, observed: Observed, state: 'joined' | 'joining'): readonly SeenMachine[] {
+  return seenMachines(observed, balancerHosts(spec)).filter(
+    ({ machine }) => (!isNode(machine) || isJoined(observed, machine)) === (state === 'joined'),
+  );
+}
+
+/** In a cluster that quorate built, prepareMachines and rollControlPlanes write certificates and load balancers. */
+export const serveEndpoint: Phase = {
+  ...phase('serve-endpoint', 'Serve the endpoint', (spec, observed) => [
+    ...endingSteps(spec, observed),
+    ...freeAddressSteps(spec, observed),
+    ...certificateSteps(spec, observed),
+    ...(isOurs(spec, 'host')
+      ? []
+      : [
+          ...hostBalancerSteps(spec, observed, hostsOf(spec, observed, 'joined')),
+          ...unusedBalancerSteps(spec, observed),
+        ]),
+  ]),
+  precheck: async (ctx, { fleet }, observed) => {
+    await refuseObstacles(ctx, fleet, observed);
+    await requireSigning(ctx, fleet, observed);
+  },
+};
+
+function endingSteps(spec: ClusterSpec, observed: Observed): Step[] {
+  const addresses = endingAddresses(spec, observed);
+  if (addresses.length === 0) return [];
+  return [
+    {
+      id: 'end',
+      lane: SERIAL_LANE,
+      title: `end ${addresses.join(', ')}`,
+      why: 'not in spec.previousEndpoints',
+      explain: async (ctx, tools) => clientWarnings(await findClients(ctx, tools, observed, addresses)),
+      run: async (ctx) => ctx.emit('note', { text: `the load balancers stop serving ${addresses.join(', ')}` }),
+    },
+  ];
+}
+
+function freeAddressSteps(spec: ClusterSpec, observed: Observed): Step[] {
+  const vips = newVirtualIps(spec, observed);
+  if (vips.length === 0) return [];
+  return [
+    {
+      id: 'free-address',
+      lane: SERIAL_LANE,
+      title: `check that ${vips.join(', ')} is free`,
+      why: 'it becomes a virtual IP',
+      run: (ctx, { fleet }) => refuseObstacles(ctx, fleet, observed),
+    },
+  ];
+}
+
+const configSteps = (spec: ClusterSpec, observed: Observed): Step[] =>
+  isOurs(spec, 'cluster-objects') ? [] : kubeadmConfigSteps(spec, observed);
+
+/** The first phase that moves clients. `up` lists the remaining clients after a run that had it. */
+export const MOVE_PHASE_ID = 'move-to-endpoint';
+
+/** They come before new nodes join, and before formCluster writes kubeadm-config. */
+export const MOVE_TO_ENDPOINT: readonly Phase[] = [
+  phase(MOVE_PHASE_ID, 'Move clients to the endpoint', (spec, observed) => {
+    const objects = objectSteps(spec, observed);
+    const count = objects.length + kubeconfigSteps(spec, observed).length + configSteps(spec, observed).length;
+    return count === 0 ? [] : [proofStep(spec, observed), ...objects];
+  }),
+  phase('move-kubeconfigs', 'Move kubeconfigs to the endpoint', kubeconfigSteps),
+  phase('record-endpoint', 'Record the endpoint', (spec, observed) => [
+    ...configSteps(spec, observed),
+    ...(isOurs(spec, 'dns') ? [] : markDnsSteps(spec, observed)),
+  ]),
+];
+
+function proofStep(spec: ClusterSpec, observed: Observed): Step {
+  const old = oldAddresses(spec, observed);
+  const left = (observed.kube?.apiUsers ?? []).filter(({ manager, address }) => manager && old.includes(address));
+  return {
+    id: 'proof',
+    lane: SERIAL_LANE,
+    title: `check that every node reaches the API at ${spec.endpoint.authority}`,
+    why: 'before any client moves',
+    explain: async () =>
+      left.map((user) => ({ warning: `${nameOf(user)} keeps ${user.address}: ${fixOf(spec, user)}` })),
+    run: (ctx, { fleet }) => prove(ctx, fleet, observed),
+  };
+}
+
+async function prove(ctx: Context, fleet: Fleet, observed: Observed): Promise<void> {
+  const { endpoint, machines, loadBalancer } = fleet.spec;
+  const planes = seenMachines(observed, allControlPlanes(fleet.spec, observed));
+  for (const plane of planes) await awaitOwnCertificate(ctx, fleet, plane);
+  const ca = planes.map(({ facts }) => facts.certificates[facts.layout.caFile]).find((pem) => pem !== undefined);
+  const nodes = seenMachines(observed, machines).filter(({ machine }) => isJoined(observed, machine));
+  await mapLimit(nodes, MACHINES_AT_ONCE, ({ machine: { name } }) =>
+    waitFor(
+      ctx,
+      { condition: `${name} reaches ${endpoint.authority}`, deadlineMs: ENDPOINT_DEADLINE_MS, intervalMs: 1_000 },
+      () => checkPresented(ctx, fleet.machine(name), endpoint.authority, { names: [endpoint.host], ca }),
+    ),
+  ).catch((cause: unknown) => {
+    if (!hasCode(cause, 'WAIT_TIMED_OUT')) throw cause;
+    const fix =
+      loadBalancer.type === 'external'
+        ? 'make your load balancer pass TCP to the control planes'
+        : `open port ${endpoint.port} and VRRP in your firewalls, and check that the network allows a virtual IP`;
+    throw new QuorateError('WAIT_TIMED_OUT', messageOf(cause), { cause, hint: `${fix}; then run: quorate up` });
+  });
+}
+
+/** After kubeadm's joins. A host that failed to join gets nothing. */
+export const finishEndpoint: Phase = {
+  ...phase('finish-endpoint', 'Spread the load balancer and DNS', (spec, observed, results) => [
+    // The plan is shown before the joins, and made again after them.
+    ...hostBalancerSteps(spec, observed, hostsOf(spec, observed, results === undefined ? 'joining' : 'joined')),
+    ...spreadDnsSteps(spec, observed),
+  ]),
+  precheck: (ctx, { fleet }, observed) => refuseObstacles(ctx, fleet, observed),
+};

@@ -1,0 +1,21 @@
+// What a machine has to do with the endpoint. scripts/lib/endpoint.sh prints it.
+
+export interface EndpointFacts {
+  /** The server's URL in each kubeconfig of /etc/kubernetes, by path. */
+  readonly servers: Readonly<Record<string, string>>;
+  /** Where quorate's load balancer is configured to listen, as vip:port. */
+  readonly served: readonly string[];
+  /** The content of each file in ENDPOINT_PENDING_DIR, by name. */
+  readonly pending: Readonly<Record<string, string>>;
+}
+
+/** `records`: the fields of each `endpoint` record after that word. */
+export function parseEndpointFacts(records: readonly (readonly string[])[]): { readonly endpoint?: EndpointFacts } {
+  if (records.length === 0) return {};
+  const of = (kind: string) =>
+    records.flatMap(([first, key = '', value = '']) => (first === kind ? [[key, value]] : []));
+  const served = Object.keys(Object.fromEntries(of('served')));
+  return {
+    endpoint: { servers: Object.fromEntries(of('server')), served, pending: Object.fromEntries(of('pending')) },
+  };
+}

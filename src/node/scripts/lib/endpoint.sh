@@ -1,0 +1,12 @@
+# Prints the records that endpoint-facts.ts reads.
+endpoint_facts() {
+  set --
+  for file in /etc/kubernetes/*.conf "$HAPROXY_CONFIG_PATH" "$NGINX_CONFIG_PATH" "$ENDPOINT_PENDING_DIR"/*; do
+    [ ! -f "$file" ] || set -- "$@" "$file"
+  done
+  [ "$#" -eq 0 ] || awk -v pending="$ENDPOINT_PENDING_DIR/" '
+    FNR == 1 { is_ours = /^# Written by quorate/; has_server = 0 }
+    index(FILENAME, pending) == 1 { print "endpoint\tpending\t" substr(FILENAME, length(pending) + 1) "\t" $0; next }
+    is_ours && ($1 == "bind" && $3 == "transparent" || $1 == "listen" && $3 ~ /^so_keepalive/) { print "endpoint\tserved\t" $2 }
+    $1 == "server:" && !has_server++ { gsub(/["\047\r]/, ""); print "endpoint\tserver\t" FILENAME "\t" $2 }' "$@"
+}
