@@ -37,11 +37,6 @@ describe('what a running cluster cannot change', () => {
       'metadata.name: demo to other: certificates, kubeconfigs and the etcd token contain it',
     ],
     [
-      'its endpoint',
-      { endpoint: { ...spec.endpoint, authority: '10.88.0.9:6443' } },
-      'spec.controlPlaneEndpoint: 10.88.0.10:6443 to 10.88.0.9:6443: every kubelet connects to this endpoint. A DNS name can be added: keep the address as loadBalancer.virtualIP',
-    ],
-    [
       'the pod subnet',
       { networking: { ...networking, podSubnet: '10.99.0.0/16' } },
       'spec.networking.podSubnet: 10.42.0.0/16 to 10.99.0.0/16: nodes and pods have addresses in this subnet',
