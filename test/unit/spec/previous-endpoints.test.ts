@@ -61,7 +61,10 @@ describe('the load balancer of a changed endpoint', () => {
   });
 
   it('listens at both addresses', () => {
-    expect(haproxyConfig(own(NEW, KEPT), makeFacts()).match(/bind \S+/g)).toEqual(['bind 10.0.0.9:8443', 'bind 10.0.0.10:6443']);
+    expect(haproxyConfig(own(NEW, KEPT), makeFacts()).match(/bind \S+/g)).toEqual([
+      'bind 10.0.0.9:8443',
+      'bind 10.0.0.10:6443',
+    ]);
     expect(nginxConfig(own(NEW, KEPT), makeFacts())).toMatch(/listen 10.0.0.9:8443 .*\n.*listen 10.0.0.10:6443/);
   });
 

@@ -136,7 +136,7 @@ async function importMachines(work: Import, outputs: TerraformOutputs): Promise<
 
 /** The kubelets of a running cluster are configured with the endpoint. */
 function endpointNote({ fields: [field] }: TerraformChange): string {
-  return `Terraform's load balancer is ${field?.to}; a running cluster keeps its endpoint, ${field?.from}`;
+  return `Terraform's load balancer is ${field?.to}; a running cluster keeps its endpoint, ${field?.from}, until you change it: docs/guides/change-the-endpoint.md`;
 }
 
 async function importPlan(work: Import, plan: TerraformPlan, apply?: readonly string[]): Promise<Result> {

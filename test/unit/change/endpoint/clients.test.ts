@@ -38,14 +38,19 @@ it.each([
 });
 
 it('lists forgotten clients, but no load balancer, local component or Service traffic', async () => {
-  const owner = { ownerReferences: [{ kind: 'ReplicaSet', name: 'ci-abc', controller: true }], labels: { 'pod-template-hash': 'abc' } };
+  const owner = {
+    ownerReferences: [{ kind: 'ReplicaSet', name: 'ci-abc', controller: true }],
+    labels: { 'pod-template-hash': 'abc' },
+  };
   const pods = [
     { metadata: { namespace: 'a', name: 'ci-abc-1', ...owner }, spec: { containers: [{ env: variables }] } },
     { metadata: { namespace: 'a', name: 'job', uid: 'u1' }, status: { podIP: '10.244.0.5' } },
   ];
   const kube = await apiWith({
     '/api/v1/pods': { items: pods },
-    '/api/v1/configmaps': { items: [{ metadata: { namespace: 'a', name: 'values' }, data: { url: `https://${FIRST}` } }] },
+    '/api/v1/configmaps': {
+      items: [{ metadata: { namespace: 'a', name: 'values' }, data: { url: `https://${FIRST}` } }],
+    },
   });
   const output: Record<string, string[]> = {
     cp1: [`socket ${FIRST} 192.0.2.7:4000 kube-apiserver `, `socket ${FIRST} 10.244.0.5:4000 kube-apiserver `],
@@ -95,7 +100,8 @@ it('finds the address of kube-proxy, Cilium and its operator, and who manages th
 
 describe("a kubelet's kubeconfig", () => {
   const PATH = '/etc/kubernetes/kubelet.conf';
-  const text = (address: string) => `clusters:\n- cluster:\n    server: "https://${address}"\n- cluster:\n    server: https://${FIRST}0\n`;
+  const text = (address: string) =>
+    `clusters:\n- cluster:\n    server: "https://${address}"\n- cluster:\n    server: https://${FIRST}0\n`;
 
   async function move(kube: () => Promise<Awaited<ReturnType<typeof apiWith>>>) {
     const host = new RootedMachine('w1');
@@ -114,12 +120,20 @@ describe("a kubelet's kubeconfig", () => {
     const { host, failure } = await move(async () => kube);
     expect(failure).toBeUndefined();
     expect(host.get(PATH)).toBe(text(VIP));
-    expect([lstatSync(join(host.root, PATH)).isSymbolicLink(), statSync(join(host.root, PATH)).mode & 0o777]).toEqual([true, 0o640]);
-    expect([host.told(), Object.keys(host.files())]).toEqual([['restart kubelet.service'], ['/etc/kubernetes/real.conf']]);
+    expect([lstatSync(join(host.root, PATH)).isSymbolicLink(), statSync(join(host.root, PATH)).mode & 0o777]).toEqual([
+      true,
+      0o640,
+    ]);
+    expect([host.told(), Object.keys(host.files())]).toEqual([
+      ['restart kubelet.service'],
+      ['/etc/kubernetes/real.conf'],
+    ]);
   });
 
   it('is rolled back if the kubelet cannot be seen to work', async () => {
-    const { host, failure } = await move(() => Promise.reject(new QuorateError('SSH_AUTH_FAILED', 'ends the wait at once')));
+    const { host, failure } = await move(() =>
+      Promise.reject(new QuorateError('SSH_AUTH_FAILED', 'ends the wait at once')),
+    );
     expect(failure).toMatchObject({ code: 'ROLLED_BACK' });
     expect([host.get(PATH), host.told().length]).toEqual([text(FIRST), 2]);
     expect(Object.keys(host.files())).toEqual(['/etc/kubernetes/real.conf']);

@@ -64,7 +64,9 @@ describe('the plan', () => {
   });
 
   it('changes Cilium, unless Helm would undo it', async () => {
-    expect(await ids({ ...DONE, users: [apiUser('cilium', FIRST)] }, ENDPOINT, EXTERNAL)).toContain('DaemonSet/kube-system/cilium');
+    expect(await ids({ ...DONE, users: [apiUser('cilium', FIRST)] }, ENDPOINT, EXTERNAL)).toContain(
+      'DaemonSet/kube-system/cilium',
+    );
     expect(await ids({ ...DONE, users: [apiUser('cilium', FIRST, HELM)] }, ENDPOINT, EXTERNAL)).toEqual([]);
   });
 
@@ -76,7 +78,9 @@ describe('the plan', () => {
 
   it("removes quorate's load balancer only once it serves nothing that is wanted", async () => {
     expect(await ids({ ...DONE, served: [VIP] }, ENDPOINT, EXTERNAL)).toEqual([]);
-    expect(await ids({ served: [VIP], joined: ['cp1'] })).toEqual(expect.arrayContaining(['end', 'cp1/remove-balancer']));
+    expect(await ids({ served: [VIP], joined: ['cp1'] })).toEqual(
+      expect.arrayContaining(['end', 'cp1/remove-balancer']),
+    );
   });
 });
 
@@ -91,12 +95,17 @@ describe('the refusal', () => {
     ["the owner's old address", AT_OLD, [EXTERNAL], `"${OLD}"`],
   ])('names an edit that works for %s', async (_what, scene, lines, entry) => {
     const edit = `previousEndpoints: [${entry}]`;
-    await expect(ids(scene, ENDPOINT, ...lines)).rejects.toMatchObject({ code: 'IMMUTABLE_CHANGE', hint: expect.stringContaining(edit) });
+    await expect(ids(scene, ENDPOINT, ...lines)).rejects.toMatchObject({
+      code: 'IMMUTABLE_CHANGE',
+      hint: expect.stringContaining(edit),
+    });
     expect(await ids(scene, ENDPOINT, ...lines, edit)).toContain('w1/kubelet');
   });
 
   it("keeps keepalived from taking the address of the owner's load balancer", async () => {
-    await expect(ids(AT_OLD, ENDPOINT, `previousEndpoints: ["${OLD}"]`)).rejects.toThrow('another load balancer serves it');
+    await expect(ids(AT_OLD, ENDPOINT, `previousEndpoints: ["${OLD}"]`)).rejects.toThrow(
+      'another load balancer serves it',
+    );
   });
 
   it('does not let a cluster lose its endpoint', async () => {
@@ -105,11 +114,17 @@ describe('the refusal', () => {
 
   it('spares a restored backup whose objects have an ended endpoint', async () => {
     const restored = { ...DONE, recorded: OLD, users: [apiUser('kube-proxy', OLD)] };
-    expect(await ids(restored, ENDPOINT, EXTERNAL)).toEqual(['proof', 'ConfigMap/kube-system/kube-proxy', 'kubeadm-config']);
+    expect(await ids(restored, ENDPOINT, EXTERNAL)).toEqual([
+      'proof',
+      'ConfigMap/kube-system/kube-proxy',
+      'kubeadm-config',
+    ]);
   });
 
   it('does not start while a control plane is unreachable', async () => {
-    await expect(ids({ joined: ALL, unreachable: ['cp2'] }, ENDPOINT)).rejects.toMatchObject({ code: 'MACHINE_UNREACHABLE' });
+    await expect(ids({ joined: ALL, unreachable: ['cp2'] }, ENDPOINT)).rejects.toMatchObject({
+      code: 'MACHINE_UNREACHABLE',
+    });
   });
 
   it.each<[Scene, string]>([
@@ -153,6 +168,8 @@ describe("kubeadm's configuration", () => {
       'apiServer:\n  certSANs:\n  - b.test\n  - a.test\n  extraArgs:\n  - name: x\n    value: "on"\n',
     ],
   ])('keeps the rest of %j', (before, after) => {
-    expect(withEndpoint(`controlPlaneEndpoint: old\n${before}`, VIP, ['a.test'])).toBe(`controlPlaneEndpoint: ${VIP}\n${after}`);
+    expect(withEndpoint(`controlPlaneEndpoint: old\n${before}`, VIP, ['a.test'])).toBe(
+      `controlPlaneEndpoint: ${VIP}\n${after}`,
+    );
   });
 });

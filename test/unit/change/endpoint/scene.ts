@@ -12,9 +12,17 @@ export const FIRST = '10.0.0.11:6443';
 export function clusterFile({ lines = [] as readonly string[], isAdopted = true, level = 'manage' }): string {
   const adopted = `adopted: { id: 0b7e3a52-6f0c-4c57-9d53-0c2f1f6f7a11, ca: "sha256:${'a'.repeat(64)}", level: ${level} }`;
   const machines = Object.entries(HOSTS).map(
-    ([name, host]) => `  - { name: ${name}, role: ${name === 'w1' ? 'worker' : 'control-plane'}, ssh: { host: ${host} } }`,
+    ([name, host]) =>
+      `  - { name: ${name}, role: ${name === 'w1' ? 'worker' : 'control-plane'}, ssh: { host: ${host} } }`,
   );
-  const spec = ['kubernetesVersion: v1.37.3', 'certSANs: []', ...(isAdopted ? [adopted] : []), ...lines, 'machines:', ...machines];
+  const spec = [
+    'kubernetesVersion: v1.37.3',
+    'certSANs: []',
+    ...(isAdopted ? [adopted] : []),
+    ...lines,
+    'machines:',
+    ...machines,
+  ];
   return `apiVersion: quorate/v1alpha1\nkind: Cluster\nmetadata: { name: demo }\nspec:\n  ${spec.join('\n  ')}\n`;
 }
 
@@ -35,7 +43,13 @@ export interface Scene {
 export function apiUser(name: string, address: string, more: Partial<ApiUser> = {}): ApiUser {
   const about = { namespace: 'kube-system', name };
   const kind = name === 'cilium' ? 'DaemonSet' : 'ConfigMap';
-  return { kind, ...about, address, readers: name === 'cluster-info' ? [] : [{ kind: 'DaemonSet', ...about }], ...more };
+  return {
+    kind,
+    ...about,
+    address,
+    readers: name === 'cluster-info' ? [] : [{ kind: 'DaemonSet', ...about }],
+    ...more,
+  };
 }
 
 export async function observedAs(scene: Scene = {}): Promise<Observed> {
@@ -46,7 +60,8 @@ export async function observedAs(scene: Scene = {}): Promise<Observed> {
     if (!joined.includes(name)) return makeFacts(bare);
     const [isWorker, pending] = [name === 'w1', scene.pending?.[name] ?? {}];
     const server = `https://${kubelets[name] ?? (isWorker ? clients : `${address}:6443`)}`;
-    if (isWorker) return makeFacts({ ...bare, layout: kubeadmWorker({ server }), endpoint: { servers: {}, served: [], pending } });
+    if (isWorker)
+      return makeFacts({ ...bare, layout: kubeadmWorker({ server }), endpoint: { servers: {}, served: [], pending } });
     const request = { commonName: 'api', organizations: [], sans: [name, address, 'kubernetes', ...sans], usages: [] };
     return makeFacts({
       ...bare,
@@ -57,7 +72,9 @@ export async function observedAs(scene: Scene = {}): Promise<Observed> {
   };
   const machines = Object.entries(HOSTS).map(async ([name, address]) => [
     name,
-    scene.unreachable?.includes(name) ? { name, state: 'unreachable' } : { name, state: 'running', facts: await factsOf(name, address) },
+    scene.unreachable?.includes(name)
+      ? { name, state: 'unreachable' }
+      : { name, state: 'running', facts: await factsOf(name, address) },
   ]);
   const node = { ready: true, schedulable: true, roles: [], version: 'v1.37.3', labels: {}, taints: [] };
   return {
@@ -65,7 +82,9 @@ export async function observedAs(scene: Scene = {}): Promise<Observed> {
     machines: Object.fromEntries(await Promise.all(machines)),
     kube: {
       ...{ version: 'v1.37.3', leases: {}, workloads: [], staticPods: {}, addons: {}, dnsNodes: ['cp1', 'cp1'] },
-      nodes: Object.entries(HOSTS).flatMap(([name, address]) => (joined.includes(name) ? [{ ...node, name, address }] : [])),
+      nodes: Object.entries(HOSTS).flatMap(([name, address]) =>
+        joined.includes(name) ? [{ ...node, name, address }] : [],
+      ),
       clusterConfiguration: `apiServer: {}\n${recorded === undefined ? '' : `controlPlaneEndpoint: ${recorded}\n`}`,
       apiUsers: scene.users ?? [apiUser('cluster-info', clients), apiUser('kube-proxy', clients)],
     },
