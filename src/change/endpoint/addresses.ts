@@ -5,15 +5,15 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { apiPortOf, flagOf } from '../../node/layout.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 
 /** controlPlaneEndpoint of kubeadm-config, as host:port. It is changed last, so it names the endpoint being left. */
-export function recordedEndpoint({ kube }: Observed): string | undefined {
+export function recordedEndpoint({ kube, machines }: Observed): string | undefined {
   const { controlPlaneEndpoint } = (parse(kube?.clusterConfiguration ?? '') ?? {}) as { controlPlaneEndpoint?: string };
   if (!controlPlaneEndpoint) return undefined;
-  const { host, port = API_SERVER_PORT } = splitEndpoint(controlPlaneEndpoint);
+  const server = Object.values(machines).find(({ facts }) => facts?.layout.apiServer !== undefined);
+  const { host, port = apiPortOf(server?.facts?.layout) } = splitEndpoint(controlPlaneEndpoint.toLowerCase());
   return `${host}:${port}`;
 }
 

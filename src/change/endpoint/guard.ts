@@ -22,7 +22,8 @@ import {
 export function refuseEndpointChange(spec: ClusterSpec, observed: Observed): void {
   if (observed.kube?.clusterConfiguration === undefined || !hasLevel(spec, 'manage')) return;
   const recorded = recordedEndpoint(observed);
-  if (!isCurrent(spec, recorded)) {
+  // A file without an endpoint moves no client: each node may have a load balancer of its own.
+  if (!spec.endpoint.isDirect && !isCurrent(spec, recorded)) {
     if (recorded !== undefined) refuseUnlisted(spec, observed, recorded);
     refuseStartWithoutMachines(spec, observed);
   }
@@ -42,18 +43,15 @@ function refuseUnlisted(spec: ClusterSpec, observed: Observed, was: string): voi
   const isOurs = isServedByUs(observed, was);
   if (entry !== undefined && (isOurs === undefined || isOurs === (entry.type !== 'external'))) return;
   if (!isOurs && haveMachinesMoved(spec, observed, was)) return;
-  const { name, isDirect, authority: is } = spec.endpoint;
+  const { name, authority: is } = spec.endpoint;
   const field = name === undefined ? 'spec.controlPlaneEndpoint' : 'spec.loadBalancer.virtualIP';
-  const why = isDirect
-    ? 'a cluster cannot lose its endpoint'
-    : entry === undefined
+  const why =
+    entry === undefined
       ? 'clients still use the old endpoint, and spec.previousEndpoints does not list it'
       : `its entry in spec.previousEndpoints has type ${entry.type}, but ${isOurs ? "quorate's" : 'another'} load balancer serves it`;
-  throw new QuorateError('IMMUTABLE_CHANGE', `${field}: ${was} to ${isDirect ? 'none' : is}: ${why}`, {
+  throw new QuorateError('IMMUTABLE_CHANGE', `${field}: ${was} to ${is}: ${why}`, {
     data: { changes: [{ field, was, is, why }] },
-    hint: isDirect
-      ? `write in cluster.yaml, below spec: controlPlaneEndpoint: ${was}`
-      : `keep the old endpoint working; ${editToKeep(spec, observed, was)}`,
+    hint: `keep the old endpoint working; ${editToKeep(spec, observed, was)}`,
   });
 }
 
@@ -71,6 +69,7 @@ function haveMachinesMoved(spec: ClusterSpec, observed: Observed, was: string): 
 }
 
 function editToKeep(spec: ClusterSpec, observed: Observed, address: string): string {
+  if (spec.endpoint.isDirect) return `write in cluster.yaml, below spec: controlPlaneEndpoint: ${address}`;
   const isNginx = Object.values(observed.machines).some(({ facts }) => facts?.units['nginx.service']?.active);
   const isOurs = isServedByUs(observed, address);
   const others = (spec.previousEndpoints ?? []).filter(({ authority }) => authority !== address);
@@ -85,7 +84,7 @@ function editToKeep(spec: ClusterSpec, observed: Observed, address: string): str
 
 /** A machine that returns later would present a certificate without the new name, or take the virtual IP unprepared. */
 function refuseStartWithoutMachines(spec: ClusterSpec, observed: Observed): void {
-  if (spec.endpoint.isDirect || coreClients(spec, observed).some(({ address }) => isCurrent(spec, address))) return;
+  if (coreClients(spec, observed).some(({ address }) => isCurrent(spec, address))) return;
   const needed = [...controlPlanes(spec), ...balancerHosts(spec)];
   const missing = needed.flatMap(({ name }) => (observed.machines[name]?.state === 'unreachable' ? [name] : []));
   if (missing.length === 0) return;

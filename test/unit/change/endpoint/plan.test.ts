@@ -109,7 +109,8 @@ describe('the refusal', () => {
   });
 
   it('does not let a cluster lose its endpoint', async () => {
-    await expect(ids(AT_OLD)).rejects.toThrow('cannot lose its endpoint');
+    await expect(ids(OURS)).rejects.toMatchObject({ hint: expect.stringContaining(`controlPlaneEndpoint: ${OLD}`) });
+    expect(await ids({ joined: ALL, recorded: 'localhost:6443', clients: 'localhost:6443' })).toEqual([]);
   });
 
   it('spares a restored backup whose objects have an ended endpoint', async () => {
