@@ -9,10 +9,13 @@ import { makeSpec } from '../helpers/spec.ts';
 import { filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';
 import type { Ran, Userland } from './userland.ts';
 
+const PREVIOUS = { host: '10.88.0.9', port: 7443, authority: '10.88.0.9:7443', type: 'haproxy' } as const;
+
 const CLUSTERS: readonly (readonly [string, ClusterSpec])[] = [
   ['one control plane', makeSpec({ controlPlanes: 1 })],
   ['five control planes', makeSpec({ controlPlanes: 5 })],
   ['two load balancers', makeSpec({ loadBalancers: 2 })],
+  ['a previous endpoint', makeSpec({ overrides: { previousEndpoints: [PREVIOUS] } })],
   ['two with NGINX', makeSpec({ loadBalancers: 2, overrides: { loadBalancer: { type: 'nginx' } } })],
 ];
 

@@ -99,6 +99,7 @@ export async function mustOnMachine(machine: string, command: string): Promise<s
 }
 
 /** A process that the test itself ends. The launcher becomes the node process, so a signal reaches it. */
-export function start(args: readonly string[]) {
-  return execa(LAUNCHER, args, { reject: false, all: true, cwd: ROOT, stdin: 'ignore', env: { NO_COLOR: '1' } });
+export function start(args: readonly string[], more: Readonly<Record<string, string>> = {}) {
+  const env = { NO_COLOR: '1', ...more };
+  return execa(LAUNCHER, args, { reject: false, all: true, cwd: ROOT, stdin: 'ignore', env });
 }

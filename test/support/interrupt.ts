@@ -23,8 +23,9 @@ export async function interrupt(
   args: readonly string[],
   place: Place,
   signal: 'SIGKILL' | 'SIGINT' = 'SIGKILL',
+  env: Readonly<Record<string, string>> = {},
 ): Promise<Interrupted> {
-  const run = start([...args, '--debug', '-o', 'json']);
+  const run = start([...args, '--debug', '-o', 'json'], env);
   const reaches = watchFor(place);
   createInterface({ input: run.stderr }).on('line', (line) => {
     if (line.startsWith('{"t"') && reaches(JSON.parse(line) as QuorateEvent)) run.kill(signal);
