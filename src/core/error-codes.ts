@@ -141,6 +141,16 @@ export const ERRORS = {
     meaning: 'the cluster is of a kind that quorate cannot adopt',
     hint: 'quorate assess works on any cluster',
   },
+  KUBEADM_DIFFERS: {
+    family: 'precondition',
+    meaning: 'kubeadm would not write what runs, so a join or an upgrade would lose settings',
+    hint: "move the settings into kubeadm's configuration: quorate import kubeadm",
+  },
+  KUBEADM_UNFIT: {
+    family: 'precondition',
+    meaning: 'kubeadm cannot join, upgrade or remove a machine of an adopted cluster as it is',
+    hint: 'see docs/guides/adopted-upgrades.md',
+  },
   ADOPTED_CLUSTER: {
     family: 'precondition',
     meaning: 'the cluster is adopted, and its level does not allow the command or change',
@@ -273,6 +283,11 @@ export const ERRORS = {
     family: 'kube',
     meaning: 'a machine did not become healthy after its change',
     hint: 'run: quorate machine logs NAME',
+  },
+  JOIN_FAILED: {
+    family: 'kube',
+    meaning: 'a machine could not join an adopted cluster, and its join was undone',
+    hint: 'fix the cause, then run: quorate up',
   },
   ROLLED_BACK: {
     family: 'kube',

@@ -59,6 +59,12 @@ export const FORMER_SETTINGS_PATH = '/var/lib/quorate/kernel-settings';
 export const CLUSTER_PATH = '/etc/quorate/cluster';
 /** Marks a host of an adopted cluster (layout.ts). Releases that cannot adopt ignore it, and see a foreign host. */
 export const ADOPTED_PATH = '/etc/quorate/adopted';
+/** On a host from the first file of its `kubeadm join` until the join is complete. Lists what a failed join deletes. */
+export const JOINING_PATH = '/etc/quorate/joining';
+/** On a kubeadm host from the first change of its upgrade until it is healthy. */
+export const UPGRADING_PATH = '/etc/quorate/upgrading';
+/** The new programs and the rollback state of such an upgrade. */
+export const KUBEADM_STATE_DIR = '/var/lib/quorate/kubeadm';
 /** The complete cluster.yaml, on every control plane and in every backup. */
 export const CLUSTER_FILE_PATH = '/etc/quorate/cluster.yaml';
 /** The machines of the cluster: `name address`, one a line. */

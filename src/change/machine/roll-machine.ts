@@ -178,7 +178,7 @@ async function applyOrRollBack(
 }
 
 /** No kubelet may be newer than any API server. Throws VERSION_SKEW. */
-async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox, spec: ClusterSpec): Promise<void> {
+export async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox, spec: ClusterSpec): Promise<void> {
   const wanted = parseVersion(spec.kubernetesVersion);
   const planes = new Set(controlPlanes(spec).map(({ name }) => name));
   const old = (await readNodes(await tools.kube(ctx))).filter(({ name, version }) => {

@@ -1,5 +1,7 @@
 import { hasLevel, type Level, type Owner, ownerOf, type Part } from '../../spec/owners.ts';
 import { finishEndpoint, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/phases.ts';
+import { JOIN_PHASES } from '../kubeadm/join.ts';
+import { UPGRADE_PHASES } from '../kubeadm/upgrade.ts';
 import type { Phase } from '../step.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
@@ -43,21 +45,18 @@ export const PHASES: readonly Phase[] = [
   ...ADOPTION_PHASES,
   ...ours('record', announceChange),
 
-  // kubeadm's configuration
-  ...throughKubeadm(),
-
   // The endpoint
   ...ours('control-plane', serveEndpoint),
   ...throughKubeadm(serveEndpoint, ...MOVE_TO_ENDPOINT),
 
   // Joins
-  ...throughKubeadm(),
+  ...throughKubeadm(...JOIN_PHASES),
 
   // DNS on several nodes
   ...throughKubeadm(finishEndpoint),
 
   // Upgrades
-  ...throughKubeadm(),
+  ...throughKubeadm(...UPGRADE_PHASES),
 
   ...ours('pki', prepareMachines),
   ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),

@@ -1,8 +1,10 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
-import { retireSteps } from '../machine/retire-steps.ts';
+import { isOurs, requireLevel } from '../../spec/owners.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { retireKubeadmMachine } from '../kubeadm/retire.ts';
+import { refuseLosingLastCaCopy, retireSteps } from '../machine/retire-steps.ts';
 import type { Phase } from '../step.ts';
 
 /** Removes one machine that is in cluster.yaml, for `machine replace` and `reset`. */
@@ -16,6 +18,22 @@ export function retireMachine(name: string, title: string, why: string): Phase {
       return machine ? retireSteps(spec, observed, machine, why) : [];
     },
   };
+}
+
+/** The phase for this cluster. Throws ADOPTED_CLUSTER, ETCD_UNAVAILABLE, PKI_LAST_COPY. */
+export function retirePhase(
+  spec: ClusterSpec,
+  observed: Observed,
+  machine: MachineSpec,
+  title: string,
+  why: string,
+): Phase {
+  const { name } = machine;
+  requireLevel(spec, 'manage', `removing ${name}`);
+  refuseWithoutEtcd(observed, name);
+  if (!isOurs(spec, 'control-plane')) return retireKubeadmMachine(name, title, why);
+  refuseLosingLastCaCopy(spec, observed, machine);
+  return retireMachine(name, title, why);
 }
 
 /** The cluster as it will be without the machine. */

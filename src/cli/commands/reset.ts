@@ -1,13 +1,13 @@
 import { Argument } from 'commander';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guard.ts';
-import { refuseLosingLastCaCopy } from '../../change/machine/retire-steps.ts';
 import { machineNamed, openCluster } from '../../change/open-cluster.ts';
-import { refuseWithoutEtcd, retireMachine } from '../../change/phases/retire-machine.ts';
+import { retirePhase } from '../../change/phases/retire-machine.ts';
 import { wipeForeign } from '../../change/phases/wipe-foreign.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { forgetMachineFaults } from '../../drills/heal.ts';
+import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { confirmPlan } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
@@ -45,12 +45,13 @@ export function resetMachine(
     const machine = machineNamed(fleet, name);
     refuseForeignMachines(spec, observed, `reset ${name}`);
     if (observed.machines[name]?.facts?.foreign !== undefined) {
+      requireLevel(spec, 'built', `wiping another cluster from ${name}`, `on ${name}: kubeadm reset`);
       // The machine is not part of this cluster, which may not even exist.
       return (await apply(cluster, { phases: [wipeForeign], ignoresApi: true })).report;
     }
-    refuseWithoutEtcd(observed, name);
-    refuseLosingLastCaCopy(spec, observed, machine);
-    const { report } = await apply(cluster, { phases: [retireMachine(name, `Reset ${name}`, 'requested')] });
+    const { report } = await apply(cluster, {
+      phases: [retirePhase(spec, observed, machine, `Reset ${name}`, 'requested')],
+    });
     if (fleet.provider) await forgetMachineFaults(ctx, spec.name, name);
     return report;
   });

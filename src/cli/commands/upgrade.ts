@@ -11,6 +11,7 @@ import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { rewriteKubernetesVersion } from '../../spec/edit.ts';
 import { specWithVersion } from '../../spec/load.ts';
+import { requireLevel } from '../../spec/owners.ts';
 import { endOfLifeDate, isoDate, testedRelease, whyUnsupported } from '../../spec/releases.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { withVPrefix } from '../../spec/versions.ts';
@@ -47,6 +48,7 @@ export interface UpgradeOptions extends ChangeOptions {
  * that version cannot be reached, API_UNREACHABLE when the previous version is unknown, and up's errors.
  */
 export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeOptions): Promise<ChangeReport> {
+  requireLevel(spec, 'manage', 'quorate upgrade');
   const isRollback = options.to === 'previous';
   const version = isRollback ? await previousVersion(ctx, spec, options) : options.to;
   const writeVersion = async () => {

@@ -11,6 +11,11 @@ export const imports: CommandGroup = {
   ],
   commands: [
     {
+      name: 'kubeadm',
+      summary: "write manual changes of an adopted cluster into kubeadm's configuration",
+      load: () => import('./kubeadm.ts'),
+    },
+    {
       name: 'settings',
       summary: 'write settings that were changed by hand into cluster.yaml',
       load: () => import('./settings.ts'),

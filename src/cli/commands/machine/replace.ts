@@ -1,9 +1,8 @@
 import { Argument } from 'commander';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../change/change-cluster.ts';
-import { refuseLosingLastCaCopy } from '../../../change/machine/retire-steps.ts';
 import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
 import { PHASES } from '../../../change/phases/index.ts';
-import { refuseWithoutEtcd, retireMachine, withoutMachine } from '../../../change/phases/retire-machine.ts';
+import { retirePhase, withoutMachine } from '../../../change/phases/retire-machine.ts';
 import type { Context } from '../../../core/context.ts';
 import { forgetMachineFaults } from '../../../drills/heal.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -35,10 +34,8 @@ export function replaceMachine(
     const cluster = await openCluster(ctx, spec, options);
     const { fleet, observed } = cluster;
     const machine = machineNamed(fleet, name);
-    refuseWithoutEtcd(observed, name);
-    refuseLosingLastCaCopy(spec, observed, machine);
     const { report } = await apply(cluster, {
-      phases: [retireMachine(name, `Remove ${name}`, 'it is being replaced')],
+      phases: [retirePhase(spec, observed, machine, `Remove ${name}`, 'it is being replaced')],
       expected: (seen) => withoutMachine(spec, seen, name, fleet.provider !== undefined),
       rest: PHASES,
     });

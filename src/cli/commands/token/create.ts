@@ -9,6 +9,7 @@ import { shellJoin } from '../../../core/text.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import { formatBootstrapToken } from '../../../node/bootstrap-token.ts';
 import { caHash } from '../../../pki/inspect.ts';
+import { isOurs } from '../../../spec/owners.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';
@@ -79,7 +80,7 @@ export async function run({ ctx, spec }: Session, { options }: Invocation<Create
   const wanted = { ttlMs: ttl, description };
   const made = await newToken(ctx, cluster, kube, wanted);
   ctx.emit('note', { text: `token ${made.id} expires in ${formatDuration(ttl)}; keep it secret` });
-  if (printJoinCommand)
+  if (printJoinCommand && isOurs(cluster, 'firewall'))
     ctx.emit('note', {
       text: 'the token is for a worker; after the machine has joined, open the firewalls for it: quorate up',
     });

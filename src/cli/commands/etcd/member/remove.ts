@@ -8,6 +8,7 @@ import type { Toolbox } from '../../../../change/toolbox.ts';
 import { clusterView, type MemberView } from '../../../../cluster/view.ts';
 import type { Context } from '../../../../core/context.ts';
 import { QuorateError } from '../../../../core/errors.ts';
+import { isOurs, requireLevel } from '../../../../spec/owners.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { confirmPlan } from '../../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
@@ -41,6 +42,7 @@ export function removeMember(
   word: string,
   { force, ...options }: ChangeOptions & { readonly force: boolean },
 ): Promise<RemovalReport> {
+  requireLevel(spec, 'manage', 'quorate etcd member remove');
   return changeCluster(ctx, spec, { ...options, verb: 'etcd member remove' }, async ({ apply }) => {
     const etcd = await openEtcd(ctx, spec, options);
     const member = requireMember(spec, clusterView(spec, etcd.observed).members, word);
@@ -55,7 +57,9 @@ export function refuseMemberInUse(spec: ClusterSpec, { id, machine, isLearner }:
   if (machine === undefined || isLearner || !spec.machines.includes(machine)) return;
   const { name } = machine;
   throw new QuorateError('ETCD_MEMBER_IN_USE', `${name} is in cluster.yaml, and cannot serve without its etcd member`, {
-    hint: `to replace the member: quorate etcd member replace ${name}; to replace the machine: quorate machine replace ${name}; to remove the machine, delete it from cluster.yaml and run quorate up`,
+    hint: isOurs(spec, 'control-plane')
+      ? `to replace the member: quorate etcd member replace ${name}; to replace the machine: quorate machine replace ${name}; to remove the machine, delete it from cluster.yaml and run quorate up`
+      : `to join the machine again: quorate machine replace ${name}; to remove it: quorate reset ${name}`,
     data: { machine: name, member: id },
   });
 }

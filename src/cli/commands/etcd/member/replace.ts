@@ -6,6 +6,7 @@ import { replaceMember, withoutMember } from '../../../../change/phases/replace-
 import { runsEtcd } from '../../../../cluster/view.ts';
 import type { Context } from '../../../../core/context.ts';
 import { QuorateError } from '../../../../core/errors.ts';
+import { requireLevel } from '../../../../spec/owners.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { changeResult, confirmPlan } from '../../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
@@ -31,6 +32,7 @@ export function replaceMemberOf(
   name: string,
   options: ChangeOptions,
 ): Promise<ChangeReport> {
+  requireLevel(spec, 'built', 'quorate etcd member replace', `join the machine again: quorate machine replace ${name}`);
   return changeCluster(ctx, spec, { ...options, verb: 'etcd member replace' }, async ({ apply }) => {
     const etcd = await openEtcd(ctx, spec, options);
     etcd.fleet.machine(name);

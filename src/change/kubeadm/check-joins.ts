@@ -1,0 +1,100 @@
+// Everything that can be known about new hosts before the first change.
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, QuorateError } from '../../core/errors.ts';
+import { shellQuote } from '../../core/text.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { apiPortOf } from '../../node/layout.ts';
+import { ETCD_CLIENT_PORT, ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/ports.ts';
+import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { compareWithKubeadm, type Obstacle, refuseObstacles, refuseUnequal } from './compare.ts';
+import { type KubeadmConfig, readKubeadmConfig } from './config.ts';
+import { hostsLine, planFiles } from './join-files.ts';
+import { isJoining, joiningMachines, type Model, modelFor } from './machines.ts';
+import { planSoftware } from './node-software.ts';
+
+const MACHINES_AT_ONCE = 8;
+
+/** Pure. Throws MACHINE_UNREACHABLE if the joins would stop at two etcd members. */
+export function refuseTwoMembers(spec: ClusterSpec, observed: Observed, joining: readonly MachineSpec[]): void {
+  const view = clusterView(spec, observed);
+  const added = joining.filter((machine) => runsEtcd(spec, machine) && view.machine(machine.name).member === undefined);
+  if (!joining.some((machine) => runsEtcd(spec, machine)) || view.members.length + added.length !== 2) return;
+  const absent = controlPlanes(spec).filter(
+    (one) => !joining.includes(one) && view.machine(one.name).member === undefined,
+  );
+  const names = absent.map(({ name }) => name).join(', ') || 'a third control plane';
+  throw new QuorateError(
+    'MACHINE_UNREACHABLE',
+    `without ${names}, etcd would have two members, which fail more often than one`,
+    {
+      hint: `make ${names} reachable (quorate doctor), then run the same command again`,
+    },
+  );
+}
+
+/** Changes nothing. Throws KUBEADM_DIFFERS, KUBEADM_UNFIT. */
+export async function checkJoins(ctx: Context, tools: Toolbox, observed: Observed): Promise<void> {
+  const { fleet } = tools;
+  const machines = joiningMachines(fleet.spec, observed);
+  const what = `joining ${machines.map(({ name }) => name).join(', ')}`;
+  const kube = await tools.kube(ctx);
+  refuseUnequal(await compareWithKubeadm(ctx, fleet, observed, kube), what);
+  const config = await readKubeadmConfig(kube);
+  const obstacles = await mapLimit(machines, MACHINES_AT_ONCE, async (machine): Promise<readonly Obstacle[]> => {
+    const model = modelFor(fleet.spec, observed, machine, config.cluster.kubernetesVersion);
+    const facts = observed.machines[machine.name]?.facts;
+    if (facts === undefined || isJoining(facts)) return [];
+    const [host, source] = [fleet.machine(machine.name), fleet.machine(model.machine.name)];
+    const checks = await Promise.allSettled([
+      planSoftware(ctx, fleet, machine.name, facts, model),
+      planFiles(ctx, fleet, machine, model),
+      hostsLine(ctx, host, source, fleet.spec.endpoint.host),
+    ]);
+    const refused = checks.flatMap((check) => {
+      if (check.status === 'fulfilled') return [];
+      if (!hasCode(check.reason, 'KUBEADM_UNFIT')) throw check.reason;
+      return [{ text: check.reason.message, hint: check.reason.hint }];
+    });
+    return [...refused, ...(await hostObstacles(ctx, host, machine, model, config))];
+  });
+  refuseObstacles(obstacles.flat(), what);
+}
+
+const HOST_SCRIPT = `[ "$(wc -l < /proc/swaps)" -le 1 ] || echo swap
+[ -z "$1" ] || [ ! -e "$1/member" ] || echo data
+ss -Hltn | awk '{ print "listens " $4 }'`;
+
+async function hostObstacles(
+  ctx: Context,
+  host: Machine,
+  { name, role, address }: MachineSpec,
+  { facts: { layout } }: Model,
+  { kubelet }: KubeadmConfig,
+): Promise<readonly Obstacle[]> {
+  const member = role === 'control-plane' ? layout.member : undefined;
+  const { stdout } = await host.exec(ctx, ['sh', '-c', HOST_SCRIPT, 'check', member?.dataDir ?? '']);
+  const lines = stdout.split('\n');
+  const found: Obstacle[] = [];
+  const add = (text: string, command: string) =>
+    found.push({ text: `${name} cannot join: ${text}`, hint: `on ${name}: ${command}` });
+  const allowsSwap =
+    kubelet.failSwapOn === false || layout.components.kubelet?.flags.get('fail-swap-on')?.at(-1) === 'false';
+  if (lines.includes('swap') && !allowsSwap)
+    add('the kubelet does not start with swap', 'swapoff -a, and remove swap from /etc/fstab');
+  const data = `${member?.dataDir}/member`;
+  if (lines.includes('data')) add(`${data} has the data of an etcd member`, `mv ${shellQuote(data)} /root/`);
+  const ports = [
+    KUBELET_PORT,
+    ...(role === 'control-plane' ? [apiPortOf(layout)] : []),
+    ...(member ? [ETCD_CLIENT_PORT, ETCD_PEER_PORT] : []),
+  ];
+  for (const port of ports) {
+    if (['*', '0.0.0.0', '[::]', '127.0.0.1', address].some((place) => lines.includes(`listens ${place}:${port}`)))
+      add(`port ${port} is in use`, `stop the process that this shows: ss -ltnp sport = :${port}`);
+  }
+  return found;
+}

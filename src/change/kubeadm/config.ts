@@ -1,0 +1,106 @@
+// kubeadm's configuration in the cluster: the ConfigMaps kubeadm-config and kubelet-config.
+import { parse } from 'yaml';
+import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { firstLine } from '../../core/text.ts';
+import { writeYaml } from '../../core/yaml.ts';
+
+export type Json = Record<string, unknown>;
+
+export interface Arg {
+  readonly name: string;
+  readonly value: string;
+}
+
+export interface ComponentSettings {
+  extraArgs?: Arg[];
+  extraVolumes?: Json[];
+  extraEnvs?: Json[];
+}
+
+/** The fields that quorate reads or sets. Others pass through. */
+export interface ClusterConfiguration extends Json {
+  apiVersion: string;
+  kubernetesVersion: string;
+  apiServer?: ComponentSettings;
+  controllerManager?: ComponentSettings;
+  scheduler?: ComponentSettings;
+  etcd?: { local?: ComponentSettings; external?: Json };
+  dns?: { disabled?: boolean };
+  proxy?: { disabled?: boolean };
+}
+
+export interface KubeadmConfig {
+  readonly cluster: ClusterConfiguration;
+  readonly kubelet: Json;
+}
+
+export const NAMESPACE = 'kube-system';
+
+export const CONFIG_MAPS = {
+  cluster: { name: 'kubeadm-config', key: 'ClusterConfiguration' },
+  kubelet: { name: 'kubelet-config', key: 'kubelet' },
+} as const;
+
+/** Undefined if the API has no such object. */
+export async function ifFound<T>(kube: KubeClient, what: string, read: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await kube.request(`read ${what}`, read);
+  } catch (error) {
+    if (httpStatus(error) === 404) return undefined;
+    throw error;
+  }
+}
+
+export async function readConfigMapKey(kube: KubeClient, name: string, key: string): Promise<string | undefined> {
+  const core = kube.api(kube.library.CoreV1Api);
+  return (await ifFound(kube, name, () => core.readNamespacedConfigMap({ namespace: NAMESPACE, name })))?.data?.[key];
+}
+
+/** Throws KUBEADM_UNFIT. */
+export async function readKubeadmConfig(kube: KubeClient): Promise<KubeadmConfig> {
+  const read = async (part: keyof KubeadmConfig, phase: string): Promise<Json> => {
+    const { name, key } = CONFIG_MAPS[part];
+    const hint = `on a control plane: kubeadm init phase upload-config ${phase} --config FILE`;
+    const refuse = (why: string) => new QuorateError('KUBEADM_UNFIT', `the ConfigMap ${name} ${why}`, { hint });
+    const text = await readConfigMapKey(kube, name, key);
+    if (text === undefined) throw refuse(`is missing, or has no ${key}`);
+    const content = parseObject(text, (why) => refuse(`cannot be read: ${why}`));
+    // kubeadm has stored v1beta4 at every init and upgrade since v1.31.
+    if (/^kubeadm.*beta[123]$/.test(String(content.apiVersion)))
+      throw refuse(`has the old format ${content.apiVersion}`);
+    return content;
+  };
+  const [cluster, kubelet] = await Promise.all([read('cluster', 'kubeadm'), read('kubelet', 'kubelet')]);
+  return { cluster: cluster as ClusterConfiguration, kubelet };
+}
+
+/** Reads YAML as Kubernetes does: 0644 is octal, `yes` is true, and the last of two equal keys counts. */
+export function parseObject(text: string, refuse: (why: string) => Error): Json {
+  let content: unknown;
+  try {
+    content = parse(text, { version: '1.1', uniqueKeys: false, logLevel: 'error' });
+  } catch (error) {
+    throw refuse(firstLine(messageOf(error)));
+  }
+  if (!isObject(content)) throw refuse('it is not a YAML object');
+  return content;
+}
+
+export function isObject(value: unknown): value is Json {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+export async function writeConfigPart(kube: KubeClient, part: keyof KubeadmConfig, content: Json): Promise<void> {
+  const { library } = kube;
+  const { name, key } = CONFIG_MAPS[part];
+  const body = { data: { [key]: writeYaml(content, { sortKeys: true }) } };
+  const merge = library.setHeaderOptions('Content-Type', library.PatchStrategy.MergePatch);
+  await kube.request(`update ${name}`, () =>
+    kube.api(library.CoreV1Api).patchNamespacedConfigMap({ namespace: NAMESPACE, name, body }, merge),
+  );
+}
+
+export function documents(...contents: readonly Json[]): string {
+  return contents.map((content) => writeYaml(content)).join('---\n');
+}

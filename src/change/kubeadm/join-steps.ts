@@ -1,0 +1,100 @@
+// The stages of one machine's join. Each finds out what an interrupted run has done already.
+import { readNodes } from '../../cluster/kube/read.ts';
+import { lacksNetwork } from '../../cluster/kube/without-network.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { findByName } from '../../core/per-object.ts';
+import { JOINING_PATH } from '../../node/paths.ts';
+import { isOurs } from '../../spec/owners.ts';
+import { waitUntilHealthy } from '../machine/await-node.ts';
+import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { awaitKubeadm, KUBELET_DIR } from './host.ts';
+import { copyFiles, hostsLine, markJoining, planFiles } from './join-files.ts';
+import { isJoining } from './machines.ts';
+import { copyBalancerPods, verifyBackend } from './owners-balancer.ts';
+import { type Join, missingImages, runJoin, warnOfChecks } from './run-join.ts';
+import { undoJoin } from './undo-join.ts';
+
+/** Adds nothing to the cluster. A control plane ends with a kubelet that can run etcd. */
+export async function prepareHost(ctx: Context, tools: Toolbox, join: Join): Promise<void> {
+  const { fleet } = tools;
+  const { machine, model } = join;
+  const host = fleet.machine(machine.name);
+  await awaitKubeadm(ctx, host);
+  const { facts, member, node } = clusterView(fleet.spec, await tools.observe(ctx)).machine(machine.name);
+  // A voter counts toward the quorum, so its join can only go on.
+  if (node !== undefined || (member !== undefined && !member.isLearner)) return;
+  if (isJoining(facts)) await undoJoin(ctx, tools, machine, model);
+  const line = await hostsLine(ctx, host, fleet.machine(model.machine.name), fleet.spec.endpoint.host);
+  if (line !== undefined) await host.exec(ctx, ['sh', '-c', 'printf "\\n%s\\n" "$0" >> /etc/hosts', line]);
+  const files = await planFiles(ctx, fleet, machine, model);
+  for (const path of files.kept)
+    ctx.emit('warning', { text: `${host.name} keeps its ${path}, which differs from that of ${model.machine.name}` });
+  await markJoining(ctx, host);
+  await copyFiles(ctx, host, files);
+  const forPlane = ['control-plane-prepare/certs', 'control-plane-prepare/kubeconfig', 'kubelet-start'] as const;
+  const output = await runJoin(ctx, tools, join, ['preflight', ...(machine.role === 'control-plane' ? forPlane : [])]);
+  warnOfChecks(ctx, host.name, output);
+  const missing = missingImages(output);
+  if (missing.length > 0) throw new QuorateError('KUBEADM_UNFIT', `it neither has nor can pull ${missing.join(', ')}`);
+}
+
+/** kubeadm adds a learner, and promotes it once it has caught up. */
+export async function joinEtcd(ctx: Context, tools: Toolbox, join: Join): Promise<void> {
+  const hasVote = async () => (await awaitHealthyEtcd(ctx, tools, join.machine)).own?.isLearner === false;
+  if (await hasVote()) return;
+  await runJoin(ctx, tools, join, ['etcd-join']);
+  if (!(await hasVote())) throw new QuorateError('ETCD_LEARNER_STUCK', 'kubeadm has not made it a voting etcd member');
+}
+
+/** Starts the control plane's pods, if it is one, and registers the node. */
+export async function startNode(ctx: Context, tools: Toolbox, join: Join): Promise<void> {
+  const { machine, model } = join;
+  const { name } = machine;
+  const host = tools.fleet.machine(name);
+  const isControlPlane = machine.role === 'control-plane';
+  if (isControlPlane) {
+    await runJoin(ctx, tools, join, ['control-plane-prepare/control-plane']);
+    // Its kubelet asks its own API server for a certificate.
+    await waitUntilHealthy(ctx, tools, { machine: name, pods: {} });
+  }
+  const certificate = `${model.facts.layout.node?.rootDir ?? KUBELET_DIR}/pki/kubelet-client-current.pem`;
+  const hasCertificate = (await host.exec(ctx, ['test', '-s', certificate], { allowFailure: true })).exitCode === 0;
+  // A control plane's kubelet starts again, because its first token has been revoked.
+  await runJoin(ctx, tools, join, [
+    ...(hasCertificate ? [] : ['kubelet-start' as const]),
+    'kubelet-wait-bootstrap',
+    'control-plane-join',
+  ]);
+  const pods = [
+    'kube-apiserver',
+    'kube-controller-manager',
+    'kube-scheduler',
+    ...(runsEtcd(tools.fleet.spec, machine) ? ['etcd'] : []),
+  ];
+  const digests = Object.fromEntries(pods.map((pod) => [pod, '']));
+  await waitUntilHealthy(ctx, tools, {
+    machine: name,
+    kubelet: join.kubelet,
+    pods: isControlPlane ? digests : undefined,
+  });
+}
+
+/** From here on the machine is an ordinary node, and no failure undoes its join. */
+export async function finishJoins(ctx: Context, tools: Toolbox, joins: readonly Join[]): Promise<void> {
+  const { fleet } = tools;
+  const balanced = isOurs(fleet.spec, 'balancer')
+    ? []
+    : joins.filter(({ machine }) => machine.role === 'control-plane');
+  for (const { machine, model } of balanced) await copyBalancerPods(ctx, fleet, machine, model);
+  await Promise.all(joins.map(({ machine }) => fleet.machine(machine.name).exec(ctx, ['rm', '-f', JOINING_PATH])));
+  await Promise.all(balanced.map(({ machine, model }) => verifyBackend(ctx, fleet, machine, model)));
+  const nodes = await readNodes(await tools.kube(ctx));
+  for (const { machine } of joins) {
+    const node = findByName(nodes, machine.name);
+    if (node && lacksNetwork(node))
+      ctx.emit('warning', { text: `${node.name} is NotReady until the pod network has started on it` });
+  }
+}

@@ -1,0 +1,180 @@
+// Joins the new machines of cluster.yaml with kubeadm.
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
+import { sleep } from '../../core/wait.ts';
+import { apiPortOf } from '../../node/layout.ts';
+import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
+import { balancerWaitSteps } from '../machine/external-balancer.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { checkJoins, refuseTwoMembers } from './check-joins.ts';
+import { readKubeadmConfig } from './config.ts';
+import { finishJoins, joinEtcd, prepareHost, startNode } from './join-steps.ts';
+import { isJoining, joiningMachines, modelFor, refuseBrokenJoins } from './machines.ts';
+import { installSoftware, planSoftware, programVersion } from './node-software.ts';
+import { backendAdvice } from './owners-balancer.ts';
+import { isUntainted, type Join } from './run-join.ts';
+import { failJoin } from './undo-join.ts';
+
+/** A lost connection is no reason to undo a join. */
+const CONNECT_ATTEMPTS = 4;
+const RETRY_PAUSE_MS = 3_000;
+
+/** All hosts get their software before the first one joins. */
+const installOnNewHosts: Phase = {
+  id: 'install-kubernetes',
+  title: 'Install Kubernetes on new machines',
+  needs: ['etcd', 'kube'],
+  precheck: checkJoins,
+  plan: (spec, observed) => {
+    refuseBrokenJoins(spec, observed);
+    const machines = joiningMachines(spec, observed);
+    if (machines.some(({ role }) => role === 'control-plane') && spec.endpoint.isDirect) {
+      throw new QuorateError('KUBEADM_UNFIT', 'a control plane can only join a cluster that has an endpoint', {
+        hint: 'set spec.controlPlaneEndpoint to a free address in cluster.yaml',
+      });
+    }
+    refuseTwoMembers(spec, observed, machines);
+    return machines.map((machine) => ({
+      id: `${machine.name}/software`,
+      lane: machine.name,
+      machine: machine.name,
+      title: 'install kubeadm, the kubelet and the runtime as the other nodes have them',
+      why: whyOf(observed, machine),
+      run: (ctx, tools) => install(ctx, tools, observed, machine),
+    }));
+  },
+};
+
+async function install(ctx: Context, tools: Toolbox, observed: Observed, machine: MachineSpec): Promise<void> {
+  const { fleet } = tools;
+  const facts = observed.machines[machine.name]?.facts;
+  if (facts === undefined || isJoining(facts)) return;
+  const { model } = await joinOf(ctx, tools, observed, machine);
+  await installSoftware(ctx, fleet, machine.name, model, await planSoftware(ctx, fleet, machine.name, facts, model));
+}
+
+/** The etcd members join one after the other before any API server starts, so that there are two only for seconds. */
+const joinControlPlanes: Phase = {
+  id: 'kubeadm-join-control-planes',
+  title: 'Join control planes with kubeadm',
+  needs: ['etcd', 'kube'],
+  plan: (spec, observed) => {
+    const machines = joiningMachines(spec, observed).filter(({ role }) => role === 'control-plane');
+    if (machines.length === 0) return [];
+    refuseTwoMembers(spec, observed, machines);
+    const view = clusterView(spec, observed);
+    const step = stepMaker(observed, () => SERIAL_LANE);
+    const learners = machines.filter(
+      (one) => runsEtcd(spec, one) && view.machine(one.name).member?.isLearner !== false,
+    );
+    const port = apiPortOf(
+      controlPlanes(spec)
+        .map(({ name }) => view.machine(name).facts?.layout)
+        .find((one) => one?.apiServer),
+    );
+    const advice = backendAdvice(spec, machines, port);
+    return [
+      ...machines.map((machine) =>
+        step(machine, 'prepare', "copy keys and files, and run kubeadm's checks", prepareHost),
+      ),
+      ...learners.map((machine) => ({
+        ...step(machine, 'member', 'join etcd as a learner and be promoted', joinEtcd),
+        disruption: { machine: machine.name, kind: 'promote' as const },
+      })),
+      ...machines.map((machine) =>
+        step(machine, 'start', 'start its API server, controller-manager and scheduler', startNode),
+      ),
+      { ...finishStep(observed, machines, SERIAL_LANE), explain: async () => (advice ? [{ warning: advice }] : []) },
+      ...balancerWaitSteps(spec, observed, machines),
+    ];
+  },
+};
+
+const joinWorkers: Phase = {
+  id: 'kubeadm-join-workers',
+  title: 'Join workers with kubeadm',
+  needs: ['etcd', 'kube'],
+  plan: (spec: ClusterSpec, observed) => {
+    const step = stepMaker(observed, ({ name }) => name);
+    return joiningMachines(spec, observed)
+      .filter(({ role }) => role === 'worker')
+      .flatMap((machine) => [
+        step(machine, 'join', 'join with kubeadm', async (ctx, tools, join) => {
+          await prepareHost(ctx, tools, join);
+          await startNode(ctx, tools, join);
+        }),
+        finishStep(observed, [machine], machine.name),
+      ]);
+  },
+};
+
+export const JOIN_PHASES: readonly Phase[] = [installOnNewHosts, joinControlPlanes, joinWorkers];
+
+function whyOf(observed: Observed, { name }: MachineSpec): string {
+  return isJoining(observed.machines[name]?.facts) ? 'its join was interrupted' : 'not a node yet';
+}
+
+type Stage = (ctx: Context, tools: Toolbox, join: Join) => Promise<void>;
+
+function stepMaker(observed: Observed, laneOf: (machine: MachineSpec) => string) {
+  return (machine: MachineSpec, id: string, title: string, stage: Stage): Step => ({
+    id: `${machine.name}/${id}`,
+    lane: laneOf(machine),
+    machine: machine.name,
+    title,
+    why: whyOf(observed, machine),
+    run: (ctx, tools) => runOrUndo(ctx, tools, observed, machine, stage),
+  });
+}
+
+function finishStep(observed: Observed, machines: readonly MachineSpec[], lane: string): Step {
+  const names = machines.map(({ name }) => name).join(', ');
+  return {
+    id: `${names}/finish`,
+    lane,
+    title: `complete the join of ${names}`,
+    why: 'until then a failure undoes it',
+    run: async (ctx, tools) =>
+      finishJoins(ctx, tools, await Promise.all(machines.map((machine) => joinOf(ctx, tools, observed, machine)))),
+  };
+}
+
+/** Throws JOIN_FAILED. */
+async function runOrUndo(
+  ctx: Context,
+  tools: Toolbox,
+  observed: Observed,
+  machine: MachineSpec,
+  stage: Stage,
+): Promise<void> {
+  const join = await joinOf(ctx, tools, observed, machine);
+  const host = tools.fleet.machine(machine.name);
+  const kubelet = observed.machines[machine.name]?.facts?.layout.programs.kubelet?.path;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await stage(ctx, tools, { ...join, kubelet: await programVersion(ctx, host, kubelet) });
+    } catch (error) {
+      // The next run resumes an interrupted join.
+      if (ctx.signal.aborted) throw error;
+      if (toQuorateError(error).family !== 'connect' || attempt >= CONNECT_ATTEMPTS)
+        throw await failJoin(ctx, tools, machine, join.model, error);
+      ctx.emit('note', { text: `retrying: ${messageOf(error)}` });
+      await sleep(RETRY_PAUSE_MS, ctx);
+    }
+  }
+}
+
+async function joinOf(ctx: Context, tools: Toolbox, observed: Observed, machine: MachineSpec): Promise<Join> {
+  const { cluster } = await readKubeadmConfig(await tools.kube(ctx));
+  const model = modelFor(tools.fleet.spec, observed, machine, cluster.kubernetesVersion);
+  return {
+    machine,
+    model,
+    kubeadm: observed.machines[machine.name]?.facts?.layout.programs.kubeadm?.path ?? 'kubeadm',
+    apiVersion: cluster.apiVersion,
+    isUntainted: isUntainted(observed.kube?.nodes ?? [], model.machine.name),
+  };
+}

@@ -1,0 +1,109 @@
+// What each machine of cluster.yaml is to a kubeadm cluster. Pure.
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { findByName } from '../../core/per-object.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { hasJoined } from '../../node/joined.ts';
+import type { Layout } from '../../node/layout.ts';
+import { JOINING_PATH, UPGRADING_PATH } from '../../node/paths.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import { splitImage } from './differences.ts';
+
+export function isJoining(facts: MachineFacts | undefined): boolean {
+  return facts?.files[JOINING_PATH] !== undefined;
+}
+
+export function isUpgrading(facts: MachineFacts | undefined): boolean {
+  return facts?.files[UPGRADING_PATH] !== undefined;
+}
+
+/** An upgrade or a rollback has begun and not finished. */
+export function isChangingVersion({ kube }: Observed): boolean {
+  return (kube?.record?.upgradingTo ?? kube?.record?.rollingBackTo) !== undefined;
+}
+
+function hasJoinedBefore(facts: MachineFacts): boolean {
+  return hasJoined(facts) || facts.hasEtcdData;
+}
+
+/** It responds, and has finished joining. */
+export function isMember(observed: Observed, name: string): boolean {
+  const facts = observed.machines[name]?.facts;
+  if (facts === undefined || isJoining(facts)) return false;
+  return hasJoinedBefore(facts) && findByName(observed.kube?.nodes, name) !== undefined;
+}
+
+/** The version in its API server's image. */
+export function apiVersionOf(layout: Layout): string | undefined {
+  return splitImage(layout.components['kube-apiserver']?.image).tag || undefined;
+}
+
+/** Machines that are empty or half joined. A plan also has those that an earlier phase resets: they have no facts. */
+export function joiningMachines(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
+  if (observed.kube === undefined) return [];
+  const view = clusterView(spec, observed);
+  return spec.machines.filter(isNode).filter(({ name }) => {
+    const { state, facts, node, member } = view.machine(name);
+    if (state !== 'running' || facts?.foreign !== undefined) return false;
+    return isJoining(facts) || (!(facts && hasJoinedBefore(facts)) && node === undefined && member === undefined);
+  });
+}
+
+/** Why a machine that responds is neither part of the cluster nor ready to join it. */
+function brokenJoin(spec: ClusterSpec, observed: Observed, machine: MachineSpec): string | undefined {
+  const { facts, node, member } = clusterView(spec, observed).machine(machine.name);
+  if (facts === undefined || facts.foreign !== undefined || isJoining(facts)) return undefined;
+  if (!hasJoinedBefore(facts))
+    return (node ?? member) && `is empty, but the cluster still has its ${member ? 'etcd member' : 'Node'}`;
+  if (node === undefined) return member ? 'has an etcd member, but no Node' : 'has joined before, but has no Node';
+  const isControlPlane = (facts.layout.apiServer ?? member) !== undefined || node.roles.includes('control-plane');
+  if (isControlPlane !== (machine.role === 'control-plane'))
+    return `is a ${isControlPlane ? 'control plane' : 'worker'}, and cluster.yaml has it as ${machine.role}`;
+  return runsEtcd(spec, machine) && observed.etcd && member === undefined ? 'has no etcd member' : undefined;
+}
+
+/** Nothing is wiped unless the user names the machine. Throws KUBEADM_UNFIT. */
+export function refuseBrokenJoins(spec: ClusterSpec, observed: Observed): void {
+  if (observed.kube === undefined) return;
+  const broken = spec.machines.filter(isNode).flatMap((machine) => {
+    const why = brokenJoin(spec, observed, machine);
+    return why === undefined ? [] : [{ name: machine.name, why }];
+  });
+  const [first] = broken;
+  if (first === undefined) return;
+  // machine replace joins its machine in the same run, which the other broken ones would refuse.
+  const commands =
+    broken.length === 1 ? [`quorate machine replace ${first.name}`] : broken.map(({ name }) => `quorate reset ${name}`);
+  throw new QuorateError('KUBEADM_UNFIT', broken.map(({ name, why }) => `${name} ${why}`).join('\n'), {
+    hint: `delete its Kubernetes data and join it again: ${[...commands, ...(broken.length === 1 ? [] : ['quorate up'])].join('; ')}`,
+  });
+}
+
+export interface Model {
+  readonly machine: MachineSpec;
+  readonly facts: MachineFacts;
+}
+
+/** The node whose software and files a new one gets: Ready, of the same role, and at the version that kubeadm joins. */
+export function modelFor(spec: ClusterSpec, observed: Observed, { role, name }: MachineSpec, version: string): Model {
+  const arch = observed.machines[name]?.facts?.arch;
+  const candidates = spec.machines.flatMap((machine) => {
+    const facts = observed.machines[machine.name]?.facts;
+    const node = findByName(observed.kube?.nodes, machine.name);
+    if (facts === undefined || node === undefined || !isMember(observed, machine.name) || isUpgrading(facts)) return [];
+    const runs = apiVersionOf(facts.layout);
+    if ((role === 'control-plane' && runs === undefined) || (runs ?? node.version) !== version) return [];
+    const rank = [node.ready, facts.arch === arch, machine.role === role].reduce((sum, is) => 2 * sum + Number(is), 0);
+    return [{ machine, facts, rank }];
+  });
+  const [best] = candidates.sort((a, b) => b.rank - a.rank);
+  if (best !== undefined) return best;
+  throw new QuorateError(
+    'KUBEADM_UNFIT',
+    `${name} cannot join: no reachable control plane runs ${version}, as kubeadm-config says`,
+    {
+      hint: 'start the control planes that are down, or finish the upgrade without the new machine in cluster.yaml',
+    },
+  );
+}

@@ -1,0 +1,79 @@
+// A failed join leaves no etcd member, no Node and no keys, and a host that can try again.
+import { deleteNode } from '../../cluster/kube/cordon.ts';
+import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
+import { describeQuorum } from '../../cluster/quorum.ts';
+import { clusterView } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { firstLine } from '../../core/text.ts';
+import { controlPlanes, type MachineSpec } from '../../spec/types.ts';
+import { leaveEtcd, stopApi } from '../machine/retire-steps.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { lastWords } from './logs.ts';
+import { isJoining, type Model } from './machines.ts';
+import { resetNode } from './reset-node.ts';
+
+/** Only for a machine that quorate has begun to join. Returns false if it did not respond, and so keeps its files. */
+export async function undoJoin(ctx: Context, tools: Toolbox, machine: MachineSpec, model: Model): Promise<boolean> {
+  const { name } = machine;
+  const observed = await tools.observe(ctx);
+  const { facts, member, node } = clusterView(tools.fleet.spec, observed).machine(name);
+  if (facts !== undefined && !isJoining(facts)) return true;
+  if (observed.etcd === undefined && machine.role === 'control-plane')
+    throw new QuorateError('ETCD_UNAVAILABLE', `etcd does not respond, so ${name} keeps its member and data`);
+  if (node?.ready) await drainNode(ctx, await tools.kube(ctx), name, { deadlineMs: DRAIN_DEADLINE_MS, force: true });
+  if (member !== undefined) await tools.checkQuorumGate(ctx, 'undo the join', { machine: name, kind: 'remove' });
+  if (facts?.layout.apiServer !== undefined) await stopApi(ctx, tools, name);
+  if (member !== undefined) await leaveEtcd(ctx, tools, machine);
+  // Until the kubelet has stopped, it would register its Node again.
+  const kubeadm = facts?.layout.programs.kubeadm?.path ?? '';
+  const layout = { ...model.facts.layout, ...(machine.role === 'control-plane' ? {} : { member: undefined }) };
+  if (facts !== undefined) await tools.fleet.machine(name).exec(ctx, ['systemctl', 'stop', 'kubelet.service']);
+  await deleteNode(await tools.kube(ctx), name);
+  if (facts !== undefined) await resetNode(ctx, tools.fleet.machine(name), kubeadm, layout);
+  return facts !== undefined;
+}
+
+/**
+ * Undoes the join of `failed`, and of the control planes that were joining with it: two etcd members fail more often
+ * than one. Returns the error to throw.
+ */
+export async function failJoin(
+  ctx: Context,
+  tools: Toolbox,
+  failed: MachineSpec,
+  model: Model,
+  cause: unknown,
+): Promise<QuorateError> {
+  const { spec } = tools.fleet;
+  const lines = [
+    `${failed.name} could not join: ${messageOf(cause)}`,
+    ...(await lastWords(ctx, tools.fleet.machine(failed.name))),
+  ];
+  ctx.emit('warning', { text: `undoing the join of ${failed.name}: ${firstLine(messageOf(cause))}` });
+  const isControlPlane = failed.role === 'control-plane';
+  const { machines } = await tools.observe(ctx, []);
+  const others = controlPlanes(spec).filter(
+    ({ name }) => isControlPlane && name !== failed.name && isJoining(machines[name]?.facts),
+  );
+  for (const machine of [failed, ...others]) {
+    const { name } = machine;
+    try {
+      const isClean = await undoJoin(ctx, tools, machine, model);
+      const why = machine === failed ? '' : ' too';
+      lines.push(
+        isClean
+          ? `the join of ${name} was undone${why}`
+          : `${name} has left the cluster, but does not respond and still has its keys`,
+      );
+    } catch (error) {
+      if (ctx.signal.aborted) throw error;
+      lines.push(`the join of ${name} could not be undone: ${messageOf(error)}`);
+      const hint = `see what is needed: quorate recover; then run quorate up to try again, or quorate reset ${name} to give up`;
+      return new QuorateError('JOIN_FAILED', lines.join('\n'), { cause, hint, data: { machine: failed.name } });
+    }
+  }
+  const { voters } = clusterView(spec, await tools.observe(ctx, ['etcd'])).votes;
+  if (isControlPlane && voters.length > 0) lines.push(`etcd has ${describeQuorum(voters.length)}`);
+  return new QuorateError('JOIN_FAILED', lines.join('\n'), { cause, data: { machine: failed.name } });
+}

@@ -1,0 +1,111 @@
+// Gives a node another version of kubeadm, the kubelet and kubectl, the way that it got the present one.
+import { requiredArtifacts } from '../../artifacts/catalog.ts';
+import { discoverRelease } from '../../artifacts/releases/learn.ts';
+import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { Machine } from '../../machines/machine.ts';
+import type { InstalledProgram, Layout } from '../../node/layout.ts';
+import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { describeSoftware, installWithApt, STAGED_KUBEADM, stageKubeadm, whyNotInstallable } from './apt.ts';
+import type { Obstacle } from './compare.ts';
+import { type TextFile, writeFiles } from './host.ts';
+import { programVersion, withMinor } from './node-software.ts';
+
+export interface Program extends InstalledProgram {
+  readonly name: string;
+}
+
+/** A kubectl that came another way than kubeadm is the owner's own tool. Pure. */
+export function programsOf({ programs }: Layout): readonly Program[] {
+  const isPackaged = programs.kubeadm?.package !== undefined;
+  return Object.entries(programs).flatMap(([name, program]) =>
+    name === 'kubectl' && (program.package !== undefined) !== isPackaged ? [] : [{ ...program, name }],
+  );
+}
+
+function packagesAt(programs: readonly Program[], version: string): readonly string[] {
+  return programs.flatMap((program) => (program.package ? `${program.package.name}=${version.slice(1)}-*` : []));
+}
+
+/** The apt sources that name another minor version, as they are. */
+export async function outdatedSources(
+  ctx: Context,
+  host: Machine,
+  layout: Layout,
+  version: string,
+): Promise<readonly TextFile[]> {
+  const { sources } = await describeSoftware(ctx, host, '', layout);
+  return sources.filter((file) => withMinor(file, version).content !== file.content);
+}
+
+async function newSources(ctx: Context, host: Machine, layout: Layout, version: string): Promise<readonly TextFile[]> {
+  return (await outdatedSources(ctx, host, layout, version)).map((file) => withMinor(file, version));
+}
+
+/** Changes nothing. */
+export async function softwareObstacles(
+  ctx: Context,
+  host: Machine,
+  layout: Layout,
+  version: string,
+): Promise<readonly Obstacle[]> {
+  const programs = programsOf(layout);
+  if (programs.some((program) => program.package?.manager === 'rpm')) {
+    const hint = `upgrade with kubeadm and dnf, then set spec.kubernetesVersion to ${version}`;
+    return [{ text: `${host.name}: quorate installs no RPM packages`, hint }];
+  }
+  const wanted = packagesAt(programs, version);
+  if (wanted.length === 0) return [];
+  const why = await whyNotInstallable(ctx, host, wanted, await newSources(ctx, host, layout, version));
+  if (why === undefined) return [];
+  const hint = `give ${host.name} an apt source with ${version}, so that this lists it: apt-get update && apt-cache madison kubeadm`;
+  return [{ text: `${host.name} cannot install ${version}: ${why}`, hint }];
+}
+
+function stagedPath(name: string): string {
+  return `${KUBEADM_STATE_DIR}/new/${name}`;
+}
+
+/** Puts kubeadm, and the programs that are plain files, beside the installed ones. Throws KUBEADM_UNFIT. */
+export async function stageSoftware(ctx: Context, tools: Toolbox, name: string, layout: Layout): Promise<void> {
+  const { spec } = tools.fleet;
+  const version = spec.kubernetesVersion;
+  const host = tools.fleet.machine(name);
+  for (const program of programsOf(layout)) {
+    const path = stagedPath(program.name);
+    if ((program.package && path !== STAGED_KUBEADM) || (await programVersion(ctx, host, path)) === version) continue;
+    const [wanted] = packagesAt([program], version);
+    if (wanted !== undefined) await stageKubeadm(ctx, host, wanted, await newSources(ctx, host, layout, version));
+    else {
+      await discoverRelease(ctx, version, { bundle: tools.bundle });
+      const artifact = requiredArtifacts(spec).filter((one) => one.kind === 'binary' && one.name === program.name);
+      for (const cached of await tools.artifacts(ctx, artifact)) await host.upload(ctx, cached.path, path, 0o755);
+    }
+    const has = await programVersion(ctx, host, path);
+    if (has !== version)
+      throw new QuorateError(
+        'KUBEADM_UNFIT',
+        `${name}: the new ${program.name} ${has ? `is ${has}, not ${version}` : 'does not run'}`,
+      );
+  }
+}
+
+/** The kubelet keeps its version until it restarts. */
+export async function installVersion(
+  ctx: Context,
+  host: Machine,
+  layout: Layout,
+  version: string,
+  held: readonly string[],
+): Promise<void> {
+  const programs = programsOf(layout);
+  const packages = packagesAt(programs, version);
+  if (packages.length > 0) {
+    await writeFiles(ctx, host, await newSources(ctx, host, layout, version));
+    await installWithApt(ctx, host, packages, held);
+  }
+  const replace = 'cp -p "$1" "$2.new" && mv "$2.new" "$2"';
+  for (const { name, path } of programs.filter((program) => program.package === undefined))
+    await host.exec(ctx, ['sh', '-c', replace, 'install', stagedPath(name), path]);
+}

@@ -1,0 +1,84 @@
+// What a kubeadm host had before its upgrade. It stays on the host until that is healthy, so any run can roll back.
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf } from '../../core/errors.ts';
+import { firstLine } from '../../core/text.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { deleteCommand } from '../../node/delete.ts';
+import type { Layout } from '../../node/layout.ts';
+import { KUBEADM_STATE_DIR, MANIFESTS_DIR, UPGRADING_PATH } from '../../node/paths.ts';
+import { renderScript } from '../../node/script.ts';
+import restoreScript from '../../node/scripts/kubeadm/restore-node.sh';
+import { installCommand, installWithApt } from './apt.ts';
+import { STATIC_PODS } from './differences.ts';
+import { KUBELET_CONFIG_PATH, KUBELET_DIR, runWithFiles, type TextFile, writeFiles } from './host.ts';
+import { outdatedSources, programsOf } from './upgrade-software.ts';
+
+const ARCHIVE = `${KUBEADM_STATE_DIR}/former.tar`;
+const SAVE_SCRIPT = `set -eu; archive=$1; shift; mkdir -p "\${archive%/*}"; umask 077
+for path; do [ ! -e "$path" ] || echo "\${path#/}"; done | tar -C / -cf "$archive" -T -; sync "$archive"`;
+const RESTORE_SCRIPT = renderScript(restoreScript);
+
+export interface FormerState {
+  /** Versions. */
+  readonly kubelet?: string;
+  readonly apiServer?: string;
+  readonly etcd?: string;
+  /** As NAME=VERSION. */
+  readonly packages: readonly string[];
+  readonly held: readonly string[];
+  readonly sources: readonly TextFile[];
+}
+
+export async function readFormerState(ctx: Context, host: Machine): Promise<FormerState | undefined> {
+  const content = await host.readFile(ctx, UPGRADING_PATH);
+  return content && (JSON.parse(Buffer.from(content).toString()) as FormerState);
+}
+
+/** `version`: the new one. */
+export async function saveFormerState(
+  ctx: Context,
+  host: Machine,
+  layout: Layout,
+  versions: Pick<FormerState, 'kubelet' | 'apiServer' | 'etcd'>,
+  version: string,
+): Promise<FormerState> {
+  const programs = programsOf(layout);
+  const packages = programs.flatMap((program) => program.package ?? []);
+  const state = {
+    ...versions,
+    packages: packages.map((one) => `${one.name}=${one.version}`),
+    held: packages.flatMap(({ name, isHeld }) => (isHeld ? name : [])),
+    sources: await outdatedSources(ctx, host, layout, version),
+  };
+  const paths = [
+    ...STATIC_PODS.map((pod) => `${MANIFESTS_DIR}/${pod}.yaml`),
+    KUBELET_CONFIG_PATH,
+    `${KUBELET_DIR}/kubeadm-flags.env`,
+    ...programs.map(({ path }) => path),
+  ];
+  await host.exec(ctx, ['sh', '-c', SAVE_SCRIPT, 'save', ARCHIVE, ...paths], { timeoutMs: 300_000 });
+  await host.writeFiles(ctx, [{ path: UPGRADING_PATH, content: JSON.stringify(state), mode: 0o600 }]);
+  return state;
+}
+
+/** Certificates that kubeadm has renewed stay. Throws COMMAND_FAILED. */
+export async function restoreFormerState(
+  ctx: Context,
+  host: Machine,
+  { packages, held, sources }: FormerState,
+): Promise<void> {
+  await writeFiles(ctx, host, sources);
+  try {
+    if (packages.length > 0) await installWithApt(ctx, host, packages, held);
+  } catch (error) {
+    if (!hasCode(error, 'COMMAND_FAILED')) throw error;
+    const text = `${host.name} gets its former programs without their packages (${firstLine(messageOf(error))})`;
+    ctx.emit('warning', { text: `${text}; to correct dpkg's list: ${installCommand(packages, held)}` });
+  }
+  await runWithFiles(ctx, host, 'the rollback', ['sh', '-c', RESTORE_SCRIPT, 'restore', ARCHIVE], []);
+}
+
+export async function discardFormerState(ctx: Context, host: Machine): Promise<void> {
+  await host.exec(ctx, ['rm', '-f', UPGRADING_PATH]);
+  await host.exec(ctx, deleteCommand(KUBEADM_STATE_DIR));
+}

@@ -1,0 +1,54 @@
+#!/bin/sh
+# Arguments: a mode, then packages as NAME=VERSION. With a trailing ~, another version will do if that one is gone.
+#   check:    changes nothing. Files below ./root count as if they were installed.
+#   kubeadm:  like check, then unpacks the kubeadm of the first package as $STAGED_KUBEADM.
+#   install:  installs them, and holds the packages in $HOLD.
+set -eu
+. lib/delete.sh
+mode=$1
+shift
+export DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l
+options="-o DPkg::Lock::Timeout=$((300 * TIME_FACTOR)) -o Acquire::Retries=1 -o Acquire::http::Timeout=$((20 * TIME_FACTOR))"
+
+if [ "$mode" != install ]; then
+  work=$(mktemp -d /var/tmp/quorate-apt.XXXXXX)
+  trap 'cd /; delete_trees "$work"' EXIT
+  mkdir -p "$work/etc/apt/sources.list.d" "$work/lists/partial" "$work/archives/partial" root
+  cp -RL /etc/apt/sources.list* "$work/etc/apt/"
+  cp -a /var/lib/apt/lists/. "$work/lists/"
+  cp -R root/. "$work/"
+  (cd root && find . -type f) | while IFS= read -r path; do
+    find "$work/etc/apt" -type f -path '*/sources.list*' -exec sed -i "s|\([= :]\)${path#.}|\1$work${path#.}|" {} +
+  done
+  options="$options -o Dir::Etc::SourceList=$work/etc/apt/sources.list -o Dir::Etc::SourceParts=$work/etc/apt/sources.list.d
+    -o Dir::State::Lists=$work/lists -o Dir::Cache=$work -o Dir::Log=$work -o APT::Sandbox::User=root"
+fi
+# shellcheck disable=SC2086 # a list
+apt() { apt-get -qq -y $options -o DPkg::Options::=--force-confold "$@"; }
+
+# One unreachable repository must not stop an installation from another.
+apt update || true
+for package; do
+  shift
+  wanted=${package%\~}
+  # shellcheck disable=SC2086 # a list
+  [ "$wanted" = "$package" ] || apt-cache $options show "$wanted" 2> /dev/null | grep -q . || wanted=${wanted%%=*}
+  set -- "$@" "$wanted"
+done
+install() { apt --no-install-recommends --no-remove --allow-change-held-packages --allow-downgrades install "$@"; }
+
+case $mode in
+  install)
+    code=0
+    [ $# = 0 ] || install "$@" || code=$?
+    # shellcheck disable=SC2086 # a list
+    [ -z "${HOLD-}" ] || apt-mark hold $HOLD
+    exit $code ;;
+  check) install --simulate "$@" > /dev/null ;;
+  kubeadm)
+    cd "$work"
+    apt download "$1"
+    dpkg-deb -x ./*.deb tree
+    mkdir -p "${STAGED_KUBEADM%/*}"
+    mv "$(find tree -type f -name kubeadm -path '*/bin/*')" "$STAGED_KUBEADM" ;;
+esac

@@ -1,0 +1,15 @@
+#!/bin/sh
+# Prints what kubeadm would write, in the format of read-files.sh. The working directory has config.yaml and patches/.
+# Arguments: kubeadm's path, and `control-plane` for the static pods and CoreDNS.
+set -eu
+kubeadm=$1
+mkdir -p out patches
+export KUBEADM_INIT_DRYRUN_DIR="$PWD/out"
+phase() { "$kubeadm" init phase "$@" --config config.yaml --dry-run 2> errors || { cat errors; exit 1; } >&2; }
+phase kubelet-start > /dev/null
+if [ "${2-}" = control-plane ]; then
+  phase control-plane all > /dev/null
+  phase etcd local > /dev/null
+  phase addon coredns --print-manifest > out/coredns.yaml
+fi
+for file in out/*.yaml; do printf '600\t%s\t%s\n' "${file#out/}" "$(base64 -w 0 "$file")"; done
