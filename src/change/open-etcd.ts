@@ -3,12 +3,15 @@ import { findMember, memberName } from '../cluster/etcd/members.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
 import type { ObservedEtcd, ObservedMember } from '../cluster/etcd/types.ts';
+import { refuseForeignCluster } from '../cluster/observe/foreign.ts';
+import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { lastLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
+import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { isRunning } from './machine/processes.ts';
 import { type FleetOptions, type OpenCluster, openCluster } from './open-cluster.ts';
@@ -16,19 +19,25 @@ import { type FleetOptions, type OpenCluster, openCluster } from './open-cluster
 /** openCluster for changes of etcd itself. Throws ETCD_UNAVAILABLE, with what each machine says. */
 export async function openEtcd(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<OpenCluster> {
   const cluster = await openCluster(ctx, spec, options);
-  if (cluster.observed.etcd === undefined) throw await explainUnreachable(ctx, cluster.fleet);
+  if (cluster.observed.etcd === undefined) {
+    refuseForeignCluster(spec, cluster.observed);
+    throw await explainUnreachable(ctx, cluster.fleet);
+  }
   refuseSplit(cluster.observed);
   return cluster;
 }
 
 /** Asks etcd only. Throws ETCD_UNAVAILABLE, with what each machine says. */
 export async function inspectEtcd(ctx: Context, fleet: Fleet): Promise<ObservedEtcd> {
-  try {
-    return await readEtcd(ctx, machinesOf(fleet));
-  } catch {
-    throwIfAborted(ctx);
-    throw await explainUnreachable(ctx, fleet);
-  }
+  // The facts of an adopted cluster's hosts show that they are its own, and which member each one has.
+  const etcd = isOurs(fleet.spec, 'etcd')
+    ? await readEtcd(ctx, machinesOf(fleet)).catch(() => undefined)
+    : (await observe(ctx, fleet, { parts: ['etcd'] })).etcd;
+  throwIfAborted(ctx);
+  if (etcd !== undefined) return etcd;
+  // Machines that quorate creates never belong to another cluster.
+  if (fleet.provider === undefined) refuseForeignCluster(fleet.spec, await observe(ctx, fleet, { parts: [] }));
+  throw await explainUnreachable(ctx, fleet);
 }
 
 function machinesOf(fleet: Fleet): readonly Machine[] {
@@ -42,7 +51,9 @@ async function explainUnreachable(ctx: Context, fleet: Fleet): Promise<QuorateEr
   throwIfAborted(ctx);
   const lines = machines.map(({ machine, said }) => `  ${machine}: ${said}`);
   return new QuorateError('ETCD_UNAVAILABLE', `etcd has no quorum and does not answer\n${lines.join('\n')}`, {
-    hint: 'start its machines with quorate machine start or quorate up; if their data is lost, restore a backup',
+    hint: isOurs(fleet.spec, 'etcd')
+      ? 'start its machines with quorate machine start or quorate up; if their data is lost, restore a backup'
+      : 'find the cause and its repair: quorate recover',
     data: { machines },
   });
 }

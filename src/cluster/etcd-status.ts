@@ -93,7 +93,7 @@ function sorted<M extends { readonly name: string }>(members: readonly M[]): rea
 function identityOf(member: MemberView): Pick<EtcdMember, 'name' | 'id' | 'machine' | 'isLearner'> {
   const { name, hasName, id, machine, isLearner } = member;
   return {
-    name: hasName ? name : `(never started, ${peerAddress(member)})`,
+    name: hasName ? (member.ownName ?? name) : `(never started, ${peerAddress(member)})`,
     id,
     isLearner,
     ...(machine === undefined ? {} : { machine: machine.name }),

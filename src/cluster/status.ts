@@ -155,8 +155,8 @@ function backupReport(spec: ClusterSpec, { machines, takenAtMs }: Observed): Bac
   };
 }
 
-function etcdRow({ id, name, hasName, role, status }: MemberView): EtcdRow {
-  const row = { name: hasName ? name : '(never started)', id, role };
+function etcdRow({ id, name, ownName, hasName, role, status }: MemberView): EtcdRow {
+  const row = { name: hasName ? (ownName ?? name) : '(never started)', id, role };
   if (status === undefined) return row;
   const { version, dbSizeBytes, dbInUseBytes, raftTerm, raftIndex } = status;
   return { ...row, version, dbSizeBytes, dbInUseBytes, raftTerm, raftIndex };

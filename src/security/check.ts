@@ -20,6 +20,7 @@ import { RUNTIME_STATE_CONTROLS } from './controls/in-force.ts';
 import { CONTROLS, isInSection, SECTIONS, sectionOf } from './controls/index.ts';
 import { collectSecurityFacts, type ProgramName, type SecurityFacts } from './machine.ts';
 import { type ClusterObjects, readObjects } from './objects.ts';
+import { fixFor } from './owners-fixes.ts';
 
 /** Each machine needs one process on the operator's host. */
 const MACHINES_AT_ONCE = 16;
@@ -174,7 +175,7 @@ function judgeControl(control: Control, seen: CollectedFacts, names: readonly st
     state,
     expects,
     evidence: grouped(shown),
-    fixes: [...new Set(bad.map(({ fix }) => fix ?? control.fix))],
+    fixes: [...new Set(bad.map(({ fix }) => fixFor(seen.spec, control, fix ?? control.fix)))],
   };
 }
 

@@ -27,6 +27,8 @@ interface Described {
   readonly expects: string;
   /** A command, or a line for cluster.yaml. */
   readonly fix: string;
+  /** The component whose flags or configuration it checks. */
+  readonly program?: ProgramName;
 }
 
 /** Selects the machines that a control applies to. */

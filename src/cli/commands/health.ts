@@ -4,6 +4,7 @@ import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts
 import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
+import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
@@ -67,6 +68,7 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
 
 async function checkOnce(ctx: Context, fleet: Fleet): Promise<Pick<Health, 'conditions' | 'observed'>> {
   const observed = await inspect(ctx, fleet);
+  refuseForeignCluster(fleet.spec, observed);
   return { observed, conditions: evaluate(HEALTH_CONDITIONS, fleet.spec, observed) };
 }
 

@@ -3,12 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Argument } from 'commander';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
+import { isKnownRelease } from '../../artifacts/components.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { openFleet } from '../../change/open-cluster.ts';
-import { apiRouteTo } from '../../cluster/kube/api-route.ts';
+import { type ApiRoute, apiRouteTo } from '../../cluster/kube/api-route.ts';
+import { findApi, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { withoutProxy } from '../../core/proxy.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Session } from '../command.ts';
 import { kubeconfigText } from '../kubeconfig/of-cluster.ts';
@@ -32,7 +36,7 @@ export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly st
   const dir = await mkdtemp(join(tmpdir(), 'quorate-kubectl-'));
   try {
     const kubeconfig = join(dir, 'config');
-    const { host, port, servername } = await apiRouteTo(ctx, openFleet(ctx, spec), spec.endpoint);
+    const { host, port, servername } = await routeOf(ctx, openFleet(ctx, spec));
     const text = await kubeconfigText(ctx, spec, `https://${host}:${port}`, servername);
     await writeFile(kubeconfig, text, { mode: 0o600 });
     const addresses = [spec.endpoint.host, ...spec.machines.map(({ address }) => address)];
@@ -44,8 +48,21 @@ export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly st
   }
 }
 
+/** Without an endpoint, any control plane will do. */
+async function routeOf(ctx: Context, fleet: Fleet): Promise<ApiRoute> {
+  const { endpoint } = fleet.spec;
+  const mayChoose = endpoint.isDirect && fleet.controlPlanes.length > 1;
+  return apiRouteTo(
+    ctx,
+    fleet,
+    mayChoose ? await findApi(ctx, fleet, await readOperatorKubeconfig(ctx, fleet)) : endpoint,
+  );
+}
+
 /** The cached kubectl of the cluster's version, else the kubectl on the PATH. */
 async function kubectlPath(spec: ClusterSpec): Promise<string> {
+  // An adopted cluster can run a version for which quorate has no artifacts.
+  if (!isOurs(spec, 'kubelet') && !isKnownRelease(spec.kubernetesVersion)) return 'kubectl';
   const wanted = requiredArtifacts(spec).filter(({ name }) => name === 'kubectl');
   const [cached] = await listArtifacts(wanted);
   return cached?.state === 'cached' && cached.path !== undefined ? cached.path : 'kubectl';

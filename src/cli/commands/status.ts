@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
+import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import { statusReport } from '../../cluster/status.ts';
 import type { Context } from '../../core/context.ts';
@@ -42,6 +43,7 @@ export async function status(ctx: Context, spec: ClusterSpec, options: DriverOpt
   const assessing =
     spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, observing, ASSESSMENT_LIMITS);
   const observed = await observing;
+  refuseForeignCluster(spec, observed);
   const key = await uncopiedKey(spec, observed);
   const { situations } = await examineMachines(ctx, fleet, observed);
   const assessment = await assessing;

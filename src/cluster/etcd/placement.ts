@@ -1,5 +1,7 @@
 // Matches the members of an adopted cluster to machines: their names and peer addresses can differ. Pure.
+
 import type { MachineFacts } from '../../node/facts.ts';
+import { flagOf } from '../../node/layout.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isMemberAt } from './members.ts';
@@ -25,7 +27,17 @@ export function placeMembers(spec: ClusterSpec, etcd: ObservedEtcd, seen: Seen =
       if (machine !== undefined) placed.set(member, machine);
     }
   }
-  return { ...etcd, members: etcd.members.map((member) => onMachine(member, placed.get(member))) };
+  return { ...etcd, members: etcd.members.map((member) => withQuota(onMachine(member, placed.get(member)), seen)) };
+}
+
+/** etcd's own default. Before 3.6, a member does not report its quota. */
+const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
+
+function withQuota(member: ObservedMember, seen: Seen): ObservedMember {
+  const { status, name } = member;
+  if (status === undefined || status.quotaBytes !== undefined) return member;
+  const quota = Number(flagOf(seen[name]?.facts?.layout.components.etcd, 'quota-backend-bytes'));
+  return { ...member, status: { ...status, quotaBytes: quota > 0 ? quota : DEFAULT_QUOTA_BYTES } };
 }
 
 function onMachine(member: ObservedMember, machine: MachineSpec | undefined): ObservedMember {

@@ -10,7 +10,7 @@ import type { Observed } from '../observe/observed.ts';
 import { etcdctl } from './etcdctl.ts';
 import { isMemberAt } from './members.ts';
 import { readSurvivor, type Survivor } from './survivors.ts';
-import type { ObservedEtcd, SplitSide } from './types.ts';
+import type { ObservedEtcd, ObservedMember, SplitSide } from './types.ts';
 
 /** A machine with etcd data. */
 export interface EtcdDataHolder {
@@ -27,7 +27,7 @@ export async function detectSplitBrain(
   etcd: ObservedEtcd,
   holders: readonly EtcdDataHolder[],
 ): Promise<ObservedEtcd> {
-  const served = holders.filter(({ facts }) => facts.files[FORMED_PATH] !== undefined);
+  const served = holders.filter(({ facts }) => facts.files[FORMED_PATH] !== undefined || facts.adopted);
   if (!isInDoubt(etcd, served)) return etcd;
   const named = served.map(({ machine: { name, address } }) => ({ name, address }));
   const read = async () => findSplitSides(await readSides(ctx, holders), named);
@@ -40,7 +40,8 @@ export async function detectSplitBrain(
 function isInDoubt({ members }: ObservedEtcd, served: readonly EtcdDataHolder[]): boolean {
   const leaders = new Set(members.flatMap(({ status }) => (status && status.leaderId !== '0' ? status.leaderId : [])));
   const isUnaccounted = ({ machine, facts }: EtcdDataHolder) => {
-    const member = members.find((one) => isMemberAt(one, machine.address));
+    const isOwn = ({ peerURLs }: ObservedMember) => peerURLs.some((url) => facts.layout.member?.peerUrls.includes(url));
+    const member = members.find((one) => isMemberAt(one, machine.address) || (facts.adopted && isOwn(one)));
     return member === undefined || (member.status === undefined && facts.running.includes('etcd'));
   };
   return leaders.size > 1 || served.some(isUnaccounted);
@@ -49,6 +50,15 @@ function isInDoubt({ members }: ObservedEtcd, served: readonly EtcdDataHolder[])
 async function readSides(ctx: Context, holders: readonly EtcdDataHolder[]): Promise<readonly SplitSide[]> {
   const running = holders.filter(({ facts }) => facts.running.includes('etcd'));
   const groups = new Map<string, (Survivor & { readonly host: Machine })[]>();
+  const id = holders.find(({ facts }) => facts.adopted)?.facts.adopted?.id;
+  const machineOf = (member: string) =>
+    holders.find(({ facts }) => facts.adopted && facts.layout.member?.name === member)?.machine.name ?? member;
+  const recordedOn = async (host: Machine) =>
+    id === undefined
+      ? readRecorded(ctx, host)
+      : (await lacksNamespace(ctx, host, id))
+        ? []
+        : holders.map(({ machine }) => machine.address);
   const seen = await Promise.all(
     running.map(async ({ machine: host }) => ({ ...(await readSurvivor(ctx, host)), host })),
   );
@@ -61,13 +71,21 @@ async function readSides(ctx: Context, holders: readonly EtcdDataHolder[]): Prom
       const serving = group.find(({ hasLeader }) => hasLeader) ?? group.find(({ answers }) => answers);
       return {
         machines: group.map(({ machine }) => machine),
-        members: (group[0]?.members ?? []).map(({ name, id }) => name || id).sort(),
+        members: (group[0]?.members ?? []).map((member) => machineOf(member.name) || member.id).sort(),
         leaderId: serving?.hasLeader ? serving.status?.leaderId : undefined,
         revision: serving?.status?.revision,
-        recorded: serving && (await readRecorded(ctx, serving.host)),
+        recorded: serving && (await recordedOn(serving.host)),
       };
     }),
   );
+}
+
+/** True if the member provably lacks the kube-system of an adopted cluster, whose record can be absent or outdated. */
+async function lacksNamespace(ctx: Context, machine: Machine, uid: string): Promise<boolean> {
+  const argv = etcdctl('get', '/registry/namespaces/kube-system', '--consistency=s', '--print-value-only');
+  const { exitCode, stdout } = await machine.exec(ctx, argv, { allowFailure: true, timeoutMs: 15_000 });
+  // An empty value can also mean another --etcd-prefix.
+  return exitCode === 0 && stdout.includes('kube-system') && !stdout.includes(uid);
 }
 
 /** Reads the cluster record from the member's own data, because the endpoint may lead to either side. */

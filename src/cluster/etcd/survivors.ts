@@ -2,10 +2,10 @@
 
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { scaled } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/etcd.ts';
-import { certificatePath, keyPath } from '../../pki/names.ts';
+import { renderScript } from '../../node/script.ts';
+import peerMembers from '../../node/scripts/peer-members.sh';
 import { type EndpointStatus, etcdctl, parseJson, toHex, toStatus } from './etcdctl.ts';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 
@@ -34,7 +34,6 @@ export interface SurvivingMember {
   readonly isLearner: boolean;
 }
 
-const PEER_TIMEOUT_S = 3;
 const TIMEOUT = { timeoutMs: 15_000, allowFailure: true } as const;
 
 /** Queries only this machine's member. Returns `answers: false` instead of throwing if it is unreachable. */
@@ -80,11 +79,7 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
 
 /** A restarted member serves no clients until it has a quorum, but its peer port serves the member list. */
 async function askPeerPort(ctx: Context, machine: Machine): Promise<readonly SurvivingMember[]> {
-  const argv = [
-    ...['curl', '--silent', '--fail', '--noproxy', '*', '--max-time', String(scaled(PEER_TIMEOUT_S))],
-    ...['--cacert', certificatePath('etcd/ca'), '--cert', certificatePath('etcd/peer'), '--key', keyPath('etcd/peer')],
-    `${peerURL(machine)}/members`,
-  ];
+  const argv = ['sh', '-c', renderScript(peerMembers), 'members', peerURL(machine)];
   const { exitCode, stdout } = await machine.exec(ctx, argv, TIMEOUT);
   if (exitCode !== 0 || !stdout.startsWith('[')) return [];
   return parseJson<(ListedMember & { id: string })[]>(stdout).map((member) => toSurviving(member.id, member));

@@ -1,6 +1,8 @@
 // Whether the pods of quorate's add-ons run.
+
 import { findByName } from '../../core/per-object.ts';
 import { MONITORING_NAMESPACE } from '../../node/monitoring/names.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import type { ObservedKube } from '../kube/types.ts';
@@ -49,6 +51,7 @@ export const workloadsReady: Condition = {
   check: (spec, observed) => {
     const { kube, kubeError, inspection } = observed;
     if (!kube) return apiUnavailable(kubeError);
+    if (kube.workloads.length === 0 && !isOurs(spec, 'dns')) return skipped('the cluster has none that quorate knows');
     return allReady(
       kube.workloads.filter((workload) => workload.namespace !== MONITORING_NAMESPACE && canRun(spec, kube, workload)),
       inspection,
@@ -82,6 +85,8 @@ export const dnsSpread: Condition = {
     if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return skipped(NEEDS_NETWORK);
     const nodes = new Set(kube.dnsNodes);
     const text = `on ${[...nodes].join(', ') || 'no node'}`;
+    // Where kubeadm places the pods, a note says it.
+    if (nodes.size < 2 && !isOurs(spec, 'dns')) return skipped(`${text}; quorate does not place these pods`);
     return nodes.size >= 2 ? ok(text) : failed(text);
   },
 };

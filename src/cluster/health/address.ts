@@ -42,7 +42,8 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
       return [{ ...about, title: `${name} has a new address`, found, ...rejoinCommand(spec, machine) }];
     }
     const facts = machines[name]?.facts;
-    const others = facts?.cluster === undefined ? undefined : otherAddresses(spec, facts);
+    const others =
+      facts === undefined || (facts.cluster ?? facts.adopted) === undefined ? undefined : otherAddresses(spec, facts);
     if (others === undefined) return [];
     const found = [`no interface has ${address}; it has ${others.join(', ') || 'none'}`];
     const repair = differsIn('power', machine)

@@ -2,11 +2,11 @@
 
 import { findByName } from '../../core/per-object.ts';
 import { count } from '../../core/terminal/format.ts';
-import { STATIC_PODS } from '../../machines/log.ts';
 import { driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
 import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.ts';
@@ -25,9 +25,11 @@ import {
   requireAllMachines,
   skipped,
 } from './condition.ts';
+import { controlPlanePods } from './control-plane-pods.ts';
 import { diskSpaceAvailable } from './disks.ts';
 import { noSplitBrain } from './history.ts';
 import { objectsPresent, podsAdmitted } from './objects.ts';
+import { idleOwnersUnits } from './owners-parts.ts';
 import { kubeletsReachable, podsReachable } from './paths.ts';
 import { servicesUsable } from './service-access.ts';
 
@@ -71,6 +73,8 @@ const machinesAnswer: Condition = {
   check: (spec, { machines }) => {
     const unreachable = spec.machines.filter(({ name }) => machines[name]?.facts === undefined);
     const problems = unreachable.map(({ name }) => `${name} is ${machines[name]?.state ?? 'unknown'}`);
+    const foreign = isOurs(spec, 'host') ? [] : spec.machines.filter(({ name }) => machines[name]?.facts?.foreign);
+    problems.push(...foreign.map(({ name }) => `${name} belongs to another cluster`));
     return expectNoProblems(problems, `${spec.machines.length} of ${spec.machines.length}`);
   },
 };
@@ -93,8 +97,13 @@ const clocksAgree: Condition = {
 const unitsRun: Condition = {
   id: 'services',
   title: 'every service runs',
-  check: (spec, observed) =>
-    requireAllMachines(spec.machines, observed, expectNoProblems(inactiveUnits(spec, observed), 'on every machine')),
+  check: (spec, observed) => {
+    const owners = Object.values(observed.machines).flatMap(({ name, facts }) =>
+      facts ? idleOwnersUnits(spec, facts).map((unit) => describeUnit(name, unit, facts.units[unit]?.state)) : [],
+    );
+    const problems = [...owners, ...inactiveUnits(spec, observed)];
+    return requireAllMachines(spec.machines, observed, expectNoProblems(problems, 'on every machine'));
+  },
 };
 
 /** Units that should run on a reachable machine but are stopped or disabled: `kubelet is failed on w1`. */
@@ -117,8 +126,11 @@ function describeUnit(machine: string, unit: string, state = 'not installed'): s
 const rulesLoaded: Condition = {
   id: 'network-rules',
   title: 'firewall, Service rules and kernel settings are applied',
-  check: (spec, observed) =>
-    requireAllMachines(spec.machines, observed, expectNoProblems(runtimeDrift(spec, observed), 'on every machine')),
+  check: (spec, observed) => {
+    const problems = runtimeDrift(spec, observed);
+    if (problems.length === 0 && !isOurs(spec, 'firewall')) return skipped('quorate does not manage them');
+    return requireAllMachines(spec.machines, observed, expectNoProblems(problems, 'on every machine'));
+  },
 };
 
 /** `w1: nftables has no table inet quorate` */
@@ -291,24 +303,6 @@ const nodesReady: Condition = {
       ...(guests.length === 0 ? [] : [`; joined by hand: ${guests.join(', ')}`]),
     ].join('');
     return expectNoProblems(problems, `${wanted.length} of ${wanted.length}${aside}`);
-  },
-};
-
-const controlPlanePods: Condition = {
-  id: 'control-plane-pods',
-  needsKubeOnly: true,
-  title: 'every control plane pod is ready',
-  check: (spec, { kube, kubeError }) => {
-    if (!kube) return apiUnavailable(kubeError);
-    // External etcd does not run in pods.
-    const components = STATIC_PODS.filter((component) => component !== 'etcd' || spec.etcd.topology === 'stacked');
-    const wanted = controlPlanes(spec).flatMap(({ name }) => components.map((component) => `${component}-${name}`));
-    const problems = wanted.flatMap((name) => {
-      const pod = kube.staticPods[name];
-      if (pod === undefined) return [`${name} is not in the API`];
-      return pod.ready ? [] : [`${name} is not ready${pod.waiting === undefined ? '' : ` (${pod.waiting})`}`];
-    });
-    return expectNoProblems(problems, `${wanted.length} of ${wanted.length}`);
   },
 };
 

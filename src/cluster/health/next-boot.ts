@@ -1,10 +1,12 @@
 // Finds configuration that works now but will break at the machine's next reboot.
+
 import { join, relative } from 'node:path/posix';
 import { shellJoin, shellQuote } from '../../core/text.ts';
 import { componentsOn, pathsOf } from '../../node/catalogue.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { ConfigLine, FstabEntry, Mount, NextBoot } from '../observe/next-boot.ts';
 
@@ -39,6 +41,7 @@ const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = 
 
 /** quorate-network.service sets sysctls last at boot, but a package upgrade can apply all files again. */
 const overriddenSysctls: Check = ({ spec, machine, boot }) => {
+  if (!isOurs(spec, 'host')) return [];
   const last = new Map(
     boot.sysctls.map((line) => {
       const [key = '', value = ''] = line.text.split('=').map((part) => part.trim());

@@ -4,11 +4,17 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
 import type { Observed } from '../observe/observed.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
+import { adoptedNotes } from './adopted-notes.ts';
 import { abbreviateNames } from './condition.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
 
 export function healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
-  return [...apiNotes(observed), ...bootNotes(spec, observed), ...policyNotes(observed)];
+  return [
+    ...adoptedNotes(spec, observed),
+    ...apiNotes(observed),
+    ...bootNotes(spec, observed),
+    ...policyNotes(observed),
+  ];
 }
 
 const API = { id: 'api-unavailable', more: 'docs/runbooks/api-unavailable.md' } as const;
@@ -34,7 +40,7 @@ export function bootNotes(spec: ClusterSpec, { machines }: Observed): readonly N
   const found = new Map<string, { readonly risk: BootRisk; readonly names: string[] }>();
   for (const machine of spec.machines) {
     const { facts, boot } = machines[machine.name] ?? {};
-    if (facts?.cluster === undefined || boot === undefined) continue;
+    if (facts === undefined || (facts.cluster ?? facts.adopted) === undefined || boot === undefined) continue;
     const risks =
       boot === null ? [{ what: 'cannot check the boot configuration' }] : bootRisks({ spec, machine, facts, boot });
     for (const risk of risks) {

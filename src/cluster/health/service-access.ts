@@ -1,4 +1,5 @@
 // Whether workloads can use the cluster: Services and DNS, from every node.
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import type { Observed } from '../observe/observed.ts';
 import { isAttemptSuccessful, type NodeAccess, type ServiceAttempt } from '../observe/service-access.ts';
@@ -33,11 +34,11 @@ function verdictsOf({ inspection }: Observed): readonly (NodeAccess & { readonly
 
 /** What fails, and the next command to run for the first affected node. */
 function explain(
-  { networking }: ClusterSpec,
+  spec: ClusterSpec,
   attempt: ServiceAttempt,
   isPodsOnly = false,
 ): readonly [string, (node: string) => string] {
-  const { apiServiceIP, dnsServiceIP } = networking;
+  const { apiServiceIP, dnsServiceIP } = spec.networking;
   const { service, dns, servers } = attempt;
   const what =
     service !== 'ok'
@@ -50,7 +51,7 @@ function explain(
     ];
   if (service !== 'ok')
     return [what, (node) => `next: quorate kubectl get pods -A -o wide --field-selector spec.nodeName=${node}`];
-  if (servers.includes(dnsServiceIP))
+  if (servers.includes(dnsServiceIP) || !isOurs(spec, 'dns'))
     return [what, () => 'next: quorate kubectl -n kube-system logs -l k8s-app=kube-dns'];
   return [what, () => `CoreDNS is at ${dnsServiceIP}: start that DNS server, or remove clusterDNS from cluster.yaml`];
 }

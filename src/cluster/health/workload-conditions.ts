@@ -6,6 +6,7 @@ import { shellQuote } from '../../core/text.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
 import { daysLeftByPath } from '../../pki/inspect.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { admissionWorkaround } from '../kube/admission.ts';
 import { CORDON_MARK } from '../kube/cordon.ts';
@@ -142,6 +143,7 @@ function pathWords({ from, to, what, answer }: ProbedConnection): string {
 
 /** Nodes that joined by hand, which firewalls and the pod network do not know yet. */
 function newGuests(spec: ClusterSpec, observed: Observed): readonly string[] {
+  if (!isOurs(spec, 'firewall')) return [];
   const guests = manuallyJoinedNodes(spec, observed);
   const wanted = createHash('sha256').update(machineList(spec, guests)).digest('hex');
   const lists = controlPlanes(spec).flatMap(({ name }) => observed.machines[name]?.facts?.files[MACHINES_PATH] ?? []);
@@ -157,7 +159,7 @@ export const drift: Rule = (spec, observed) => {
   const { kube } = observed;
   if (kube?.record === undefined) return [];
   const nodes = spec.machines.filter(
-    (machine) => isNode(machine) && observed.machines[machine.name]?.facts !== undefined,
+    (machine) => isOurs(spec, 'node-labels') && isNode(machine) && observed.machines[machine.name]?.facts !== undefined,
   );
   const gone = nodes.filter(({ name }) => findByName(kube.nodes, name) === undefined);
   const marks = nodes.flatMap((machine) => {
@@ -208,11 +210,15 @@ export const drift: Rule = (spec, observed) => {
 export const noPodNetwork: Rule = (spec, { kube }) => {
   const nodes = nodesWithoutNetwork(spec, kube?.nodes);
   if (nodes.length === 0) return [];
+  const found = [`${nodes.join(', ')}: no CNI configuration`];
+  const about = { id: 'no-pod-network', title: 'nodes have no pod network', found } as const;
+  if (!isOurs(spec, 'pod-network')) {
+    const command = `quorate kubectl get pods -A -o wide --field-selector spec.nodeName=${nodes[0]}`;
+    return [{ ...about, does: "shows whether the agent of the cluster's pod network runs there", command }];
+  }
   return [
     {
-      id: 'no-pod-network',
-      title: 'nodes have no pod network',
-      found: [`${nodes.join(', ')}: no CNI configuration`],
+      ...about,
       does: `installs the pod network of your choice, because cluster.yaml says cni: none: ${networkToInstall(spec)}`,
       command: 'quorate kubectl apply -f NETWORK.yaml',
     },
@@ -246,7 +252,7 @@ export const brokenAddons: Rule = (spec, observed) => {
     const [edited] = trouble.edited.toSorted(
       (a, b) => Number(b.startsWith('configmap/')) - Number(a.startsWith('configmap/')),
     );
-    if (edited !== undefined) {
+    if (edited !== undefined && isOurs(spec, 'dns')) {
       const own = `quorate kubectl -n ${namespace} edit ${edited}`;
       return [
         {

@@ -52,6 +52,16 @@ async function connectWith(
   kubeconfig: string,
   state: 'ready' | 'starting' = 'ready',
 ): Promise<KubeClient> {
+  return connectTo(ctx, fleet, kubeconfig, await findApi(ctx, fleet, kubeconfig, state));
+}
+
+/** The endpoint if it serves, else a control plane that does. Throws API_UNREACHABLE. */
+export async function findApi(
+  ctx: Context,
+  fleet: Fleet,
+  kubeconfig: string,
+  state: 'ready' | 'starting' = 'ready',
+): Promise<Address> {
   const { endpoint } = fleet.spec;
   const targets = [
     { host: endpoint.host, port: endpoint.port },
@@ -61,7 +71,7 @@ async function connectWith(
   const probes = targets.map((target) => probeApiServer(ctx, fleet, target, ca));
   const index = await (state === 'ready' ? firstReady(probes) : soonestStarted(probes));
   const target = targets[index];
-  if (target) return connectTo(ctx, fleet, kubeconfig, target);
+  if (target) return target;
   const answers = await Promise.all(probes);
   const reasons = targets.map(({ host }, i) => `  ${host}: ${answers[i]?.detail ?? 'no answer'}`);
   throw new QuorateError('API_UNREACHABLE', `no API server is ready\n${reasons.join('\n')}`);

@@ -1,4 +1,5 @@
 // Nodes of clusters whose owner installs the pod network (networking.cni: none).
+import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { ObservedNode } from './types.ts';
 
@@ -20,6 +21,7 @@ export function nodesWithoutNetwork(spec: ClusterSpec, nodes: readonly ObservedN
 }
 
 /** Describes what the owner has to install, to follow the word "install". */
-export function networkToInstall({ networking }: ClusterSpec): string {
-  return `a CNI plugin such as Cilium or Calico, with the pod CIDR ${networking.podSubnet}`;
+export function networkToInstall(spec: ClusterSpec): string {
+  if (!isOurs(spec, 'pod-network')) return "the cluster's pod network there";
+  return `a CNI plugin such as Cilium or Calico, with the pod CIDR ${spec.networking.podSubnet}`;
 }

@@ -1,10 +1,12 @@
 // Why pods do not run, whether the API admits new pods, and whether nodes reach each other. This costs requests and a
 // command on every node, so it is for status commands, not for runs that build a cluster.
+
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
+import { placeMembers } from '../etcd/placement.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
 import { dryRunPod, type PodRefusal } from '../kube/admission.ts';
 import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.ts';
@@ -47,7 +49,7 @@ export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
     ctx,
     carriers.map(({ name }) => fleet.machine(name)),
   );
-  return etcd === undefined ? observed : { ...observed, etcd };
+  return etcd === undefined ? observed : { ...observed, etcd: placeMembers(fleet.spec, etcd, observed.machines) };
 }
 
 const PARTS: readonly InspectionPart[] = [

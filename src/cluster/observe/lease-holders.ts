@@ -10,12 +10,21 @@ export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
   machines: Observed['machines'] = {},
 ): K {
   if (isOurs(spec, 'host')) return kube;
+  const leases = Object.entries(kube.leases).map(([name, lease]) => [
+    name,
+    { ...lease, holder: machineOfHost(spec, lease.holder, machines) },
+  ]);
+  return { ...kube, leases: Object.fromEntries(leases) };
+}
+
+/** The control plane with this host name; the name itself if there is none. */
+export function machineOfHost(spec: ClusterSpec, host: string, machines: Observed['machines'] = {}): string {
+  if (isOurs(spec, 'host')) return host;
   const names = controlPlanes(spec).map(({ name }) => name);
-  const machineOf = (host: string) =>
+  return (
     names.find((name) => machines[name]?.facts?.hostname === host) ??
     names.find((name) => name === host.toLowerCase()) ??
     names.find((name) => name.split('.')[0] === host.toLowerCase().split('.')[0]) ??
-    host;
-  const leases = Object.entries(kube.leases).map(([name, one]) => [name, { ...one, holder: machineOf(one.holder) }]);
-  return { ...kube, leases: Object.fromEntries(leases) };
+    host
+  );
 }

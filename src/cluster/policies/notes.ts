@@ -6,7 +6,15 @@ import type { Observed } from '../observe/observed.ts';
 
 export interface Note {
   /** For scripts. */
-  readonly id: 'policies-not-enforced' | 'pods-not-limited' | 'api-unavailable' | 'next-boot' | 'nodes-omitted';
+  readonly id:
+    | 'policies-not-enforced'
+    | 'pods-not-limited'
+    | 'api-unavailable'
+    | 'next-boot'
+    | 'nodes-omitted'
+    | 'not-highly-available'
+    | 'not-in-file'
+    | 'stray-manifest';
   readonly text: string;
   /** The next command. */
   readonly fix?: string;

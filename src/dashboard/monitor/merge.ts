@@ -1,6 +1,8 @@
 // Updates a full inspection of the cluster with later, cheaper probes.
+
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedEtcd, ObservedMember } from '../../cluster/etcd/types.ts';
+import { withMachineNames } from '../../cluster/observe/lease-holders.ts';
 import type { Observed, ObservedMachine } from '../../cluster/observe/observed.ts';
 import { type ClusterView, clusterView } from '../../cluster/view.ts';
 import type { PowerState } from '../../machines/machine.ts';
@@ -36,7 +38,7 @@ export function mergeSamples(spec: ClusterSpec, whole: Observed, samples: Latest
     ...(endpoint === undefined ? {} : { endpoint }),
     apiServers: apiServersNow(spec, now, samples),
     vipHolders: vipHoldersNow(spec, now, samples),
-    ...(kube === undefined ? {} : { kube }),
+    ...(kube === undefined ? {} : { kube: withMachineNames(spec, kube, whole.machines) }),
   };
 }
 

@@ -2,6 +2,7 @@
 // probes in between (docs/guides/dashboard.md has the costs). Components that are down never throw.
 
 import { API_DOWN } from '../../assess/summary.ts';
+import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -37,12 +38,13 @@ export interface Watch extends ClusterStateSource {
   close(): void;
 }
 
-/** Throws only ABORTED: components that are down are reported in the picture. */
+/** Throws only ABORTED and FOREIGN_MACHINE: components that are down are reported in the picture. */
 export async function watchCluster(ctx: Context, fleet: Fleet): Promise<Watch> {
   const controller = new AbortController();
   // Commands that run every second are not worth an event.
   const own: Context = { ...ctx, emit: () => {}, signal: AbortSignal.any([ctx.signal, controller.signal]) };
   const whole = await inspect(own, fleet);
+  refuseForeignCluster(fleet.spec, whole);
   const watcher = new Watcher(own, fleet, whole);
   own.signal.addEventListener('abort', () => watcher.end(), { once: true });
   watcher.begin();

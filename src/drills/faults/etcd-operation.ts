@@ -1,5 +1,4 @@
 // Maintenance of etcd at the worst moment, and its alarm.
-import { etcdctl } from '../../cluster/etcd/etcdctl.ts';
 import etcdNoSpaceScript from '../scripts/etcd-no-space.sh';
 import etcdOperationScript from '../scripts/etcd-operation.sh';
 import { textOption } from './fault.ts';
@@ -17,7 +16,6 @@ export const etcdOperation = scriptFault({
   title: (targets, options) => `etcd on ${targets.join(', ')} ${TITLES[textOption(options, 'operation')]}`,
   script: etcdOperationScript,
   variables: (_machine, { options }) => ({
-    ETCDCTL: etcdctl('--command-timeout=60s').join(' '),
     OPERATION: textOption(options, 'operation'),
   }),
 });

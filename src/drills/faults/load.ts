@@ -1,4 +1,5 @@
 // Too much load for a machine or an API server.
+import { apiServerPortOf } from '../../spec/owners.ts';
 import apiFloodScript from '../scripts/api-flood.sh';
 import cpuHogScript from '../scripts/cpu-hog.sh';
 import { numberOption } from './fault.ts';
@@ -18,5 +19,9 @@ export const apiFlood = scriptFault({
   title: (targets, options) =>
     `${numberOption(options, 'clients', 8)} clients flood the API server of ${targets.join(', ')}`,
   script: apiFloodScript,
-  variables: ({ address }, { options }) => ({ ADDRESS: address, LOOPS: numberOption(options, 'clients', 8) }),
+  variables: ({ address }, { options }, { spec }) => ({
+    ADDRESS: address,
+    API_PORT: apiServerPortOf(spec),
+    LOOPS: numberOption(options, 'clients', 8),
+  }),
 });

@@ -9,6 +9,7 @@ import { didYouMean } from '../../spec/suggest.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, loadBalancers, machinesOf } from '../../spec/types.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import { votersLost } from './blast-radius.ts';
+import { lackOfOwnership } from './owners-parts.ts';
 
 /** The selection: everything that is named, minus `exclude`. */
 export interface ScenarioFilter {
@@ -65,6 +66,8 @@ function notFound(what: string, word: string, known: readonly string[]): Quorate
 
 /** The prerequisite that the cluster file lacks for a scenario; undefined if there is none. */
 export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): string | undefined {
+  const unowned = lackOfOwnership(scenario, spec);
+  if (unowned !== undefined) return unowned;
   const { needs } = scenario;
   const zones = new Set(spec.machines.flatMap(({ zone }) => zone ?? [])).size;
   const counted: readonly (readonly [needed: number | undefined, there: number, noun: string])[] = [

@@ -1,4 +1,5 @@
 // Finds out why a scenario cannot run on this cluster, before any fault is injected.
+
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
@@ -6,6 +7,7 @@ import { faultNamed } from '../faults/index.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
 import { faultScope } from './blast-radius.ts';
+import { lackOnHosts } from './owners-parts.ts';
 import { missingPrerequisite } from './select.ts';
 import { chooseAllTargets, createRandom, roleHolders } from './targets.ts';
 
@@ -23,7 +25,9 @@ export async function skipReason(
   for (const call of scenario.faults) {
     const { among } = faultScope(spec, call, named);
     const { fault, options = {} } = call;
-    const reason = await faultNamed(fault).whyNot?.(ctx, tools, machinesNamed(tools, among), options);
+    const reason =
+      (await lackOnHosts(ctx, tools.fleet, observed, call, among)) ??
+      (await faultNamed(fault).whyNot?.(ctx, tools, machinesNamed(tools, among), options));
     if (reason !== undefined) return reason;
   }
   return undefined;

@@ -2,7 +2,7 @@
 import type tls from 'node:tls';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { DRILL_NAMESPACE } from '../../node/addons/cilium/default-deny.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { apiServerPortOf } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
 import { connectionPerRequestClient, dialTls } from './http1.ts';
@@ -108,7 +108,11 @@ export function serverSeries(spec: ClusterSpec, secureContext: tls.SecureContext
         machine: name,
         intervalMs: INTERVALS.serverMs,
       };
-      return { info, client: apiClient(secureContext, address, API_SERVER_PORT, connection), next: registerReads() };
+      return {
+        info,
+        client: apiClient(secureContext, address, apiServerPortOf(spec), connection),
+        next: registerReads(),
+      };
     }),
   );
 }

@@ -1,18 +1,16 @@
 // Registers and a set in etcd, written and read on each member. During a drill through etcd's JSON gateway (bytes are
 // base64, 64-bit numbers are strings); before and after it with etcdctl.
-import tls from 'node:tls';
+
 import { LARGE_REQUEST_OPTIONS } from '../../cluster/etcd/deadline.ts';
 import { etcdctl, queryAnyMember, toHex } from '../../cluster/etcd/etcdctl.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../../cluster/etcd/hash-kv.ts';
 import type { Context } from '../../core/context.ts';
-import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { certificatePath, keyPath } from '../../pki/names.ts';
-import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
 import { readOperations, writeOperations } from './api.ts';
+import type { EtcdAccess } from './etcd-access.ts';
 import { dialTls } from './http1.ts';
 import { type Http2Link, http2Link } from './http2.ts';
 import { type Client, type HttpRequest, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
@@ -77,30 +75,13 @@ export function readMembers(body: string): Readonly<Record<string, string>> {
   return Object.fromEntries(members.map(({ ID, name }) => [toHex(ID), name ?? '']));
 }
 
-/** Every member's certificate has this address (kubeadm). */
-const HOST = '127.0.0.1';
-
-/** The client certificate of kubeadm's health checks, from the first machine that has it. Throws ETCD_UNAVAILABLE. */
-export async function readEtcdIdentity(ctx: Context, fleet: Fleet): Promise<tls.SecureContext> {
-  const paths = [
-    certificatePath('etcd/ca'),
-    certificatePath('etcd/healthcheck-client'),
-    keyPath('etcd/healthcheck-client'),
-  ];
-  for (const { name } of etcdMachines(fleet.spec)) {
-    const machine = fleet.machine(name);
-    const [ca, cert, key] = await Promise.all(paths.map((path) => machine.readFile(ctx, path).catch(() => undefined)));
-    if (ca && cert && key)
-      return tls.createSecureContext({ ca: Buffer.from(ca), cert: Buffer.from(cert), key: Buffer.from(key) });
-  }
-  throw new QuorateError('ETCD_UNAVAILABLE', "no etcd machine has the certificate of etcd's health checks");
-}
-
 /** A link to one member. Its port is closed to the outside, so TLS runs through a command on its machine. */
-export function connectToMember(ctx: Context, fleet: Fleet, name: string, secureContext: tls.SecureContext): Http2Link {
-  return http2Link(`https://${HOST}:${ETCD_CLIENT_PORT}`, async (deadlineMs) => {
-    const tunnel = await fleet.machine(name).open(ctx, ['socat', '-', `TCP:${HOST}:${ETCD_CLIENT_PORT},nodelay`]);
-    const target = { host: HOST, port: ETCD_CLIENT_PORT, secureContext, alpn: ['h2'], socket: tunnel };
+export function connectToMember(ctx: Context, fleet: Fleet, name: string, access: EtcdAccess): Http2Link {
+  const { secureContext, members } = access;
+  const { hostname: host, port, origin } = new URL(members.get(name)?.localUrl ?? '');
+  return http2Link(origin, async (deadlineMs) => {
+    const tunnel = await fleet.machine(name).open(ctx, ['socat', '-', `TCP:${host}:${port},nodelay`]);
+    const target = { host, port: Number(port), secureContext, alpn: ['h2'], socket: tunnel };
     try {
       const connection = await dialTls(target)(deadlineMs);
       connection.once('close', () => tunnel.destroy());
@@ -163,7 +144,12 @@ export function etcdSeries(spec: ClusterSpec, clients: ReadonlyMap<string, Clien
 }
 
 /** Records `etcd-leader` as one member sees it. An unreachable member counts as having no leader. */
-export function followLeader(link: Http2Link, member: string, write: WriteState): RunningTask {
+export function followLeader(
+  link: Http2Link,
+  member: string,
+  write: WriteState,
+  members: EtcdAccess['members'] = new Map(),
+): RunningTask {
   let names: Readonly<Record<string, string>> = {};
   let isAsking = false;
   const ask = async (path: string) => {
@@ -180,7 +166,8 @@ export function followLeader(link: Http2Link, member: string, write: WriteState)
     const status = await ask('/v3/maintenance/status');
     if (status === undefined) return write('etcd-leader', member, '');
     const { leader, term } = readLeadership(status);
-    write('etcd-leader', member, await nameOf(leader), term);
+    const name = await nameOf(leader);
+    write('etcd-leader', member, [...members].find(([, one]) => one.name === name)?.[0] ?? name, term);
   };
   const timer = setInterval(() => {
     if (isAsking) return;

@@ -1,8 +1,10 @@
 // All probes of one history: prepare them, start them, stop them, and read the final state.
+
 import type tls from 'node:tls';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { apiIdentity } from '../../cluster/kube/identity.ts';
+import { machineOfHost } from '../../cluster/observe/lease-holders.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -29,11 +31,11 @@ import {
   etcdSeries,
   followLeader,
   readElements,
-  readEtcdIdentity,
   readEtcdRegisters,
   readReplicas,
   removeFromEtcd,
 } from './etcd.ts';
+import { type EtcdAccess, readEtcdAccess } from './etcd-access.ts';
 import { findPolicyTestPod, type PolicyTestPod, policySeries } from './guarded-pod.ts';
 import { dialTls } from './http1.ts';
 import { type Http2Link, http2Link } from './http2.ts';
@@ -93,7 +95,7 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, options: Pr
   await removeSets(kube);
   await removeFromEtcd(ctx, fleet, 'sets');
   const api = apiIdentity(await readOperatorKubeconfig(ctx, fleet));
-  const etcd = await readEtcdIdentity(ctx, fleet);
+  const etcd = await readEtcdAccess(ctx, fleet);
   const place = await readServiceAddress(kube);
   const guarded = await findPolicyTestPod(kube);
   const registers = await readRegisters(ctx, fleet, kube);
@@ -118,7 +120,7 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, options: Pr
 
 interface Access {
   readonly api: tls.SecureContext;
-  readonly etcd: tls.SecureContext;
+  readonly etcd: EtcdAccess;
   readonly place: ServiceAddress;
   readonly guarded: PolicyTestPod | undefined;
 }
@@ -166,7 +168,7 @@ function makeParts(
   };
   const infos: readonly SeriesInfo[] = [...series.map(({ info }) => info), watch];
   const watchLink = http2Link(url, dialTls({ host, port, secureContext: api, alpn: ['h2'] }));
-  return { series, infos, ledger, watchLink, etcdLinks };
+  return { series, infos, ledger, watchLink, etcdLinks, members: etcd.members };
 }
 
 /** Returns a function that stops everything. */
@@ -186,14 +188,15 @@ function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder):
   listAndWatch(watchLink, CONFIG_MAPS, {}, watchRecorder(recorder));
   listAndWatch(watchLink, '/api/v1/nodes', {}, nodeStates(write));
   listAndWatch(watchLink, pods, { labelSelector: `app=${WORKLOAD}` }, podStates(write, nodes));
-  listAndWatch(watchLink, '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases', {}, leaseStates(write));
+  const leases = leaseStates(write, (host) => machineOfHost(fleet.spec, host));
+  listAndWatch(watchLink, '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases', {}, leases);
   const lines = [...followVip(ctx, fleet, write), ...followBackends(ctx, fleet, write)];
   const links = [watchLink, ...etcdLinks.values()];
   for (const link of links) link.start();
   const numbers = clientIdAllocator();
   const running = [
     recordProbeOverhead(recorder),
-    ...[...etcdLinks].map(([name, link]) => followLeader(link, name, write)),
+    ...[...etcdLinks].map(([name, link]) => followLeader(link, name, write, parts.members)),
     // Stagger the series: if all started at once, they would delay each other.
     ...series.map((one, index) => startTicking(one, recorder, numbers, (one.info.intervalMs * index) / series.length)),
   ];

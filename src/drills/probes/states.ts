@@ -224,14 +224,20 @@ export function podStates(write: WriteState, nodes: readonly string[]): Informer
   };
 }
 
-/** State `lease`. The holder is the whole identity, `cp1_…`: a restarted leader is another holder. */
-export function leaseStates(write: WriteState): InformerHandler<LeaseObject> {
+/**
+ * State `lease`. The holder is the whole identity, `cp1_…`: a restarted leader is another holder. `machineOf`: the
+ * machine with a host name.
+ */
+export function leaseStates(
+  write: WriteState,
+  machineOf = (host: string): string => host,
+): InformerHandler<LeaseObject> {
   const ms = (time: string | undefined) => (time === undefined ? 0 : new Date(time).getTime());
   const tell = ({ metadata, spec = {} }: LeaseObject) => {
     const program = componentOfLease(metadata.name);
     if (program === undefined) return;
     const value: LeaseValue = {
-      holder: spec.holderIdentity ?? '',
+      holder: (spec.holderIdentity ?? '').replace(/^[^_]+(?=_)/, machineOf),
       durationSeconds: spec.leaseDurationSeconds ?? 0,
       acquireMs: ms(spec.acquireTime),
       renewMs: ms(spec.renewTime),

@@ -1,4 +1,5 @@
 // What a drill puts into the cluster: registers, and a workload that answers HTTP on every worker.
+
 import { imageReference } from '../../artifacts/catalog.ts';
 import { rolloutProblem } from '../../cluster/kube/ca-bundle.ts';
 import { applyObject, httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
@@ -7,6 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { KubeObject } from '../../node/object.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, workloadMachines } from '../../spec/types.ts';
 import { API_REGISTERS, NAMESPACE } from './api.ts';
 import { removeFromEtcd } from './etcd.ts';
@@ -23,7 +25,7 @@ const HEALTH_PORT = 8080;
 const READY_PORT = 8181;
 
 /** All objects in creation order. Registers have no value here, so applying them keeps their current values. */
-export function workloadObjects(spec: ClusterSpec): readonly KubeObject[] {
+export function workloadObjects(spec: ClusterSpec, image?: string): readonly KubeObject[] {
   const named = (kind: string, name: string) => ({ apiVersion: 'v1', kind, metadata: { name, namespace: NAMESPACE } });
   const corefile = `.:1053 {\n    health :${HEALTH_PORT}\n    ready :${READY_PORT}\n}\n`;
   return [
@@ -34,7 +36,7 @@ export function workloadObjects(spec: ClusterSpec): readonly KubeObject[] {
     },
     ...API_REGISTERS.map((name) => named('ConfigMap', name)),
     { ...named('ConfigMap', 'corefile'), data: { Corefile: corefile } },
-    deployment(spec),
+    deployment(spec, image),
     {
       ...named('Service', WORKLOAD),
       spec: {
@@ -50,7 +52,7 @@ export function workloadObjects(spec: ClusterSpec): readonly KubeObject[] {
  * A pod on each machine that takes workloads, at least two. Keeps the default tolerations, because drills measure how
  * soon pods leave a lost node.
  */
-function deployment(spec: ClusterSpec): KubeObject {
+function deployment(spec: ClusterSpec, image: string | undefined): KubeObject {
   const machines = workloadMachines(spec).length;
   const spread = (topologyKey: string) => ({
     labelSelector: { matchLabels: LABELS },
@@ -78,7 +80,7 @@ function deployment(spec: ClusterSpec): KubeObject {
           topologySpreadConstraints: [spread('kubernetes.io/hostname'), spread('topology.kubernetes.io/zone')],
           ...(machines === 0 ? { tolerations: onPlanes } : {}),
           securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: 'RuntimeDefault' } },
-          containers: [workloadContainer(spec)],
+          containers: [workloadContainer(spec, image)],
           volumes: [{ name: 'corefile', configMap: { name: 'corefile' } }],
         },
       },
@@ -87,10 +89,10 @@ function deployment(spec: ClusterSpec): KubeObject {
 }
 
 /** CoreDNS, because every node has its image. Its binary does not start without NET_BIND_SERVICE. */
-export function workloadContainer(spec: ClusterSpec): object {
+export function workloadContainer(spec: ClusterSpec, image?: string): object {
   return {
     name: 'coredns',
-    image: imageReference('coredns', spec.kubernetesVersion),
+    image: image ?? imageReference('coredns', spec.kubernetesVersion),
     imagePullPolicy: 'IfNotPresent',
     args: ['-conf', '/etc/coredns/Corefile'],
     ports: [{ name: 'http', containerPort: HEALTH_PORT, protocol: 'TCP' }],
@@ -125,7 +127,8 @@ export async function prepareWorkload(ctx: Context, tools: ProbeTools): Promise<
   await waitFor(ctx, options, async () => {
     const kube = await tools.kube(ctx);
     if (!isApplied && (await isBeingRemoved(kube))) return 'the namespace of an earlier drill is still terminating';
-    if (!isApplied) for (const object of workloadObjects(spec)) await applyObject(kube, object);
+    const objects = isApplied ? [] : workloadObjects(spec, await ownersCoreDnsImage(kube, spec));
+    for (const object of objects) await applyObject(kube, object);
     isApplied = true;
     const problem = await rolloutProblem(kube, { kind: 'Deployment', namespace: NAMESPACE, name: WORKLOAD });
     if (problem !== undefined || isSpread) return problem ?? true;
@@ -133,6 +136,15 @@ export async function prepareWorkload(ctx: Context, tools: ProbeTools): Promise<
     isSpread = true;
     return spreadPods(kube, workloadMachines(spec).length);
   });
+}
+
+/** The nodes of an adopted cluster may have no access to another image. */
+async function ownersCoreDnsImage(kube: KubeClient, spec: ClusterSpec): Promise<string | undefined> {
+  if (isOurs(spec, 'dns')) return undefined;
+  const { items } = await kube.request('list CoreDNS pods', () =>
+    kube.api(kube.library.CoreV1Api).listNamespacedPod({ namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' }),
+  );
+  return items.flatMap((pod) => pod.spec?.containers ?? []).find(({ name }) => name === 'coredns')?.image;
 }
 
 /** Restarts the pods if they share workers: the scheduler then spreads them. */

@@ -1,7 +1,9 @@
 // Moves all roles to one machine, the worst one to lose: the virtual IP, the etcd leader and both leases.
+
 import { moveLeaderTo } from '../../change/phases/move-leader.ts';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { readLeases } from '../../cluster/kube/read.ts';
+import { withMachineNames } from '../../cluster/observe/lease-holders.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -77,7 +79,7 @@ async function moveLease(
     await processSignal.inject(ctx, tools, active);
     await waitFor(ctx, wait, async () => {
       const kube = await tools.kube(ctx);
-      const holder = (await readLeases(kube))[lease]?.holder;
+      const holder = withMachineNames(tools.fleet.spec, { leases: await readLeases(kube) }).leases[lease]?.holder;
       if (holder !== undefined && others.includes(holder)) {
         await processSignal.run(ctx, tools, active, holder, 'replace');
         await release(kube, lease);

@@ -16,7 +16,7 @@ prepare() {
 # curl repeats the request for each number in the URL fragment, which it does not send. One curl process thus makes 200
 # requests, so the load hits the API server and not the machine.
 inject() {
-  url="https://$ADDRESS:6443/api/v1/{pods,configmaps,events}?limit=500#[1-200]"
+  url="https://$ADDRESS:$API_PORT/api/v1/{pods,configmaps,events}?limit=500#[1-200]"
   credentials="--cacert /etc/kubernetes/pki/ca.crt --cert $FAULT_DIR/certificate --key $FAULT_DIR/key"
   start_loops "$LOOPS" "curl -s -m 60 -o /dev/null $credentials '$url' || sleep 1"
 }

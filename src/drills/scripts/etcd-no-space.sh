@@ -1,12 +1,16 @@
 #!/bin/sh
 # etcd raises NOSPACE when its file reaches the quota. Then the cluster accepts only deletions. etcdctl can only list
 # and disarm alarms, so this uses the HTTP gateway of etcd.
+. lib/layout.sh
+[ ! -e "$ADOPTED_PATH" ] || discover_layout
 
 # ask METHOD JSON
 ask() {
   pki=/etc/kubernetes/pki/etcd
-  curl -fsS --cacert $pki/ca.crt --cert $pki/healthcheck-client.crt --key $pki/healthcheck-client.key \
-    "https://127.0.0.1:2379/v3/maintenance/$1" -d "$2"
+  curl -fsS --cacert "$(layout_value member.ca $pki/ca.crt)" \
+    --cert "$(layout_value member.certificate $pki/healthcheck-client.crt)" \
+    --key "$(layout_value member.key $pki/healthcheck-client.key)" \
+    "$(layout_value member.url https://127.0.0.1:2379)/v3/maintenance/$1" -d "$2"
 }
 
 # alarm ACTIVATE|DEACTIVATE

@@ -3,12 +3,22 @@
 # where it has a member, `haproxy` on a load balancer; otherwise `-`. The first line of an answer comes before
 # anything is read, so a slow part does not make the machine seem dead.
 export LC_ALL=C
+. lib/layout.sh
+url=http://127.0.0.1:2381 ca='' certificate='' key=''
+if [ "$2" != - ] && ! is_built_by_quorate; then
+  discover_layout </dev/null
+  plain=$(layout_flag etcd listen-metrics-urls | tr , '\n' | grep -m 1 '^http:')
+  # The client port serves metrics too.
+  url=${plain:-$(layout_value member.url "$url")}
+  ca=$(layout_value member.ca) certificate=$(layout_value member.certificate) key=$(layout_value member.key)
+fi
 while read -r question; do
   echo beat
   if [ "$question" = look ]; then
     [ "$1" = - ] || { [ -n "$(ip -o -4 addr show to "$1" </dev/null)" ] && echo vip held || echo vip none; }
     [ "$2" = - ] || {
-      curl -s --max-time $((1 * TIME_FACTOR)) http://127.0.0.1:2381/metrics </dev/null
+      curl -s --max-time $((1 * TIME_FACTOR)) ${ca:+--cacert "$ca"} ${key:+--cert "$certificate" --key "$key"} \
+        "$url/metrics" </dev/null
       echo "curl $?"
     } | grep -E "^(curl|etcd_($ETCD_METRICS)[ {])"
     [ "$3" = - ] || {

@@ -27,6 +27,11 @@ fi
 
 # words PROCESS: its command line, a word in each line.
 words() { tr '\0\n' '\n ' < "$1/cmdline"; }
+# etcd_variables PROCESS: as flags. An etcd service can have all its settings in the environment.
+etcd_variables() {
+  tr '\0\n' '\n ' < "$1/environ" | awk '/^ETCD_/ { at = index($0, "="); name = tolower(substr($0, 6, at - 6))
+    print "--" name substr($0, at) }'
+}
 # value PROCESS FLAG
 value() { words "$1" | sed -n "s/^--$2=//p" | tail -n 1; }
 
@@ -38,7 +43,8 @@ for process in /proc/[0-9]*; do
   # Pods of users can run the same programs, in networks of their own. Some kernels hide those of other users.
   own=$(readlink "$process/ns/net") && [ "$own" != "$network" ] && continue
   pid=${process##*/}
-  words "$process" | while IFS= read -r word; do printf 'word\t%s\t%s\n' "$pid" "$word"; done
+  { words "$process"; [ "$name" != etcd ] || words "$process" | grep -q '^-' || etcd_variables "$process"; } |
+    while IFS= read -r word; do printf 'word\t%s\t%s\n' "$pid" "$word"; done
   # In this order: the start is never too early, whatever time these commands take.
   age=$(ps -o etimes= -p "$pid") || continue
   started=$(($(date +%s) - age))

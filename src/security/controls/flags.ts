@@ -49,6 +49,7 @@ export function programControl(
     owner: owner ?? 'quorate',
     expects,
     fix,
+    program: name,
     on: PROGRAM_MACHINES[name],
     check: (machine, spec) => {
       const program = machine.programs[name];

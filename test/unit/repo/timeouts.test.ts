@@ -94,7 +94,6 @@ describe('timeouts follow the time factor', () => {
         'src/cli/commands/': 'examples',
         'src/cluster/etcd/etcdctl.ts': 'etcdctl() scales it',
         'src/doctor/host/networks.ts': 'the duration of a measurement',
-        'src/drills/faults/etcd-operation.ts': 'etcdctl() scales it',
         'src/drills/probes/etcd.ts': 'etcdctl() scales it',
         'src/node/addons/': "upstream's settings",
         'src/node/components/nginx.ts': 'failover',

@@ -5,6 +5,7 @@ import { HEALTH_CONDITIONS } from '../../../cluster/health/health.ts';
 import { healthNotes } from '../../../cluster/health/notes.ts';
 import { totalLoss } from '../../../cluster/health/quorum-situations.ts';
 import type { Situation } from '../../../cluster/health/situations.ts';
+import { refuseForeignCluster } from '../../../cluster/observe/foreign.ts';
 import { inspect } from '../../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../../cluster/policies/notes.ts';
 import { clusterView } from '../../../cluster/view.ts';
@@ -43,6 +44,7 @@ export interface Diagnosis extends MachineExamination {
 export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<Diagnosis> {
   const fleet = openFleet(ctx, spec, options);
   const observed = await inspect(ctx, fleet);
+  refuseForeignCluster(spec, observed);
   if (clusterView(spec, observed).life === 'new')
     return { cluster: spec.name, situations: [await lostCluster(ctx, fleet)], checks: [], problems: [] };
   const problems = evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');

@@ -13,7 +13,7 @@ import { type Dial, dialTls } from '../../../drills/probes/http1.ts';
 import { type PingTimeouts, sharedConnectionClient } from '../../../drills/probes/http2.ts';
 import { type Client, type HttpRequest, notSent, type Reply } from '../../../drills/probes/operation.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
-import { API_SERVER_PORT } from '../../../spec/ports.ts';
+import { apiServerPortOf } from '../../../spec/owners.ts';
 import {
   type LeaseSample,
   leaseRequest,
@@ -74,7 +74,7 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   };
   /** The first API server that answers, beginning with the endpoint. */
   const askAnybody = async (question: HttpRequest): Promise<string | undefined> => {
-    const places = fleet.controlPlanes.map(({ address }) => ({ host: address, port: API_SERVER_PORT }));
+    const places = fleet.controlPlanes.map(({ address }) => ({ host: address, port: apiServerPortOf(fleet.spec) }));
     const isServed = current.endpoint?.ready === true;
     for (const { host, port } of isServed ? [endpoint] : places) {
       const body = bodyOf(await ask(host, port, question));

@@ -1,0 +1,69 @@
+// Weaknesses of an adopted cluster that are its owner's choice, and so fail no condition.
+import { isOurs } from '../../spec/owners.ts';
+import { type ClusterSpec, controlPlanes, isNode, machinesOf } from '../../spec/types.ts';
+import { peerAddress } from '../etcd/members.ts';
+import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
+import type { Observed } from '../observe/observed.ts';
+import type { Note } from '../policies/notes.ts';
+import { clusterView } from '../view.ts';
+import { abbreviateNames } from './condition.ts';
+
+type Found = Omit<Note, 'more'>;
+type Check = (spec: ClusterSpec, observed: Observed) => readonly Found[];
+
+const redundancy: Check = (spec, observed) => {
+  const [first, second] = controlPlanes(spec);
+  const voters = clusterView(spec, observed).votes.voters.length;
+  const others = observed.kube?.nodes.filter(
+    ({ name, roles }) => name !== first?.name && roles.includes('control-plane'),
+  );
+  const isAlone = second === undefined && (others ?? []).length === 0;
+  const texts = [
+    ...(isAlone ? [`${first?.name} is the only control plane: the API stops while it is down`] : []),
+    ...(voters === 2 ? ['etcd has two members: the loss of either one stops the API. Three survive one failure'] : []),
+  ];
+  return texts.map((text) => ({ id: 'not-highly-available', text }));
+};
+
+/** With several control planes, kubelets can still depend on one. */
+const directKubelets: Check = (spec, { machines }) =>
+  controlPlanes(spec).flatMap(({ name, address }, _index, all): Found[] => {
+    const users = machinesOf(spec, 'worker').filter((worker) =>
+      machines[worker.name]?.facts?.layout.node?.server?.includes(`//${address}:`),
+    );
+    if (all.length < 2 || users.length === 0) return [];
+    const names = abbreviateNames(users.map((worker) => worker.name));
+    return [{ id: 'not-highly-available', text: `kubelets lose the API while ${name} is down: ${names}` }];
+  });
+
+const dnsOnOneNode: Check = (spec, { kube }) => {
+  const [node, other] = new Set(kube?.dnsNodes);
+  if (node === undefined || other !== undefined || spec.machines.filter(isNode).length < 2) return [];
+  const fix = 'quorate kubectl -n kube-system rollout restart deployment coredns';
+  const text = `DNS stops while ${node} is down: all CoreDNS pods are there`;
+  return [{ id: 'not-highly-available', text, ...(kube?.dnsNodes.length === 1 ? {} : { fix }) }];
+};
+
+const omitted: Check = (spec, observed) => {
+  const members = clusterView(spec, observed).members.filter(({ machine }) => machine === undefined);
+  const nodes = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
+  return [
+    ...members.map((member) => `etcd member ${member.name} (${peerAddress(member)})`),
+    ...(nodes.length === 0 ? [] : [`${nodes.length === 1 ? 'node' : 'nodes'} ${abbreviateNames(nodes)}`]),
+  ].map((what) => ({ id: 'not-in-file', text: `not in cluster.yaml, and left alone: ${what}` }));
+};
+
+const strayManifests: Check = (_spec, { machines }) =>
+  Object.values(machines).flatMap(({ name, facts }) =>
+    (facts?.layout.strayManifests ?? []).map((path) => ({
+      id: 'stray-manifest' as const,
+      text: `${name}: the kubelet also reads ${path}, and may run it instead of the real manifest; move it elsewhere`,
+    })),
+  );
+
+export function adoptedNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
+  if (isOurs(spec, 'control-plane')) return [];
+  return [redundancy, directKubelets, dnsOnOneNode, omitted, strayManifests]
+    .flatMap((check) => check(spec, observed))
+    .map((found) => ({ ...found, more: 'docs/runbooks/adopted-cluster.md' }));
+}

@@ -1,0 +1,122 @@
+// Diagnosis and advice for the parts of an adopted cluster that quorate does not own, and that `up` does not repair.
+import { findByName } from '../../core/per-object.ts';
+import { describeForeign } from '../../machines/foreign.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { hasLevel, isOurs, ownerOf } from '../../spec/owners.ts';
+import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
+import type { Observed } from '../observe/observed.ts';
+import type { Situation, SituationRule } from './situations.ts';
+
+type Advice = Pick<Situation, 'does' | 'command'>;
+
+/** The owner's units that should run on a machine, and do not or would not after a boot. In starting order. */
+export function idleOwnersUnits(spec: ClusterSpec, { layout, units, files }: MachineFacts): readonly string[] {
+  if (isOurs(spec, 'kubelet')) return [];
+  const { kubelet, etcd } = layout.components;
+  // The packaged kubelet crashes until its machine has joined.
+  const hasJoined = files[layout.node?.kubeconfig ?? ''] !== undefined || Object.keys(layout.staticPods).length > 0;
+  const isIdle = (unit: string) => units[unit] !== undefined && !(units[unit].active && units[unit].enabled);
+  const runtime = units['containerd.service'];
+  const isRuntimeDown = hasJoined && layout.runtime?.name === 'containerd' && runtime?.enabled && !runtime.active;
+  return [
+    ...(isRuntimeDown ? ['containerd.service'] : []),
+    ...[etcd?.unit, hasJoined ? kubelet?.unit : undefined].flatMap((unit) => (unit && isIdle(unit) ? unit : [])),
+  ];
+}
+
+function startUnits(machine: string, units: readonly string[]): Advice {
+  return {
+    does: `enables and starts ${units.join(' and ')}`,
+    command: `quorate machine exec ${machine} -- systemctl enable --now ${units.join(' ')}`,
+  };
+}
+
+/** What starts a machine's etcd member, or shows why it does not start. */
+export function adviseOnMember(spec: ClusterSpec, machine: string, facts: MachineFacts): Advice {
+  const stopped = idleOwnersUnits(spec, facts).filter((unit) => !facts.units[unit]?.active);
+  if (stopped.length > 0) return startUnits(machine, stopped);
+  const { components, manifestsDir } = facts.layout;
+  const exec = `quorate machine exec ${machine} --`;
+  if (components.etcd === undefined) {
+    const does = 'shows the manifests; move the manifest of etcd back, or take it from a backup';
+    return { does, command: `${exec} ls -la ${manifestsDir}` };
+  }
+  const { unit } = components.etcd;
+  const log = unit ? `journalctl -u ${unit} -n 50` : "sh -c 'tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log'";
+  return { does: 'shows why the member does not serve', command: `${exec} ${log}` };
+}
+
+/** Hosts of the file that belong to another cluster. Their empty facts must not count as lost data. */
+export const foreignHosts: SituationRule = (spec, { machines }) =>
+  Object.values(machines).flatMap(({ name, facts }): Situation[] => {
+    if (facts?.foreign === undefined || isOurs(spec, 'host')) return [];
+    const does = 'shows the refusal; correct the address in cluster.yaml, or remove the other cluster from the host';
+    const about = { title: `${name} does not belong to ${spec.name}`, found: [describeForeign(facts.foreign)] };
+    return [{ id: 'up-refused', ...about, does, command: 'quorate plan', machine: name }];
+  });
+
+/** Stopped services of the owner, and nodes whose Node was deleted. */
+export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
+  spec.machines.flatMap((machine): Situation[] => {
+    const { name } = machine;
+    const facts = machines[name]?.facts;
+    if (facts === undefined || isOurs(spec, 'kubelet')) return [];
+    const idle = idleOwnersUnits(spec, facts);
+    const about = { id: 'changed-by-hand', machine: name } as const;
+    if (idle.length > 0) {
+      const found = idle.map(
+        (unit) => `${unit} is ${facts.units[unit]?.active ? 'disabled' : facts.units[unit]?.state}`,
+      );
+      return [{ ...about, title: `services of ${name} do not run`, found, ...startUnits(name, idle) }];
+    }
+    const isRunning = isNode(machine) && facts.layout.components.kubelet?.pid !== undefined;
+    if (!isRunning || kube === undefined || findByName(kube.nodes, name) !== undefined) return [];
+    return [
+      {
+        ...about,
+        title: `${name} is missing in Kubernetes`,
+        found: [`the kubelet of ${name} runs, but there is no such Node`],
+        does: 'restarts the kubelet, which registers its Node again; set its labels and taints afterwards',
+        command: `quorate machine exec ${name} -- systemctl restart kubelet`,
+      },
+    ];
+  });
+
+/** Replaces advice that works only on a cluster that quorate built, or at a higher level of adoption. */
+export function withOwnersAdvice(spec: ClusterSpec, observed: Observed, situation: Situation): Situation {
+  if (hasLevel(spec, 'built')) return situation;
+  const advised = { ...situation, ...insteadOfRendering(spec, observed, situation) };
+  return { ...advised, ...withinLevel(spec, advised) };
+}
+
+function insteadOfRendering(spec: ClusterSpec, { machines }: Observed, situation: Situation): Advice | undefined {
+  const { id, command, machine } = situation;
+  if (command === 'quorate certs rotate-ca') {
+    const does = 'shows the CAs; replace them as in "Manual Rotation of CA Certificates" on kubernetes.io';
+    return { does, command: 'quorate certs list' };
+  }
+  if (command !== 'quorate up' || (id !== 'etcd-silent' && id !== 'etcd-member-lost')) return undefined;
+  const holders = etcdMachines(spec).flatMap(({ name }) => {
+    const facts = machines[name]?.facts;
+    return facts !== undefined && (machine === undefined ? facts.hasEtcdData : name === machine)
+      ? [{ name, facts }]
+      : [];
+  });
+  const first = holders.find(({ facts }) => facts.layout.components.etcd?.pid === undefined) ?? holders[0];
+  return first && adviseOnMember(spec, first.name, first.facts);
+}
+
+function withinLevel(spec: ClusterSpec, { command, does }: Advice): Advice | undefined {
+  const [, kind, target] = /^quorate (machine|etcd member) (?:replace|remove) (\S+)/.exec(command) ?? [];
+  if (kind === undefined) return undefined;
+  const isOfEtcd = kind === 'etcd member' || findByName(spec.machines, target ?? '')?.role === 'etcd';
+  if (isOfEtcd && ownerOf(spec, 'etcd') === 'owner') {
+    const advice =
+      'shows the members; quorate does not change the members of external etcd, so use the tool that set it up';
+    return { does: advice, command: 'quorate etcd members' };
+  }
+  if (hasLevel(spec, 'manage')) return undefined;
+  const shows = isOfEtcd ? 'quorate etcd members' : 'quorate doctor';
+  const manage = `With spec.adopted.level: manage, ${command} ${does}`;
+  return { does: `shows more; repair it with the tool that manages the cluster. ${manage}`, command: shows };
+}

@@ -1,0 +1,10 @@
+#!/bin/sh
+# Prints the member list from the peer port of the machine's etcd. Argument: its URL on a machine that quorate built.
+. lib/layout.sh
+url=$1 pki=/etc/kubernetes/pki/etcd
+if ! is_built_by_quorate; then
+  discover_layout
+  url=$(layout_flag etcd initial-advertise-peer-urls)
+fi
+exec curl --silent --fail --noproxy '*' --max-time $((3 * TIME_FACTOR)) --cacert "$(layout_value peer.ca $pki/ca.crt)" \
+  --cert "$(layout_value peer.certificate $pki/peer.crt)" --key "$(layout_value peer.key $pki/peer.key)" "${url%%,*}/members"

@@ -1,0 +1,119 @@
+// Status, health, recovery advice, etcd's commands and drills on adopted clusters.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import type { HealthReport } from '../../src/cli/commands/health.ts';
+import type { EtcdReport } from '../../src/cluster/etcd-status.ts';
+import { useShape } from './support/owned-cluster.ts';
+
+const [NAME, PREFIX] = ['lay', '10.151.0'];
+type Cluster = ReturnType<typeof useShape>;
+
+async function json<T>(cluster: Cluster, ...args: readonly string[]): Promise<T> {
+  const document = JSON.parse((await cluster.attempt(...args, '-o', 'json')).stdout);
+  return document.data ?? document;
+}
+
+const membersOf = async (cluster: Cluster) =>
+  (await json<EtcdReport>(cluster, 'etcd', 'status')).members.map(({ name, machine }) => `${name} on ${machine}`);
+
+function isAdoptedAndHealthy(cluster: Cluster): void {
+  it('is adopted without a restart, and is healthy', async () => {
+    const before = await cluster.processes();
+    expect((await cluster.adopt('--yes')).exitCode).toBe(0);
+    await cluster.run('health', '--wait', '90s');
+    expect(await cluster.run('recover')).toContain('needs no recovery');
+    expect(await cluster.run('status')).not.toMatch(/quorum lost|not installed|To fix/);
+    expect(await cluster.processes()).toEqual(before);
+  });
+}
+
+describe("B: three control planes behind the owner's load balancer", () => {
+  const cluster = useShape('B', NAME, PREFIX);
+  const balancer = () => cluster.hosts.run('cp2', 'sha256sum /etc/haproxy/haproxy.cfg /etc/keepalived/*.conf');
+  let files = '';
+
+  it('has files of its load balancer', async () => {
+    files = await balancer();
+  });
+
+  isAdoptedAndHealthy(cluster);
+
+  it('lets etcd be maintained', async () => {
+    await cluster.run('etcd', 'move-leader');
+    await cluster.run('etcd', 'defrag', '--force', '--yes', 'cp2');
+    await cluster.run('etcd', 'compact', '--yes');
+    await cluster.run('etcd', 'alarms', 'list');
+  });
+
+  it('runs a drill, and skips those that would replace a part', async () => {
+    expect(await cluster.run('drill', 'list', '--probe')).toContain("needs quorate's load balancer");
+    const { stdout, stderr } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', '--yes');
+    // The verdict depends on the owner's load balancer and on the speed of this host.
+    expect(stdout + stderr).toContain('gets SIGKILL');
+    await cluster.run('health', '--wait', '2m');
+  });
+
+  it('is operated while its first control plane is off', async () => {
+    await cluster.hosts.kill('cp1');
+    await cluster.hosts.run(
+      'cp2',
+      'until kubectl --kubeconfig /etc/kubernetes/admin.conf get --raw /readyz; do sleep 1; done',
+    );
+    expect(await cluster.run('status')).toMatch(/2 of 3 voters up[\s\S]*cp2 .* Ready/);
+    expect(await cluster.run('node', 'list')).toContain('cp3');
+    expect(await cluster.run('kubeconfig')).toContain(`${PREFIX}.10:8443`);
+    expect((await cluster.attempt('recover')).stdout).toContain('control plane cp1 is down');
+  });
+
+  it('has kept its load balancer', async () => {
+    expect(await balancer()).toBe(files);
+  });
+});
+
+describe('G: external etcd under standalone kubelets', () => {
+  const cluster = useShape('G', NAME, PREFIX);
+
+  isAdoptedAndHealthy(cluster);
+
+  it('shows its members, and moves their leader', async () => {
+    expect(await membersOf(cluster)).toEqual(['etcd1 on etcd1', 'etcd2 on etcd2', 'etcd3 on etcd3']);
+    await cluster.run('etcd', 'move-leader');
+  });
+});
+
+describe("H: kubespray's paths, and etcd as a service", () => {
+  const cluster = useShape('H', NAME, PREFIX);
+
+  isAdoptedAndHealthy(cluster);
+
+  it('finds the member, and says that there is one control plane', async () => {
+    expect(await membersOf(cluster)).toEqual(['etcd1 on cp1']);
+    const { notes } = await json<HealthReport>(cluster, 'health');
+    expect(notes.map(({ text }) => text).join()).toContain('cp1 is the only control plane');
+  });
+
+  it('gets no fix from the security check that needs up', async () => {
+    const { stdout } = await cluster.attempt('security', 'check');
+    expect(stdout).toContain('kubeadm-config');
+    expect(stdout).not.toMatch(/quorate up|--cert-file is not set/);
+  });
+
+  it('is pointed to adopt by a file that does not adopt it', async () => {
+    const adopted = readFileSync(cluster.file, 'utf8');
+    cluster.edit((document) => {
+      document.deleteIn(['spec', 'adopted']);
+      document.setIn(['spec', 'controlPlaneEndpoint'], `${PREFIX}.10`);
+    });
+    const results = [await cluster.attempt('status'), await cluster.attempt('etcd', 'status')];
+    writeFileSync(cluster.file, adopted);
+    for (const { stderr } of results) expect(stderr).toContain('quorate adopt');
+  });
+
+  it('is repaired by the command that recover prints', async () => {
+    await cluster.hosts.run('cp1', 'systemctl stop etcd');
+    const repair = 'machine exec cp1 -- systemctl enable --now etcd.service';
+    expect((await cluster.attempt('recover')).stdout).toContain(`quorate ${repair}`);
+    await cluster.hosts.run('cp1', repair.replace(/.* -- /, ''));
+    await cluster.run('health', '--wait', '2m');
+  });
+});

@@ -1,0 +1,207 @@
+// What quorate says about a cluster that kubeadm built.
+import { beforeAll, describe, expect, it } from 'vitest';
+import { etcdReport } from '../../../src/cluster/etcd-status.ts';
+import { evaluate } from '../../../src/cluster/health/condition.ts';
+import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
+import { healthNotes } from '../../../src/cluster/health/notes.ts';
+import { situationsOf } from '../../../src/cluster/health/situations.ts';
+import { readOperatorKubeconfig } from '../../../src/cluster/kube/connect.ts';
+import { refuseForeignCluster, withOwnFacts } from '../../../src/cluster/observe/foreign.ts';
+import { leavingMachines } from '../../../src/cluster/observe/leaving.ts';
+import type { Observed } from '../../../src/cluster/observe/observed.ts';
+import { mayDisrupt } from '../../../src/cluster/quorum.ts';
+import { clusterView } from '../../../src/cluster/view.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { missingPrerequisite } from '../../../src/drills/planning/select.ts';
+import { SCENARIOS } from '../../../src/drills/scenarios/index.ts';
+import type { Fleet } from '../../../src/machines/fleet.ts';
+import { componentsOn } from '../../../src/node/catalogue.ts';
+import type { MachineFacts } from '../../../src/node/facts.ts';
+import { caHash } from '../../../src/pki/inspect.ts';
+import { generateSharedMaterial } from '../../../src/pki/shared.ts';
+import { CONTROLS } from '../../../src/security/controls/index.ts';
+import { fixFor } from '../../../src/security/owners-fixes.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { healthyCluster } from '../../helpers/observed.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+import { kubeadmControlPlane, kubeadmEtcdHost, kubeadmWorker } from '../../support/layouts.ts';
+import { makeFacts } from '../node/helpers.ts';
+
+const CA = '/etc/kubernetes/pki/ca.crt';
+const KUBEADM = [{ name: 'Kubernetes', place: '/etc/kubernetes/kubelet.conf' }];
+const built = makeSpec({ driver: 'ssh' });
+let [ca, otherCa] = ['', ''];
+let spec: ClusterSpec;
+let healthy: Observed;
+
+function withFacts(observed: Observed, name: string, change: (facts: MachineFacts) => Partial<MachineFacts>): Observed {
+  const facts = observed.machines[name]?.facts as MachineFacts;
+  const machine = { name, state: 'running', facts: { ...facts, ...change(facts) } } as const;
+  return { ...observed, machines: { ...observed.machines, [name]: machine } };
+}
+
+beforeAll(async () => {
+  healthy = await healthyCluster(built);
+  ca = healthy.machines.cp1?.facts?.certificates[CA] ?? '';
+  otherCa = (await generateSharedMaterial(silentContext(), Date.now())).cas.ca.certificate;
+  const adopted = { id: 'uid', ca: caHash(ca), level: 'operate' } as const;
+  spec = { ...built, adopted, loadBalancer: { type: 'external' }, networking: { ...built.networking, cni: 'none' } };
+  for (const { name, address, role } of spec.machines) {
+    const layout =
+      role === 'worker' ? kubeadmWorker({ name, server: spec.endpoint.url }) : kubeadmControlPlane({ name, address });
+    healthy = withFacts(healthy, name, () => ({ layout, cluster: undefined, tables: [] }));
+  }
+  const { etcd, kube } = healthy as Required<Observed>;
+  // As kubespray names them.
+  const members = etcd.members.map((member, index) => ({ ...member, name: `etcd${index + 1}` }));
+  const nodes = kube.nodes.map((node) => ({ ...node, labels: {}, taints: [] }));
+  healthy = { ...healthy, etcd: { ...etcd, members }, kube: { ...kube, nodes, addons: {} } };
+});
+
+describe('which hosts belong to an adopted cluster', () => {
+  const foreignOf = (...all: readonly Partial<MachineFacts>[]) => {
+    const machines = all.map((facts, index) => ({
+      name: `m${index}`,
+      state: 'running' as const,
+      facts: makeFacts(facts),
+    }));
+    return withOwnFacts({ spec, wipeForeign: [] }, machines).map(({ facts }) => facts?.foreign?.[0]?.name);
+  };
+
+  it('the CA decides, with or without the mark', () => {
+    const adopted = { name: 'demo', id: 'uid', ca: caHash(ca) };
+    expect(
+      foreignOf(
+        { foreign: KUBEADM, certificates: { [CA]: ca } },
+        { foreign: KUBEADM, adopted },
+        {},
+        { foreign: KUBEADM, adopted, certificates: { [CA]: otherCa } },
+        { adopted: { ...adopted, name: 'clone', id: 'other' }, certificates: { [CA]: ca } },
+        { foreign: KUBEADM },
+      ),
+    ).toEqual([undefined, undefined, undefined, 'Kubernetes with another CA', 'cluster clone', 'Kubernetes']);
+  });
+
+  it('external etcd belongs to it if its API servers use it', () => {
+    const plane = kubeadmControlPlane();
+    const layout = { ...plane, apiServer: { port: 6443, etcdServers: ['https://10.0.0.31:2379'] } };
+    const host = (address: string) => ({ foreign: KUBEADM, layout: kubeadmEtcdHost({ address }) });
+    const found = foreignOf({ layout, certificates: { [CA]: ca } }, host('10.0.0.31'), host('10.0.0.32'));
+    expect(found).toEqual([undefined, undefined, 'Kubernetes']);
+  });
+
+  it('a kubeadm cluster that is not adopted is pointed to quorate adopt', () => {
+    const facts = makeFacts({ foreign: KUBEADM, hasEtcdData: true, layout: kubeadmControlPlane() });
+    const [cp1] = withOwnFacts({ spec: built, wipeForeign: [] }, [{ name: 'cp1', state: 'running', facts }]);
+    expect(() => refuseForeignCluster(built, { machines: cp1 ? { cp1 } : {} })).toThrow(
+      expect.objectContaining({ code: 'FOREIGN_MACHINE', hint: expect.stringContaining('quorate adopt') }),
+    );
+  });
+
+  it("takes admin.conf, and never another cluster's", async () => {
+    const kubeconfig = (pem: string) => `certificate-authority-data: ${Buffer.from(pem).toString('base64')}`;
+    const plane = (name: string, pem: string) => ({
+      name,
+      readFile: async (_ctx: unknown, path: string) => (path.endsWith('/admin.conf') ? kubeconfig(pem) : undefined),
+    });
+    const fleet = { spec, controlPlanes: [plane('cp1', otherCa), plane('cp2', ca)] } as unknown as Fleet;
+    expect(await readOperatorKubeconfig(silentContext(), fleet)).toBe(kubeconfig(ca));
+    await expect(readOperatorKubeconfig(silentContext(), { ...fleet, spec: built })).rejects.toThrow(
+      'super-admin.conf',
+    );
+  });
+});
+
+describe('a healthy adopted cluster', () => {
+  it('fails no condition, and needs no repair', () => {
+    expect(evaluate(HEALTH_CONDITIONS, spec, healthy).filter(({ state }) => state === 'failed')).toEqual([]);
+    expect(situationsOf(spec, healthy)).toEqual([]);
+    expect(healthNotes(spec, healthy)).toEqual([]);
+  });
+
+  it("gets none of the owner's parts", () => {
+    const parts = new Set(spec.machines.flatMap((machine) => componentsOn(spec, machine)).map(({ part }) => part));
+    expect([...parts].filter((part) => !['backups', 'renewal', 'defragmentation', 'tools'].includes(part))).toEqual([]);
+  });
+
+  it('has a quorum gate that knows members by their machines', () => {
+    const { members, alarms } = healthy.etcd as NonNullable<Observed['etcd']>;
+    const etcd = {
+      alarms,
+      members: members.map((one) => (one.name === 'etcd3' ? { ...one, status: undefined } : one)),
+    };
+    expect(mayDisrupt(clusterView(spec, { etcd }).votes, { kind: 'restart', machine: 'cp1' }).allowed).toBe(false);
+    expect(etcdReport(spec, etcd).members[0]).toMatchObject({ name: 'etcd1', machine: 'cp1', quotaBytes: 2 ** 31 });
+  });
+
+  it('reports what the file omits, and removes nothing', () => {
+    const small = { ...spec, machines: spec.machines.filter(({ name }) => name !== 'cp3' && name !== 'w2') };
+    expect(leavingMachines(small, healthy)).toEqual([]);
+    expect(healthNotes(small, healthy).map(({ text }) => text)).toEqual([
+      'not in cluster.yaml, and left alone: etcd member etcd3 (10.88.0.13)',
+      'not in cluster.yaml, and left alone: nodes cp3, w2',
+    ]);
+  });
+
+  it('says what is not highly available', () => {
+    const { etcd, kube } = healthy as Required<Observed>;
+    const two = {
+      ...healthy,
+      etcd: { ...etcd, members: etcd.members.slice(0, 2) },
+      kube: { ...kube, dnsNodes: ['w1'] },
+    };
+    const direct = withFacts(two, 'w1', () => ({ layout: kubeadmWorker({ server: 'https://10.88.0.11:6443' }) }));
+    expect(healthNotes(spec, direct).map(({ text }) => text)).toEqual([
+      expect.stringContaining('etcd has two members'),
+      'kubelets lose the API while cp1 is down: w1',
+      'DNS stops while w1 is down: all CoreDNS pods are there',
+    ]);
+  });
+});
+
+describe('advice', () => {
+  const commands = (observed: Observed, level: 'operate' | 'manage' = 'operate') =>
+    situationsOf({ ...spec, adopted: spec.adopted && { ...spec.adopted, level } }, observed).map(
+      ({ command }) => command,
+    );
+
+  it("starts the owner's kubelet with systemctl", () => {
+    const stopped = { active: false, enabled: true, activeSinceMs: 0, state: 'inactive' };
+    const seen = withFacts(healthy, 'w1', ({ units }) => ({ units: { ...units, 'kubelet.service': stopped } }));
+    expect(commands(seen)).toEqual(['quorate machine exec w1 -- systemctl enable --now kubelet.service']);
+  });
+
+  it("shows etcd's log instead of running up", () => {
+    expect(commands({ ...healthy, etcd: undefined })).toEqual([
+      expect.stringMatching(/^quorate machine exec cp1 .*etcd/),
+    ]);
+  });
+
+  it('replaces a machine only at the level manage', () => {
+    const seen = { ...healthy, machines: { ...healthy.machines, cp3: { name: 'cp3', state: 'unreachable' as const } } };
+    expect(commands(seen)).toEqual(['quorate doctor']);
+    expect(commands(seen, 'manage')).toEqual(['quorate machine replace cp3']);
+  });
+
+  it('restores a cluster whose hosts are empty, and builds no new one', () => {
+    const empty = spec.machines.map(({ name }) => [name, { name, state: 'running', facts: makeFacts() }]);
+    const seen = { ...healthy, etcd: undefined, kube: undefined, machines: Object.fromEntries(empty) };
+    expect(commands(seen)).toEqual(['quorate restore latest']);
+  });
+
+  it('of the security check needs neither up nor cluster.yaml', () => {
+    const fixes = CONTROLS.map((control) => fixFor(spec, control, control.fix));
+    expect(fixes.filter((fix) => /quorate up|cluster\.yaml|certs rotate/.test(fix))).toEqual([]);
+    expect(CONTROLS.filter((control) => fixFor(built, control, control.fix) !== control.fix)).toEqual([]);
+  });
+});
+
+it("drills spare the owner's data, certificates and load balancer", () => {
+  const reasons = Object.fromEntries(SCENARIOS.map((one) => [one.name, missingPrerequisite(one, spec)]));
+  expect(reasons).toMatchObject({
+    'etcd-leader-kill': undefined,
+    'etcd-data-lost': expect.stringContaining("destroys an etcd member's data"),
+    'etcd-certificate-expired': expect.stringContaining('replaces certificates'),
+    'haproxy-kill': "needs quorate's load balancer, the cluster has its own",
+  });
+});
