@@ -15,8 +15,12 @@ export function fixFor(spec: ClusterSpec, control: Control, fix: string): string
   if (fix.includes('hostnamectl')) return 'join the node again under its host name, or accept the difference';
   if (!NEEDS_RENDERING.test(fix)) return fix;
   if (control.id.endsWith('-as-written')) return fix.replace(/; then run: quorate up$/, '');
+  if (control.cis.startsWith('5.3.'))
+    return 'use a pod network that enforces NetworkPolicies, and give each namespace one';
   if (control.id === 'etcd-own-authority') return 'issue the certificates of etcd and its clients from a separate CA';
-  return `needs ${control.expects}: ${whereToChange(spec, control.program ?? ('on' in control ? undefined : control.reads?.[0]))}`;
+  // With self-signed kubelets, the flag would break kubectl logs and exec.
+  const first = control.id === 'kubelet-authority' ? 'fix 4.2.9 first; then it ' : '';
+  return `${first}needs ${control.expects}: ${whereToChange(spec, control.program ?? ('on' in control ? undefined : control.reads?.[0]))}`;
 }
 
 function whereToChange(spec: ClusterSpec, program: ProgramName | undefined): string {

@@ -38,6 +38,12 @@ describe("B: three control planes behind the owner's load balancer", () => {
 
   isAdoptedAndHealthy(cluster);
 
+  it('is watched', async () => {
+    const { stdout } = await cluster.attempt('status', '--watch', '--timeout', '12s');
+    expect(stdout).toContain('survives 1 more failure');
+    expect(stdout).not.toMatch(/quorum lost|survives no failure/);
+  });
+
   it('lets etcd be maintained', async () => {
     await cluster.run('etcd', 'move-leader');
     await cluster.run('etcd', 'defrag', '--force', '--yes', 'cp2');
@@ -47,7 +53,7 @@ describe("B: three control planes behind the owner's load balancer", () => {
 
   it('runs a drill, and skips those that would replace a part', async () => {
     expect(await cluster.run('drill', 'list', '--probe')).toContain("needs quorate's load balancer");
-    const { stdout, stderr } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', '--yes');
+    const { stdout, stderr } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', 'etcd-move-leader', '--yes');
     // The verdict depends on the owner's load balancer and on the speed of this host.
     expect(stdout + stderr).toContain('gets SIGKILL');
     await cluster.run('health', '--wait', '2m');

@@ -201,7 +201,7 @@ export const KUBE_PROXY_CONTROLS: readonly MachineControl[] = [
     reads: 'config',
     check: (program, _machine, spec) => {
       const field = fieldOf(program.files.config?.content, 'metricsBindAddress');
-      const address = String(flagValue(program, 'metrics-bind-address') ?? field ?? '127.0.0.1:10249');
+      const address = String(flagValue(program, 'metrics-bind-address') ?? (field || '127.0.0.1:10249'));
       const isSet = fieldOf(spec.kubeProxy, 'metricsBindAddress') !== undefined;
       const fix = isSet ? removeSettingFix('metricsBindAddress', 'spec.kubeProxy') : undefined;
       return toFinding(/^(127\.|localhost\b|\[::1\])/.test(address), `metricsBindAddress: ${address}`, fix);
