@@ -26,7 +26,8 @@ export interface AccessOptions extends Required<DriverOptions> {
   readonly port?: number;
   readonly keyPath?: string;
   readonly hosts: readonly HostChoice[];
-  /** For tests. Default: what `ssh -G` prints. */
+  /** For tests. */
+  readonly readFacts?: typeof readMachineFacts;
   readonly sshSettings?: typeof sshSettingsOf;
 }
 
@@ -65,7 +66,7 @@ export async function reachHost(
   const machine = { name, address: host, role: 'worker', labels: {}, taints: [], driver: 'ssh', ssh } as const;
   const remote = access.drivers('ssh').machine(demoSpec(), machine);
   try {
-    return { ssh, remote, facts: await readMachineFacts(ctx, remote) };
+    return { ssh, remote, facts: await (access.readFacts ?? readMachineFacts)(ctx, remote) };
   } catch (error) {
     throwIfAborted(ctx);
     return { ssh, error: errorData(error) };

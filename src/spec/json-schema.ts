@@ -1,7 +1,7 @@
 // The JSON Schema of cluster.yaml, generated from schema.ts.
 import * as z from 'zod';
 import type { SpecPath } from './problem.ts';
-import { clusterSchema } from './schema.ts';
+import { adoptedSchema, clusterSchema } from './schema.ts';
 import { withUpstream } from './upstream/json-schema.ts';
 
 export interface JsonSchema {
@@ -36,7 +36,23 @@ export function clusterJsonSchema(): JsonSchema {
 
 /** The content of schema/cluster.schema.json. */
 export function renderJsonSchema(): string {
-  return `${JSON.stringify(withUpstream(clusterJsonSchema()), null, 2)}\n`;
+  return `${JSON.stringify(withUpstream(withAdopted(clusterJsonSchema())), null, 2)}\n`;
+}
+
+/** Editors must accept both kinds of file. The patterns that differ are left to `quorate validate`. */
+function withAdopted(built: JsonSchema): JsonSchema {
+  const loosened = (own: JsonSchema, other: JsonSchema | undefined): JsonSchema => ({
+    ...own,
+    ...(own.pattern && { pattern: other?.pattern }),
+    ...(own.required && { required: other?.required }),
+    ...(own.items && { items: loosened(own.items, other?.items) }),
+    ...(own.properties && {
+      properties: Object.fromEntries(
+        Object.entries(own.properties).map(([key, child]) => [key, loosened(child, other?.properties?.[key])]),
+      ),
+    }),
+  });
+  return loosened(built, z.toJSONSchema(adoptedSchema, { io: 'input', target: 'draft-7' }) as JsonSchema);
 }
 
 export function schemaAt(path: SpecPath): JsonSchema | undefined {
