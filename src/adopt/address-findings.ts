@@ -42,7 +42,7 @@ export function* addressFindings(survey: Survey): Iterable<Finding> {
     yield fault(
       'no-endpoint',
       text,
-      'set controlPlaneEndpoint in cluster.yaml (docs/guides/adopt.md), then: quorate up',
+      'set controlPlaneEndpoint in cluster.yaml (docs/guides/one-to-three.md), then: quorate up',
     );
   }
   if (hasEndpoint) yield* staleFindings(survey, endpoint.host, isLocal);

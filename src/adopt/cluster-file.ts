@@ -85,7 +85,7 @@ export function adoptedFileText(survey: Survey, choices: FileChoices = {}): stri
     `    level: ${level}`,
     ...(port === DEFAULTS.port ? [] : [`    apiServerPort: ${port}`]),
     `  kubernetesVersion: ${survey.version}`,
-    ...endpointLines(survey),
+    ...endpointLines(survey, level),
     '  networking:',
     '    # The pod network stays yours.',
     '    cni: none',
@@ -103,7 +103,7 @@ export function adoptedFileText(survey: Survey, choices: FileChoices = {}): stri
   return `${lines.join('\n')}\n`;
 }
 
-function endpointLines(survey: Survey): readonly string[] {
+function endpointLines(survey: Survey, level: AdoptionLevel): readonly string[] {
   const endpoint = endpointOf(survey);
   const example = `controlPlaneEndpoint: FREE-ADDRESS:${DEFAULTS.adoptedPort}`;
   if (endpoint === undefined) {
@@ -113,10 +113,16 @@ function endpointLines(survey: Survey): readonly string[] {
       `  # ${example}`,
     ];
   }
-  const written = `  controlPlaneEndpoint: ${endpoint.host}:${endpoint.port}`;
+  const authority = `${endpoint.host}:${endpoint.port}`;
+  // A release leaves quorate's load balancer running.
+  const served = new Set(planesOf(survey).flatMap(({ facts }) => facts?.endpoint?.served ?? []));
+  if (level === 'manage' && served.delete(authority)) {
+    const previous = served.size === 0 ? [] : [`  previousEndpoints: ${inline([...served])}`];
+    return [`  controlPlaneEndpoint: ${authority}`, ...previous, '  loadBalancer: { type: haproxy }'];
+  }
   return [
-    written,
-    '  # Not a load balancer that quorate runs. To get one, see docs/guides/adopt.md.',
+    `  controlPlaneEndpoint: ${authority}`,
+    '  # quorate does not run what serves this address. For another one, see docs/guides/change-the-endpoint.md.',
     '  loadBalancer: { type: external }',
   ];
 }
@@ -161,7 +167,7 @@ function newMachineLines(survey: Survey): readonly string[] {
     ssh: { ...sshFields(first.ssh), host: 'ADDRESS' },
   });
   return [
-    '    # Three control planes survive the loss of any one. They need an endpoint (above), and hosts with only SSH:',
+    '    # For three control planes, add these. They need an endpoint (above): docs/guides/one-to-three.md.',
     ...names.slice(0, 3 - planes.length).map((name) => `    # - ${inline(entryOf(name))}`),
   ];
 }

@@ -186,8 +186,8 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
   const { members, machines } = survey;
   const grow =
     toolOf(survey) && !hasLevel(spec, 'manage')
-      ? `add them with ${toolOf(survey)}`
-      : 'add them to cluster.yaml as its comments show, then: quorate up';
+      ? `add control planes with ${toolOf(survey)}`
+      : 'add two control planes to cluster.yaml, as its comments show, then: quorate up';
   if (planesOf(survey).length === 1 && survey.api !== undefined)
     yield fault(
       'one-control-plane',

@@ -47,7 +47,7 @@ export interface WantedHost {
 
 /** Undefined if the text has another form. */
 export function parseHostChoice(text: string): HostChoice | undefined {
-  const [, name, user, host, port] = /^(?:([^=@\s]+)=)?(?:([^\s=]+)@)?(\w[\w.-]*)(?::(\d{1,5}))?$/.exec(text) ?? [];
+  const [, name, user, host, port] = /^(?:(\w[\w.-]*)=)?(?:([^\s=]+)@)?(\w[\w.-]*)(?::(\d{1,5}))?$/.exec(text) ?? [];
   if (host === undefined || (port !== undefined && (Number(port) < 1 || Number(port) > 65535))) return undefined;
   return { name, user, host, port: port === undefined ? undefined : Number(port) };
 }

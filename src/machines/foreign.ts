@@ -2,6 +2,7 @@
 
 import type { ForeignData, MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT } from '../node/layout.ts';
+import { ADOPTED_PATH } from '../node/paths.ts';
 import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
@@ -31,8 +32,11 @@ export function describeForeign(data: readonly ForeignData[]): string {
 
 /** What to do with hosts of another cluster. `wipe`: the advice that deletes it, which comes last. */
 export function foreignFix(spec: ClusterSpec, hosts: readonly MachineFacts[], wipe: string): string {
-  if (!isOurs(spec, 'host')) return 'to reuse a host, run kubeadm reset there, after quorate release if it is adopted';
   const [mark] = hosts.flatMap(({ adopted }) => adopted ?? []);
+  if (!isOurs(spec, 'host')) {
+    const compare = `compare spec.adopted with the id ${mark?.id} and the CA in ${ADOPTED_PATH}`;
+    return mark ? compare : 'to reuse a host of another cluster, run kubeadm reset there';
+  }
   if (mark !== undefined)
     return `cluster ${mark.name} is adopted: use its file, or write it again: quorate adopt; ${wipe}`;
   const isKubeadm = ({ foreign = [] }: MachineFacts) =>

@@ -6,6 +6,8 @@ export const DEFAULTS = {
   certSANs: ['localhost', '127.0.0.1'],
   podSubnet: '10.42.0.0/16',
   serviceSubnet: '10.43.0.0/16',
+  /** kubeadm's default. */
+  adoptedServiceSubnet: '10.96.0.0/12',
   dnsDomain: 'cluster.local',
   snapshotSchedule: '0 */6 * * *',
   snapshotRetention: '7d',

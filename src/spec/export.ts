@@ -11,7 +11,7 @@ const MIB = 2 ** 20;
 export function clusterFileText(spec: ClusterSpec): string {
   const { authority, port, name, vip } = spec.endpoint;
   const { dnsDomain, cni, cilium, podSubnetV6, serviceSubnetV6 } = spec.networking;
-  const podSubnet = [spec.networking.podSubnet, podSubnetV6 ?? []].flat().join(',');
+  const podSubnet = [spec.networking.podSubnet, podSubnetV6 ?? []].flat().join(',') || undefined;
   const serviceSubnet = [spec.networking.serviceSubnet, serviceSubnetV6 ?? []].flat().join(',');
   const { schedule, retention, recipients, directory, s3 } = spec.etcd.snapshots;
   const { enabled, alertmanagerConfig, runbookBaseURL } = spec.monitoring;

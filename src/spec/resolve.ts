@@ -75,7 +75,7 @@ function resolveNames(
 }
 
 function resolveNetworking(networking: ClusterFile['spec']['networking']): Networking {
-  const [pods, services] = [splitFamilies(networking.podSubnet), splitFamilies(networking.serviceSubnet)];
+  const [pods, services] = [splitFamilies(networking.podSubnet ?? ''), splitFamilies(networking.serviceSubnet)];
   const cidr = parseCidr(services.v4 ?? '');
   return {
     ...networking,

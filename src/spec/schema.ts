@@ -185,8 +185,9 @@ export const adoptedSchema = clusterSchema.extend({
     certSANs: spec.shape.certSANs.unwrap().default([]),
     networking: networking
       .extend({
-        podSubnet: dualStack().default(DEFAULTS.podSubnet),
-        serviceSubnet: dualStack().default(DEFAULTS.serviceSubnet),
+        // A pod network can assign addresses without it.
+        podSubnet: dualStack().optional(),
+        serviceSubnet: dualStack().default(DEFAULTS.adoptedServiceSubnet),
         cni: networking.shape.cni.unwrap().default('none'),
       })
       .prefault({}),

@@ -87,6 +87,7 @@ export type ManagedPodNetwork = 'flannel' | 'cilium';
 
 /** Networks of Pods and Services. */
 export interface Networking {
+  /** Empty if an adopted cluster has none. */
   readonly podSubnet: string;
   readonly serviceSubnet: string;
   /** The IPv6 halves of an adopted dual-stack cluster. */

@@ -56,7 +56,7 @@ describe('a single machine with etcd in /data/etcd', () => {
     expect(JSON.parse((await c.adopt('--yes', '-o', 'json')).stdout)).toMatchObject({ adopted: true, changes: 0 });
     expect(JSON.parse(await c.run('plan', '-o', 'json'))).toMatchObject({ changes: 0 });
     await c.run('doctor');
-    expect(await c.run('up', '--yes', '--timeout', '3m')).toContain('nothing to do');
+    expect(await c.run('up', '--yes', '--timeout', '90s')).toContain('nothing to do');
   });
 
   it('is not destroyed, and not mistaken for another cluster', async () => {
@@ -83,7 +83,9 @@ describe('a single machine with etcd in /data/etcd', () => {
 
   it('is adopted when all of its certificates have expired', async () => {
     const id = await c.kubectl('get namespace kube-system -o jsonpath={.metadata.uid}');
-    const expire = 'expire() { openssl x509 -in $1.crt -CA $2.crt -CAkey $2.key -days 0 -out new; mv new $1.crt; }';
+    const request = 'openssl x509 -in $1.crt -key $1.key -x509toreq -copy_extensions copy -ext subjectAltName';
+    const sign = 'openssl x509 -req -CA $2.crt -CAkey $2.key -copy_extensions copy -days 0 -out new';
+    const expire = `expire() { ${request} | ${sign}; mv new $1.crt; }`;
     const leaves =
       'expire apiserver ca; for name in server peer healthcheck-client; do expire etcd/$name etcd/ca; done';
     await c.hosts.run('cp1', `cd /etc/kubernetes/pki; ${expire}; ${leaves}`);

@@ -121,7 +121,7 @@ function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const { clusterName, networking: built } = (parse(text) ?? {}) as Built;
   const { networking } = spec;
   const compare = (field: string, was: string | undefined, is: string, why: string): FieldChange[] =>
-    was === undefined || was === is ? [] : [{ field, was, is, why }];
+    was === undefined || is === '' || was === is ? [] : [{ field, was, is, why }];
   return [
     ...compare(
       'metadata.name',

@@ -6,7 +6,14 @@ import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { allUnitsOf, CATALOGUE, extraPathsOf, pathsOf } from '../../node/catalogue.ts';
 import { ADDED_PACKAGES_PATH } from '../../node/components/adoption.ts';
-import { ADOPTED_PATH, BACKUP_CONFIG_DIR, SCRIPTS_DIR, TEXTFILE_METRICS_DIR, TOOLS_DIR } from '../../node/paths.ts';
+import {
+  ADOPTED_PATH,
+  BACKUP_CONFIG_DIR,
+  ENDPOINT_PENDING_DIR,
+  SCRIPTS_DIR,
+  TEXTFILE_METRICS_DIR,
+  TOOLS_DIR,
+} from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import script from '../../node/scripts/release-machine.sh';
 import { identityOf, type Part } from '../../spec/owners.ts';
@@ -29,7 +36,7 @@ export const RELEASE_CONSTANTS = {
   // Named one by one: the operator's own state can be in the same directory.
   ADDED_STATE: 'added-packages backup endpoint kubeadm last-good metrics renewal restore restored.json written',
   ADDED_DIRECTORIES: [SCRIPTS_DIR, TEXTFILE_METRICS_DIR, dirname(TEXTFILE_METRICS_DIR), '/var/cache/quorate'].join(' '),
-  UNFINISHED_MARKS: `${MARKS_DIR}/joining ${MARKS_DIR}/upgrading`,
+  UNFINISHED_MARKS: `${MARKS_DIR}/joining ${MARKS_DIR}/upgrading ${ENDPOINT_PENDING_DIR}/*`,
   TIMER_STAMPS: '/var/lib/systemd/timers',
 } as const;
 
@@ -60,8 +67,10 @@ async function run(ctx: Context, fleet: Fleet, name: string, mode: 'check' | 'st
     throw new QuorateError('FOREIGN_MACHINE', `${name} belongs to another cluster than ${spec.name}`, { hint });
   }
   if (result.exitCode === UNFINISHED) {
-    const text = `${name} has an unfinished change (${result.stdout.trim()}), which only quorate can finish`;
-    throw new QuorateError('DELETE_REFUSED', text, { hint: 'finish it first: quorate up' });
+    const text = `${name} has an unfinished change (${result.stdout.trim()})`;
+    throw new QuorateError('DELETE_REFUSED', text, {
+      hint: 'finish it: quorate up; to abandon it and repair the machine by hand, delete that file',
+    });
   }
   throw commandError(ctx, 'COMMAND_FAILED', result, `exited with code ${result.exitCode}`);
 }

@@ -16,7 +16,9 @@ function rangesOf(spec: ClusterSpec): readonly Range[] {
   const { podSubnet, serviceSubnet } = spec.networking;
   const own =
     spec.machineNetwork === undefined ? [] : [{ name: "the machines' network", cidr: spec.machineNetwork.subnet }];
-  return [...own, { name: 'podSubnet', cidr: podSubnet }, { name: 'serviceSubnet', cidr: serviceSubnet }];
+  return [...own, { name: 'podSubnet', cidr: podSubnet }, { name: 'serviceSubnet', cidr: serviceSubnet }].filter(
+    ({ cidr }) => cidr !== '',
+  );
 }
 
 export const subnetCheck: HostCheck = {

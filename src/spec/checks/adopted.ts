@@ -16,7 +16,7 @@ import {
 import { checkKubernetesVersion, checkRecipients, checkSnapshots } from './support.ts';
 import { type Check, ENDPOINT_FIELD, MACHINES_FIELD, type SpecView } from './view.ts';
 
-export const ADOPTED_CHECKS: readonly Check[] = [
+const CHECKS: readonly Check[] = [
   checkNames,
   checkDnsNames,
   checkVersion,
@@ -32,6 +32,12 @@ export const ADOPTED_CHECKS: readonly Check[] = [
   checkHosts,
   checkRenderedSettings,
 ];
+
+export function checkAdopted(view: SpecView): readonly Finding[] {
+  // Addresses must not be compared with the subnets that quorate would choose.
+  const networking = { podSubnet: null, serviceSubnet: null, ...view.spec.networking };
+  return CHECKS.flatMap((check) => [...check({ ...view, spec: { ...view.spec, networking } })]);
+}
 
 function* checkVersion(view: SpecView): Iterable<Finding> {
   for (const { path, message } of checkKubernetesVersion(view)) {
@@ -76,9 +82,7 @@ function* checkOwnBalancer(view: SpecView): Iterable<Finding> {
 }
 
 function* checkHosts(view: SpecView): Iterable<Finding> {
-  // A subnet that is not written is unknown, so addresses are not compared with its default.
-  const networking = { podSubnet: null, serviceSubnet: null, ...view.spec.networking };
-  yield* checkAddresses({ ...view, spec: { ...view.spec, networking } });
+  yield* checkAddresses(view);
   for (const { driver, path, title } of view.machines) {
     if (driver !== 'local') continue;
     const message = `${title} is a local machine, but an adopted cluster's machines are reached over SSH`;

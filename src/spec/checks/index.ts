@@ -1,7 +1,7 @@
 import type { Finding } from '../problem.ts';
 import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
-import { ADOPTED_CHECKS } from './adopted.ts';
+import { checkAdopted } from './adopted.ts';
 import { checkApplications } from './applications.ts';
 import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
@@ -48,5 +48,5 @@ const CHECKS: readonly Check[] = [
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */
 export function checkSemantics(draft: ClusterDraft, today?: string): readonly Finding[] {
   const view = viewOf(draft, today);
-  return (view.spec.adopted === undefined ? CHECKS : ADOPTED_CHECKS).flatMap((check) => [...check(view)]);
+  return view.spec.adopted === undefined ? CHECKS.flatMap((check) => [...check(view)]) : checkAdopted(view);
 }

@@ -17,7 +17,7 @@ import { kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';
 import { CA, host, ID, OTHER_CA } from './cluster.ts';
 
 const adopted = { id: ID, ca: caHash(CA), level: 'operate' } as const;
-const BUILT = makeSpec({ prefix: '10.0.0', driver: 'ssh', controlPlanes: 1, workers: 1 });
+const BUILT = makeSpec({ prefix: '10.0.0', controlPlanes: 1, workers: 1 });
 const SPEC: ClusterSpec = { ...BUILT, adopted, kubernetesVersion: 'v1.29.4', loadBalancer: { type: 'external' } };
 const foreign = [{ name: 'Kubernetes', place: '/etc/kubernetes/kubelet.conf' }];
 
@@ -65,7 +65,7 @@ describe('the plan for an adopted cluster', () => {
     const refusal = expect.objectContaining({ code: 'ADOPTED_CLUSTER' });
     expect(() => down(ctx, SPEC, { confirm: async () => {} })).toThrow(refusal);
     expect(() => openFleet(ctx, SPEC, { wipeForeign: ['w1'] })).toThrow(refusal);
-    await expect(createToolbox(openFleet(ctx, SPEC)).shared(ctx)).rejects.toEqual(refusal);
+    await expect(createToolbox(openFleet(ctx, { ...SPEC, machines: [] })).shared(ctx)).rejects.toEqual(refusal);
   });
 });
 

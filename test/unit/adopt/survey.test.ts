@@ -61,6 +61,12 @@ describe('the file that adopt writes', () => {
     expect(ids).toEqual([]);
   });
 
+  it("recognises quorate's load balancer in a released cluster", async () => {
+    const endpoint = { servers: {}, pending: {}, served: ['10.0.0.10:8443', '10.0.0.9:8443'] };
+    const { spec } = await inspect({ ...THREE, hosts: { ...THREE.hosts, '10.0.0.11': { ...plane(1), endpoint } } });
+    expect(spec).toMatchObject({ loadBalancer: { type: 'haproxy' }, previousEndpoints: [{ host: '10.0.0.9' }] });
+  });
+
   it('takes the endpoint from cluster-info if kubeadm-config is missing', async () => {
     const { spec, ids } = await inspect({ ...THREE, kubeadm: null });
     expect([spec.endpoint.authority, ids]).toEqual(['10.0.0.10:8443', ['kubeadm-config-missing']]);
