@@ -95,7 +95,7 @@ describe('a single machine with etcd in /data/etcd', () => {
         () => true,
       ),
     );
-    rmSync(c.file);
+    rmSync(c.file, { force: true });
     const result = await c.adopt('--yes', '-o', 'json');
     expect(result.exitCode).toBe(0);
     expect(reportOf(result).id).toBe(id.trim());
