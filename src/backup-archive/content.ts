@@ -24,8 +24,13 @@ function contentCommand(etcdctl: readonly string[], revision = 0): readonly stri
 }
 
 /** Computed on the machine, so that millions of keys never travel. Throws ETCD_UNAVAILABLE for an incomplete list. */
-export async function readKeyspaceSummary(ctx: Context, machine: Machine, revision?: number): Promise<KeyspaceSummary> {
-  const { stdout, stderr } = await machine.exec(ctx, contentCommand(etcdctl(), revision), LARGE_REQUEST_OPTIONS);
+export async function readKeyspaceSummary(
+  ctx: Context,
+  machine: Machine,
+  revision?: number,
+  client: readonly string[] = etcdctl(),
+): Promise<KeyspaceSummary> {
+  const { stdout, stderr } = await machine.exec(ctx, contentCommand(client, revision), LARGE_REQUEST_OPTIONS);
   return requireContent(stdout, stderr, machine.name);
 }
 

@@ -45,6 +45,8 @@ const facts = {
   objects: z.record(z.string(), z.int().nonnegative()),
   /** etcd's HashKV at the revision, which covers values too. Decimal strings: 64 bits. */
   hashKV: z.object({ hash: z.string(), compactRevision: z.string() }).optional(),
+  /** Only in backups of kubeadm clusters: the machines whose files it holds (machine-files.ts). */
+  machines: z.array(z.string()).optional(),
 };
 
 /** meta.json: the facts, and the SHA-256 of every other entry by its name. */

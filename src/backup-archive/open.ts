@@ -1,7 +1,7 @@
 // Decrypts an archive and verifies all of it. An archive that fails a check leaves nothing on disk.
 import { createHash } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
-import { readFile, rm, stat, statfs } from 'node:fs/promises';
+import { readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
@@ -12,7 +12,8 @@ import { sha256File } from '../core/file.ts';
 import { createScratchDir } from '../core/scratch.ts';
 import { lastLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
-import { cipherOfArchive, decryptArchive } from './ciphers.ts';
+import { MACHINE_FILES_SUFFIX } from '../node/components/machine-files.ts';
+import { CIPHERS, cipherOfArchive, decryptArchive } from './ciphers.ts';
 import {
   type ArchiveLabel,
   type ArchiveMeta,
@@ -28,6 +29,7 @@ import {
   withoutSuffix,
 } from './format.ts';
 import { decryptIdentity } from './keys.ts';
+import { parseSavedMachine, type SavedMachine } from './machine-files.ts';
 import { readTar, type TarMember } from './read-tar.ts';
 
 /** Everything but the snapshot is small: certificates, keys and manifests of some kilobytes, some dozens of them. */
@@ -43,6 +45,8 @@ export interface OpenArchive {
   readonly snapshotPath: string;
   /** Every other entry by its name: `etc/kubernetes/pki/ca.crt`, CLUSTER_ENTRY. */
   readonly files: ReadonlyMap<string, Uint8Array>;
+  /** Only in backups of kubeadm clusters. Lacks a machine whose files are encrypted to another key. */
+  readonly machines?: readonly SavedMachine[];
   close(): Promise<void>;
 }
 
@@ -85,12 +89,44 @@ export async function openArchive(ctx: Context, path: string, options: OpenArchi
     const { meta, files } = await unpack(ctx, tar, snapshotPath, label, options.expected ?? {});
     await rm(tar);
     await requireRevision(ctx, options.etcdutl, snapshotPath, meta);
-    return { meta, snapshotPath, files, close: scratch.remove };
+    const machines = meta.machines && (await openMachines(ctx, meta, files, identities, scratch.path));
+    return { meta, snapshotPath, files, ...(machines && { machines }), close: scratch.remove };
   } catch (error) {
     await scratch.remove();
     throwIfAborted(ctx);
     throw error;
   }
+}
+
+/** A machine that was off while the key changed has encrypted its files to the earlier key. */
+async function openMachines(
+  ctx: Context,
+  meta: ArchiveMeta,
+  files: OpenArchive['files'],
+  identities: readonly string[],
+  directory: string,
+): Promise<readonly SavedMachine[]> {
+  const machines: SavedMachine[] = [];
+  const [from, to] = [join(directory, 'machine.age'), join(directory, 'machine.tar.gz')];
+  for (const name of meta.machines ?? []) {
+    const sealed = files.get(`machines/${name}${MACHINE_FILES_SUFFIX}`);
+    if (sealed === undefined) throw damaged(`the archive lacks the files of ${name}`);
+    await writeFile(from, sealed);
+    try {
+      const decryption = { from, to, identities, directory, sizeBytes: sealed.length, recipients: [] };
+      await decryptArchive(ctx, CIPHERS.age, decryption);
+    } catch (error) {
+      if (!hasCode(error, 'ARCHIVE_LOCKED')) throw error;
+      const text = `the files of ${name} in the backup are encrypted to an earlier key; add that key to the file of --identity`;
+      ctx.emit('warning', { text });
+      continue;
+    }
+    const machine = await parseSavedMachine(name, await readFile(to));
+    await rm(to);
+    for (const { path, content } of machine.files.values()) registerSecrets(ctx, path, content);
+    machines.push(machine);
+  }
+  return machines;
 }
 
 /** undefined: there is no label. Throws ARCHIVE_DAMAGED for one that cannot be read. */

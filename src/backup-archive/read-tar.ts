@@ -7,6 +7,10 @@ import { messageOf, QuorateError } from '../core/errors.ts';
 /** Relative, without empty parts, `.` or `..`, and without control characters. */
 const PLAIN_NAME = /^(?!.*(?:^|\/)\.{0,2}(?:\/|$))[^\p{Cc}\\]+$/u;
 
+export function isPlainName(name: string): boolean {
+  return PLAIN_NAME.test(name);
+}
+
 export interface TarMember {
   readonly name: string;
   readonly size: number;
@@ -26,7 +30,7 @@ export async function readTar(path: string, take: (member: TarMember) => Promise
     for await (const content of tar) {
       const { name, type, size } = content.header;
       if (type !== 'file' && type !== 'directory') throw damaged(`${show(name)} is neither a file nor a directory`);
-      if (!PLAIN_NAME.test(type === 'directory' ? name.replace(/\/$/, '') : name)) {
+      if (!isPlainName(type === 'directory' ? name.replace(/\/$/, '') : name)) {
         throw damaged(`it has a ${type} with the name ${show(name)}`);
       }
       if (type === 'directory') {

@@ -11,6 +11,7 @@ import {
 } from '../backup-archive/keys.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { refreshMachineFiles } from '../change/steps/share-files.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
@@ -135,6 +136,7 @@ export async function setBackupKey(
         recipientsFile(key.recipients),
       ];
       for (const name of machines) await fleet.machine(name).writeFiles(locked, files);
+      await refreshMachineFiles(locked, fleet, observed);
       return key;
     });
     return {

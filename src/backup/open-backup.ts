@@ -40,7 +40,10 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
   };
 }
 
-export type OpenBackup = Omit<OpenArchive, 'close'>;
+export interface OpenBackup extends Omit<OpenArchive, 'close'> {
+  /** The binary on this host that has read the snapshot. */
+  readonly etcdutl: { readonly path: string; readonly version: string };
+}
 
 /** The keys and sources for decrypting a backup. */
 export interface OpenBackupOptions extends KeyFiles {
@@ -69,10 +72,11 @@ export async function withOpenBackup<T>(
       ...keys,
       etcdutl: etcdutl.path,
       workDir: workDir(),
-      expected: { cluster, etcdVersion: etcdutl.version.replace(/^v/, '') },
+      // Any etcdutl can check a snapshot. For a kubeadm cluster, rehearsal and restore judge the version themselves.
+      expected: { cluster, etcdVersion: found.label?.machines ? undefined : etcdutl.version.replace(/^v/, '') },
     });
     try {
-      return await work(archive);
+      return await work({ ...archive, etcdutl });
     } finally {
       await archive.close();
     }

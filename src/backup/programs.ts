@@ -1,12 +1,14 @@
 // The binaries that read a backup on this host.
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { rehearsalPrograms, withFips } from '../artifacts/catalog.ts';
+import { componentVersions, supportedKubernetesVersions } from '../artifacts/components.ts';
 import { listArtifacts } from '../artifacts/list.ts';
 import { pullArtifacts } from '../artifacts/pull.ts';
 import { discoverRelease } from '../artifacts/releases/learn.ts';
 import type { BinaryArtifact } from '../artifacts/types.ts';
-import { type ArchiveLabel, minorVersionNumber } from '../backup-archive/format.ts';
+import { type ArchiveLabel, type ArchiveMeta, minorVersionNumber } from '../backup-archive/format.ts';
 import type { Context } from '../core/context.ts';
+import { hasCode, messageOf } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Paths of the binaries that a rehearsal runs. */
@@ -22,6 +24,10 @@ export async function etcdutlFor(
   label: ArchiveLabel | undefined,
   bundle: BundleOpener | undefined,
 ): Promise<{ readonly path: string; readonly version: string }> {
+  if (label?.machines !== undefined) {
+    const wanted = (await nearestEtcd(label.etcdVersion)).filter(({ name }) => name === 'etcdutl');
+    return { path: (await pullQuietly(ctx, wanted, bundle)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
+  }
   const etcdutlOf = (version: string): readonly BinaryArtifact[] =>
     withFips(rehearsalPrograms(version), spec.fips).filter(({ name }) => name === 'etcdutl');
   const [own] = await listArtifacts(etcdutlOf(spec.kubernetesVersion));
@@ -48,6 +54,56 @@ export async function programsToRehearse(
   const version = label?.kubernetesVersion ?? spec.kubernetesVersion;
   await discoverRelease(ctx, version, { bundle });
   return (await pullQuietly(ctx, withFips(rehearsalPrograms(version), spec.fips), bundle)) as BackupPrograms;
+}
+
+/** The owner of a kubeadm cluster chooses etcd's version. Of the nearest minor version, a cached release comes first. */
+async function nearestEtcd(version: string): Promise<readonly BinaryArtifact[]> {
+  const distance = (release: string) =>
+    Math.abs(minorVersionNumber(componentVersions(release).etcd) - minorVersionNumber(version));
+  const least = Math.min(...supportedKubernetesVersions().map(distance));
+  const choices = supportedKubernetesVersions()
+    .filter((release) => distance(release) === least)
+    .map((release) => rehearsalPrograms(release).filter(({ name }) => name.startsWith('etcd')));
+  for (const programs of choices) {
+    if ((await listArtifacts(programs)).some(({ state }) => state === 'cached')) return programs;
+  }
+  return choices[0] ?? [];
+}
+
+/** The binaries for a rehearsal, and why the checks that need an absent one cannot run. */
+export interface AvailablePrograms {
+  readonly programs: BackupPrograms;
+  readonly withoutEtcd?: string;
+  readonly withoutApiServer?: string;
+}
+
+/** For the backup of a kubeadm cluster, which may run any version. Throws ARTIFACT_UNAVAILABLE only for etcd. */
+export async function programsForKubeadm(
+  ctx: Context,
+  { etcdVersion, kubernetesVersion }: ArchiveMeta,
+  bundle: BundleOpener | undefined,
+): Promise<AvailablePrograms> {
+  const wanted = await nearestEtcd(etcdVersion);
+  const programs = { ...(await pullQuietly(ctx, wanted, bundle)) } as BackupPrograms;
+  const found = wanted[0]?.version ?? '';
+  if (!canRead(found, etcdVersion)) {
+    const why = `quorate has no etcd ${etcdVersion}, and etcd ${found.slice(1)} cannot read its data`;
+    return { programs, withoutEtcd: why, withoutApiServer: why };
+  }
+  try {
+    await discoverRelease(ctx, kubernetesVersion, { bundle });
+    const server = rehearsalPrograms(kubernetesVersion).filter(({ name }) => name === 'kube-apiserver');
+    return { programs: { ...programs, ...(await pullQuietly(ctx, server, bundle)) } };
+  } catch (error) {
+    if (!hasCode(error, 'SPEC_UNSUPPORTED', 'ARTIFACT_UNAVAILABLE')) throw error;
+    const [reason] = messageOf(error).split('\n');
+    return { programs, withoutApiServer: `kube-apiserver ${kubernetesVersion} is unavailable: ${reason}` };
+  }
+}
+
+/** etcd reads the data of its own minor version, and of the one before. */
+export function canRead(reader: string, writer: string): boolean {
+  return [0, 1].includes(minorVersionNumber(reader) - minorVersionNumber(writer));
 }
 
 async function pullQuietly(

@@ -22,7 +22,8 @@ import type { RehearsalState } from '../node/facts.ts';
 import { BACKUP_STATE_DIR } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
-import { type BackupPrograms, programsToRehearse } from './programs.ts';
+import { type AvailablePrograms, programsForKubeadm, programsToRehearse } from './programs.ts';
+import { checkSavedMachines, DEFAULT_ETCD_PREFIX, etcdPrefixOf, usesKms } from './saved-machines.ts';
 import {
   apiGet,
   countObjects,
@@ -71,8 +72,11 @@ export async function rehearseBackup(
     const found = await findBackup(ctx, fleet, wanted);
     archive = found.name;
     return await withOpenBackup(ctx, fleet, found, options, async (backup) => {
-      const programs = await programsToRehearse(ctx, spec, found.label, options.bundle);
-      const { conditions, restoreMs } = await runChecks(ctx, backup, programs);
+      const available =
+        backup.machines === undefined
+          ? { programs: await programsToRehearse(ctx, spec, found.label, options.bundle) }
+          : await programsForKubeadm(ctx, backup.meta, options.bundle);
+      const { conditions, restoreMs } = await runChecks(ctx, spec, backup, available);
       const failures = conditions.filter(({ state }) => state === 'failed');
       const error = failures.map(({ title, detail }) => `${title}: ${detail}`).join('; ');
       const { takenAt, snapshotBytes, kubernetesVersion } = backup.meta;
@@ -128,7 +132,12 @@ interface CheckResult {
 }
 
 /** Always stops the processes and removes their directory; after a crash, the next rehearsal does that. */
-async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupPrograms): Promise<CheckResult> {
+async function runChecks(
+  ctx: Context,
+  spec: ClusterSpec,
+  backup: OpenBackup,
+  { programs, withoutEtcd, withoutApiServer }: AvailablePrograms,
+): Promise<CheckResult> {
   const startMs = Date.now();
   const { meta } = backup;
   const checks = new CheckRunner(ctx);
@@ -136,6 +145,11 @@ async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupProgr
   const running: BackgroundProcess[] = [];
   try {
     const cluster = await prepareScratchCluster(scratch.path, programs);
+    if (backup.machines !== undefined) {
+      const title = 'the backup has the files of every control plane and etcd machine';
+      await checks.run('files', title, async () => checkSavedMachines(spec, backup));
+    }
+    checks.skipRest(withoutEtcd);
     await checks.require('restore', 'the snapshot is restored', async () => {
       await restoreSnapshot(ctx, cluster, backup.snapshotPath);
       return `${meta.snapshotBytes} bytes in ${formatDuration(Date.now() - startMs)}`;
@@ -147,13 +161,16 @@ async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupProgr
     // Check the data before an API server writes to etcd.
     const objects = await checkContent(ctx, checks, cluster, backup);
     let restoreMs: number | undefined;
+    checks.skipRest(withoutApiServer);
+    if (usesKms(backup))
+      checks.skipRest('the Secrets are encrypted by a KMS plugin, which only the control planes reach');
     await checks.require('api-server', 'an API server starts on the restored data', async () => {
       const from = Date.now();
       running.push(await startApiServer(ctx, cluster, backup));
       restoreMs = Date.now() - startMs;
       return `kube-apiserver ${meta.kubernetesVersion} is ready after ${formatDuration(Date.now() - from)}`;
     });
-    await checkApi(ctx, checks, cluster, objects);
+    await checkApi(ctx, checks, cluster, etcdPrefixOf(backup) === DEFAULT_ETCD_PREFIX ? objects : undefined);
     return { conditions: checks.results, restoreMs };
   } finally {
     for (const program of running.reverse()) await program.stop();
@@ -161,12 +178,15 @@ async function runChecks(ctx: Context, backup: OpenBackup, programs: BackupProgr
   }
 }
 
+const NOT_COUNTED = `objects are counted only below ${DEFAULT_ETCD_PREFIX}`;
+
 async function checkContent(
   ctx: Context,
   checks: CheckRunner,
   cluster: ScratchCluster,
-  { meta }: OpenBackup,
+  backup: OpenBackup,
 ): Promise<KeyspaceSummary['objects']> {
+  const { meta } = backup;
   let content: KeyspaceSummary | undefined;
   await checks.run('hash-kv', "etcd's hash of keys and values matches the running cluster's", async () => {
     if (meta.hashKV === undefined) throw new Skip('the backup has no hash: large databases are backed up without it');
@@ -182,6 +202,7 @@ async function checkContent(
   });
   await checks.run('object-counts', 'the object count of every resource matches', async () => {
     if (content === undefined) throw new Skip('not tried: the keys could not be read');
+    if (etcdPrefixOf(backup) !== DEFAULT_ETCD_PREFIX) throw new Skip(NOT_COUNTED);
     return compareCounts(meta.objects, content.objects);
   });
   return content?.objects ?? meta.objects;
@@ -223,9 +244,10 @@ async function checkApi(
   ctx: Context,
   checks: CheckRunner,
   { api }: ScratchCluster,
-  objects: KeyspaceSummary['objects'],
+  objects: KeyspaceSummary['objects'] | undefined,
 ): Promise<void> {
   await checks.run('api-counts', 'the object counts of the API match etcd', async () => {
+    if (objects === undefined) throw new Skip(NOT_COUNTED);
     const found: Record<string, number> = {};
     for (const [resource, path] of COUNTED) found[resource] = (await countObjects(ctx, api, path, false)).count;
     const wanted = Object.fromEntries(COUNTED.map(([resource]) => [resource, objects[resource] ?? 0]));
@@ -237,7 +259,8 @@ async function checkApi(
   });
   await checks.run('secrets', 'every Secret can be decrypted', async () => {
     const { count, first } = await countObjects(ctx, api, '/api/v1/secrets', true);
-    if (count !== (objects.secrets ?? 0)) throw new Error(`${count} Secrets instead of ${objects.secrets ?? 0}`);
+    const wanted = objects === undefined ? count : (objects.secrets ?? 0);
+    if (count !== wanted) throw new Error(`${count} Secrets instead of ${wanted}`);
     if (first === undefined) throw new Skip('the archive contains no Secret');
     const [namespace, name] = first.split('/');
     const { status } = await apiGet(ctx, api, `/api/v1/namespaces/${namespace}/secrets/${name}`);
@@ -259,6 +282,11 @@ export class CheckRunner {
 
   constructor(ctx: Context) {
     this.#ctx = ctx;
+  }
+
+  /** With a reason, all later checks are skipped. */
+  skipRest(reason: string | undefined): void {
+    this.#blocked ??= reason;
   }
 
   /** If a required check fails, all later checks are skipped. */

@@ -2,7 +2,13 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { type ArchiveMeta, CLUSTER_ENTRY } from '../backup-archive/format.ts';
-import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
+import {
+  type ChangeOptions,
+  type ChangePlan,
+  type ChangeReport,
+  changeCluster,
+  MACHINES_ONLY,
+} from '../change/change-cluster.ts';
 import { openFleet } from '../change/open-cluster.ts';
 import { finishChange } from '../change/phases/finish-change.ts';
 import { formCluster } from '../change/phases/form-cluster.ts';
@@ -19,12 +25,14 @@ import { certificatesIn } from '../pki/inspect.ts';
 import { CA_COMMON_NAMES, certificatePath, keyPath, SHARED_PATHS } from '../pki/names.ts';
 import { encryptionPrefix } from '../pki/rotation.ts';
 import { parseSharedMaterial, type SharedMaterial } from '../pki/shared.ts';
+import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
 import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
+import { planKubeadmRestore } from './restore-kubeadm/plan.ts';
 
 export interface RestoreOptions extends ChangeOptions {
   readonly keys: OpenBackupOptions;
@@ -44,6 +52,8 @@ export interface RestoreReport extends ChangeReport {
   readonly bump: number;
   readonly keys: number;
   readonly contentHash: string;
+  /** Only for a kubeadm cluster: where the replaced data is, and what is left to its owner. */
+  readonly notes?: readonly string[];
 }
 
 /**
@@ -59,33 +69,15 @@ export async function restoreBackup(
   const fleet = openFleet(ctx, spec, options);
   const found = await findBackup(ctx, fleet, wanted);
   return withOpenBackup(ctx, fleet, found, keys, async (backup) => {
-    const { meta, snapshotPath } = backup;
-    requireNearVersion(spec, meta);
-    const material = await archivedKeys(ctx, backup);
-    requireApprovedSecrets(spec, material);
+    const { meta } = backup;
+    requireSameBuilder(spec, backup);
     const etcdToken = `${spec.name}-${randomBytes(4).toString('hex')}`;
-    const source = { meta, snapshotPath, material, etcdToken };
+    const own = backup.machines === undefined ? await ownPlan(ctx, spec, backup, etcdToken) : undefined;
     return changeCluster(ctx, spec, { ...options, verb: 'restore' }, async ({ apply }) => {
       const observed = await observe(ctx, fleet, MACHINES_ONLY);
-      const { report, results } = await apply(
-        { fleet, observed },
-        {
-          phases: [
-            prepareHost,
-            startMachines,
-            fenceControlPlanes(source),
-            prepareMachines,
-            restoreMembers(source),
-            compareData(source),
-            startApiServers(source),
-            resumeNodes(source),
-          ],
-          rest: [formCluster, rollWorkers, finishChange, verifyRestore(source)],
-          expected: withoutEtcd,
-          ignoresApi: true,
-        },
-      );
-      const restoredRevision = newRevision(source, results);
+      const { plan, notes } = own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, etcdToken));
+      const { report, results } = await apply({ fleet, observed }, plan);
+      const restoredRevision = newRevision(backup, results);
       return {
         ...report,
         takenAt: meta.takenAt,
@@ -95,8 +87,46 @@ export async function restoreBackup(
         bump: restoredRevision - meta.revision,
         keys: meta.keys,
         contentHash: meta.contentHash,
+        ...(notes === undefined ? {} : { notes }),
       };
     });
+  });
+}
+
+async function ownPlan(
+  ctx: Context,
+  spec: ClusterSpec,
+  backup: OpenBackup,
+  etcdToken: string,
+): Promise<{ readonly plan: ChangePlan; readonly notes?: undefined }> {
+  const { meta, snapshotPath } = backup;
+  requireNearVersion(spec, meta);
+  const material = await archivedKeys(ctx, backup);
+  requireApprovedSecrets(spec, material);
+  const source = { meta, snapshotPath, material, etcdToken };
+  const phases = [
+    prepareHost,
+    startMachines,
+    fenceControlPlanes(source),
+    prepareMachines,
+    restoreMembers(source),
+    compareData(source),
+    startApiServers(source),
+    resumeNodes(source),
+  ];
+  const rest = [formCluster, rollWorkers, finishChange, verifyRestore(source)];
+  return { plan: { phases, rest, expected: withoutEtcd, ignoresApi: true } };
+}
+
+/** Neither kind of backup has what the other kind of cluster needs. Throws WRONG_CLUSTER. */
+function requireSameBuilder(spec: ClusterSpec, { machines }: OpenBackup): void {
+  const isOwn = machines === undefined;
+  if (isOwn === isOurs(spec, 'control-plane')) return;
+  const text = isOwn
+    ? 'the backup is from a cluster that quorate built, but cluster.yaml describes an adopted one'
+    : 'the backup is from an adopted cluster, but cluster.yaml has no spec.adopted';
+  throw new QuorateError('WRONG_CLUSTER', text, {
+    hint: "get the backup's own file: quorate restore ARCHIVE --write-spec restored.yaml",
   });
 }
 

@@ -3,8 +3,10 @@
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { refreshMachineFiles } from '../change/steps/share-files.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
 import { observe } from '../cluster/observe/observe.ts';
+import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { Timeout } from '../core/time-factor.ts';
@@ -42,9 +44,13 @@ export interface SaveReport {
 export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveOptions = {}): Promise<SaveReport> {
   const start = Date.now();
   const fleet = openFleet(ctx, spec, options);
-  const machine = await chooseMachine(ctx, fleet, options.machine);
+  const observed = await observe(ctx, fleet, { parts: ['etcd'] });
+  const machine = chooseMachine(fleet, observed, options.machine);
   const settings = { verb: 'etcd snapshot save', isMinor: true };
-  const state = await changeCluster(ctx, spec, settings, () => runBackupUnit(ctx, machine, options.deadlineMs));
+  const state = await changeCluster(ctx, spec, settings, async () => {
+    await refreshMachineFiles(ctx, fleet, observed);
+    return runBackupUnit(ctx, machine, options.deadlineMs);
+  });
   const { archive = '', lastSuccess = '', sizeBytes = 0 } = state;
   const { outputDir } = options;
   const copy = outputDir === undefined ? undefined : await fetchBackup(ctx, spec, archive, outputDir, options);
@@ -59,8 +65,7 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
   };
 }
 
-async function chooseMachine(ctx: Context, fleet: Fleet, wanted: string | undefined): Promise<Machine> {
-  const observed = await observe(ctx, fleet, { parts: ['etcd'] });
+function chooseMachine(fleet: Fleet, observed: Observed, wanted: string | undefined): Machine {
   // If etcd is split, a backup of the wrong side would become the newest backup.
   refuseSplit(observed);
   if (wanted === undefined) {

@@ -4,6 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
+import { savedFile } from '../backup-archive/machine-files.ts';
 import { databaseDeadlineMs, LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from '../cluster/etcd/deadline.ts';
 import { type BackgroundProcess, startBackground } from '../core/background.ts';
 import { runCommand } from '../core/command.ts';
@@ -11,9 +12,11 @@ import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { scaled, scaledFlags, timeoutSignal } from '../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
+import { flagOf } from '../node/layout.ts';
 import { createCa, type KeyPair, loadCa } from '../pki/certificate.ts';
 import type { OpenBackup } from './open-backup.ts';
 import type { BackupPrograms } from './programs.ts';
+import { etcdPrefixOf, makerOf } from './saved-machines.ts';
 
 export interface ScratchCluster {
   readonly directory: string;
@@ -172,7 +175,7 @@ export async function runScratchEtcdctl(
 }
 
 /** The etcd keys that make an API server call out: webhooks and APIServices. */
-const OUTWARD = ['/registry/admissionregistration.k8s.io/', '/registry/apiregistration.k8s.io/apiservices/'];
+const OUTWARD = ['/admissionregistration.k8s.io/', '/apiregistration.k8s.io/apiservices/'];
 
 /**
  * Starts an API server on the restored etcd, with the backup's encryption and service account keys. It calls no other
@@ -183,7 +186,7 @@ export async function startApiServer(
   scratch: ScratchCluster,
   backup: OpenBackup,
 ): Promise<BackgroundProcess> {
-  for (const prefix of OUTWARD) await runScratchEtcdctl(ctx, scratch, ['del', '--prefix', prefix]);
+  for (const keys of OUTWARD) await runScratchEtcdctl(ctx, scratch, ['del', '--prefix', etcdPrefixOf(backup) + keys]);
   const argv = [scratch.programs['kube-apiserver'], ...(await apiServerFlags(scratch, backup))];
   const server = await startBackground(ctx, join(scratch.directory, 'run'), 'kube-apiserver', argv, MEMORY);
   const wait = { condition: "the rehearsal's API server is ready", deadlineMs: READY_DEADLINE_MS };
@@ -202,7 +205,8 @@ export async function startApiServer(
   });
 }
 
-async function apiServerFlags(scratch: ScratchCluster, { files }: OpenBackup): Promise<readonly string[]> {
+/** The keys and settings of a cluster that quorate built. */
+async function ownFlags(scratch: ScratchCluster, { files }: OpenBackup): Promise<readonly string[]> {
   const fromBackup = async (name: string) => {
     const content = files.get(name);
     if (content === undefined) throw new QuorateError('ARCHIVE_DAMAGED', `the archive lacks ${name}`);
@@ -210,11 +214,44 @@ async function apiServerFlags(scratch: ScratchCluster, { files }: OpenBackup): P
   };
   const manifestPath = 'etc/kubernetes/manifests/kube-apiserver.yaml';
   const manifest = Buffer.from(files.get(manifestPath) ?? '').toString();
-  const flagOf = (name: string) => {
+  const settingOf = (name: string) => {
     const value = new RegExp(`^\\s*- --${name}=(\\S+)$`, 'm').exec(manifest)?.[1];
     if (value !== undefined) return value;
     throw new QuorateError('ARCHIVE_DAMAGED', `${manifestPath} in the archive has no flag --${name}`);
   };
+  return [
+    `--encryption-provider-config=${await fromBackup('etc/kubernetes/enc/enc.yaml')}`,
+    `--service-account-key-file=${await fromBackup('etc/kubernetes/pki/sa.pub')}`,
+    `--service-account-signing-key-file=${await fromBackup('etc/kubernetes/pki/sa.key')}`,
+    `--service-account-issuer=${settingOf('service-account-issuer')}`,
+    `--service-cluster-ip-range=${settingOf('service-cluster-ip-range')}`,
+  ];
+}
+
+/** The keys and settings of the API server whose machine made the backup. */
+async function kubeadmFlags(scratch: ScratchCluster, backup: OpenBackup): Promise<readonly string[]> {
+  const maker = makerOf(backup);
+  const { apiServer, components } = maker.layout;
+  const path = apiServer?.encryptionFile;
+  const encryption = savedFile(maker, path)?.content;
+  if (path !== undefined && encryption === undefined) {
+    throw new QuorateError('ARCHIVE_DAMAGED', `the archive lacks ${path} of ${maker.name}`);
+  }
+  const copied = ['service-cluster-ip-range', 'etcd-prefix'].flatMap((name) => {
+    const value = flagOf(components['kube-apiserver'], name);
+    return value === undefined ? [] : [`--${name}=${value}`];
+  });
+  return [
+    ...(encryption ? [`--encryption-provider-config=${await writeIn(scratch.directory, 'enc.yaml', encryption)}`] : []),
+    // No token is used, and the owner's signer may be an external one.
+    `--service-account-key-file=${pki(scratch, 'apiserver.key')}`,
+    `--service-account-signing-key-file=${pki(scratch, 'apiserver.key')}`,
+    '--service-account-issuer=https://kubernetes.default.svc',
+    ...copied,
+  ];
+}
+
+async function apiServerFlags(scratch: ScratchCluster, backup: OpenBackup): Promise<readonly string[]> {
   return [
     `--bind-address=${HOST}`,
     `--advertise-address=${HOST}`,
@@ -227,11 +264,7 @@ async function apiServerFlags(scratch: ScratchCluster, { files }: OpenBackup): P
     `--client-ca-file=${pki(scratch, 'ca.crt')}`,
     `--tls-cert-file=${pki(scratch, 'apiserver.crt')}`,
     `--tls-private-key-file=${pki(scratch, 'apiserver.key')}`,
-    `--encryption-provider-config=${await fromBackup('etc/kubernetes/enc/enc.yaml')}`,
-    `--service-account-key-file=${await fromBackup('etc/kubernetes/pki/sa.pub')}`,
-    `--service-account-signing-key-file=${await fromBackup('etc/kubernetes/pki/sa.key')}`,
-    `--service-account-issuer=${flagOf('service-account-issuer')}`,
-    `--service-cluster-ip-range=${flagOf('service-cluster-ip-range')}`,
+    ...(await (backup.machines === undefined ? ownFlags : kubeadmFlags)(scratch, backup)),
     '--authorization-mode=RBAC',
     '--anonymous-auth=false',
     '--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook',

@@ -5,23 +5,23 @@ import { openFleet } from '../change/open-cluster.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
 import { issueLeafCertificates } from '../change/steps/certificates.ts';
 import { awaitReloaded } from '../change/steps/reloaded.ts';
-import type { Toolbox } from '../change/toolbox.ts';
-import { readMemberStatus } from '../cluster/etcd/membership.ts';
-import { COMPONENT_LEASES, readLeases, readNodeHeartbeat } from '../cluster/kube/read.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../cluster/view.ts';
+import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
-import { waitFor } from '../core/wait.ts';
 import { renewingMachines } from '../node/components/renewal.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { type ExpectedCertificate, leafCertificatesOf } from '../pki/expected.ts';
 import { daysLeft, tryParseCertificate } from '../pki/inspect.ts';
 import { CA_NAMES, certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../pki/names.ts';
 import { RENEW_BELOW_DAYS } from '../pki/problems.ts';
-import { type ClusterSpec, isNode, type MachineSpec, machinesOf } from '../spec/types.ts';
+import { isOurs } from '../spec/owners.ts';
+import { type ClusterSpec, type MachineSpec, machinesOf } from '../spec/types.ts';
+import { awaitApi, awaitMachine } from './await-renewed.ts';
+import { caPathOf } from './kubeadm.ts';
+import { kubeadmRenewal } from './renew-kubeadm.ts';
 import { type CertificateFilter, validateCertificateFilter } from './survey.ts';
 
 /** Throws USAGE, MACHINE_NOT_FOUND, PKI_INVALID for an expired CA, and changeCluster's errors. */
@@ -36,7 +36,9 @@ export function renewCertificates(
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet);
     refuseExpiredCas(observed);
-    const plan = { phases: [renewalPhase(choice)], ignoresApi: hasExpired(spec, observed) };
+    const plan = isOurs(spec, 'pki')
+      ? { phases: [renewalPhase(choice)], ignoresApi: hasExpired(spec, observed) }
+      : kubeadmRenewal(ctx, spec, observed, choice);
     return (await apply({ fleet, observed }, plan)).report;
   });
 }
@@ -44,7 +46,7 @@ export function renewCertificates(
 /** A certificate expires no later than its CA. */
 function refuseExpiredCas({ machines, takenAtMs }: Observed): void {
   for (const { name, facts } of Object.values(machines)) {
-    for (const path of CA_NAMES.map(certificatePath)) {
+    for (const path of CA_NAMES.map((ca) => (facts ? caPathOf(facts.layout, ca) : certificatePath(ca)))) {
       const notAfter = tryParseCertificate(facts?.certificates[path])?.notAfter;
       if (notAfter === undefined || notAfter.getTime() > takenAtMs) continue;
       const text = `the CA ${path} on ${name} expired on ${notAfter.toISOString().slice(0, 10)}`;
@@ -144,55 +146,4 @@ function chosenLeaves(
     if (leaf.kind === 'kubelet' && names === undefined && days >= RENEW_BELOW_DAYS) return false;
     return withinDays === undefined || days < withinDays;
   });
-}
-
-/** Usually seconds; a component that was stopped twice within ten minutes waits up to a minute for its start. */
-const MACHINE_DEADLINE_MS = 180_000;
-/** Leases are renewed every 2 s and last 15 s (leaseDurationSeconds). */
-const LEASE_MS = 15_000;
-
-/** Waits until the machine works and each component has a leader, before the next machine is touched. */
-async function awaitMachine(ctx: Context, tools: Toolbox, spec: ClusterSpec, machine: MachineSpec): Promise<void> {
-  const { name, address } = machine;
-  const begun = Date.now();
-  const options = {
-    condition: `${name} is healthy`,
-    deadlineMs: MACHINE_DEADLINE_MS,
-    intervalMs: 1_000,
-    successes: 2,
-  };
-  await waitFor(ctx, options, async () => {
-    if (runsEtcd(spec, machine)) {
-      const { knowsLeader } = await readMemberStatus(ctx, tools.fleet.machine(name));
-      if (!knowsLeader) return 'its etcd member has no leader';
-    }
-    const probe = machine.role === 'control-plane' ? await tools.probe(ctx, address) : { ready: true };
-    if (!probe.ready) return `its API server is not ready: ${probe.detail ?? 'no answer'}`;
-    const kube = await tools.kube(ctx);
-    const isUnresponsive = isNode(machine) && (await readNodeHeartbeat(kube, name)) < begun - LEASE_MS;
-    if (isUnresponsive) return 'its kubelet has not renewed its Lease';
-    const leases = await readLeases(kube);
-    const free = COMPONENT_LEASES.filter((lease) => Date.now() - (leases[lease]?.renewedMs ?? 0) > LEASE_MS);
-    return free.length === 0 ? true : `no machine holds ${free.join(' and ')}`;
-  });
-}
-
-/**
- * A cluster with expired certificates recovers in minutes once they are renewed (five measured): a kubelet without an
- * API waits one minute before it starts pods, and an API server without etcd restarts.
- */
-const BACK_DEADLINE_MS = 600_000;
-
-function awaitApi(observed: Observed): Step {
-  return {
-    id: 'api',
-    lane: SERIAL_LANE,
-    title: 'wait until the API answers',
-    why: observed.kube === undefined ? 'the API is unreachable' : 'certificates had expired',
-    run: (ctx, tools) =>
-      waitFor(ctx, { condition: 'the API answers', deadlineMs: BACK_DEADLINE_MS, intervalMs: 1_000 }, async () => {
-        await tools.kube(ctx);
-        return true;
-      }),
-  };
 }

@@ -25,6 +25,7 @@ import {
   stageContents,
 } from '../pki/rotation.ts';
 import { machinesWithSharedPki } from '../pki/shared.ts';
+import { requireLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { awaitEncryptionConfig, encryptSecrets, publishCaBundle } from './activate-rotation.ts';
 import { completeStage, predictObserved, rotationMaterial, STAGE_TITLES, writeStage } from './rotation-files.ts';
@@ -55,6 +56,13 @@ export interface RotateReport {
   readonly durationMs: number;
 }
 
+/** For kubeadm's clusters, whose CAs and keys stay their owner's. */
+const BY_HAND: Readonly<Record<RotationKind, string>> = {
+  authorities: 'follow https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/',
+  'service-account': 'add the new key to --service-account-key-file of every API server, then sign with it',
+  encryption: 'follow https://kubernetes.io/docs/tasks/administer-cluster/encrypt-data/#rotating-a-decryption-key',
+};
+
 /**
  * Continues an unfinished rotation, or begins one. Throws ROTATION_REFUSED, ROTATION_UNFINISHED, MACHINE_UNREACHABLE,
  * and changeCluster's errors.
@@ -63,6 +71,7 @@ export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions):
   const start = Date.now();
   const { kind, direction, until } = options;
   const verb = ROTATION_COMMANDS[kind].replace('quorate ', '');
+  requireLevel(spec, 'built', ROTATION_COMMANDS[kind], BY_HAND[kind]);
   let title = '';
   const confirm = (plan: PlanReport) => options.confirm(plan, title);
   return changeCluster(ctx, spec, { ...options, verb, confirm }, async ({ apply }) => {

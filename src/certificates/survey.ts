@@ -14,6 +14,7 @@ import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
+import { kubeadmPorts } from '../node/kubeadm-pki.ts';
 import { leafCertificatesOf } from '../pki/expected.ts';
 import {
   type CertificateRow,
@@ -24,8 +25,11 @@ import {
 } from '../pki/inventory.ts';
 import { ENCRYPTION_CONFIG_PATH, KUBELET_CONF_PATH, keyPath, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
 import { servingPorts } from '../pki/serving.ts';
+import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { isNode } from '../spec/types.ts';
+import { kubeadmLeaves } from './kubeadm.ts';
+import { discoveredPki } from './survey-kubeadm.ts';
 
 /** Limits parallelism: each machine needs one process on this host. */
 const MACHINES_AT_ONCE = 16;
@@ -60,21 +64,26 @@ async function surveyMachine(
   ctx: Context,
   fleet: Fleet,
   machine: MachineSpec,
-  { certificates, files, renewal }: MachineFacts,
+  facts: MachineFacts,
   nowMs: number,
 ): Promise<MachineCertificates> {
-  const asked = servingPorts(fleet.spec, machine);
+  const { spec } = fleet;
+  const { certificates, files, renewal, layout } = facts;
+  const isKubeadms = !isOurs(spec, 'pki');
+  const asked = isKubeadms ? kubeadmPorts(machine, layout, certificates) : servingPorts(spec, machine);
+  const found = isKubeadms ? { leaves: kubeadmLeaves(spec, facts), pkiDir: layout.pkiDir } : {};
   const { presented, kubeconfigs, programs } = await readServingFacts(ctx, fleet.machine(machine.name), asked);
   const ports = asked.map((port) => servedPort(port, presented[port.target], certificates));
   return {
     machine,
-    ...certificateInventory(fleet.spec, { machine, certificates, served: ports }, nowMs),
+    ...certificateInventory(spec, { machine, certificates, served: ports, ...found }, nowMs),
     ports,
     kubeconfigs,
     programs,
     certificates,
     digests: Object.fromEntries(Object.entries(files).map(([path, { sha256 }]) => [path, sha256])),
     ...(renewal ? { renewal } : {}),
+    ...(isKubeadms ? { discovered: discoveredPki(spec, machine, facts) } : {}),
   };
 }
 
@@ -144,6 +153,8 @@ export interface CertificateCheck {
   /** What could not be read on machines that answer. */
   readonly unchecked: readonly string[];
   readonly conditions: readonly CheckedCondition[];
+  /** Certificates of an adopted cluster that quorate cannot renew. Absent without any. */
+  readonly warnings?: readonly string[];
 }
 
 /** Problems are a result, not an error. */
@@ -159,7 +170,8 @@ export function evaluateCertificates(spec: ClusterSpec, survey: ClusterCertifica
   const conditions = checkCertificates(spec, survey);
   const unchecked = uncheckedCertificates(survey);
   const good = unchecked.length === 0 && conditions.every(({ state }) => state === 'ok');
-  return { cluster: spec.name, good, conditions, unchecked };
+  const warnings = survey.machines.flatMap(({ discovered }) => discovered?.warnings ?? []);
+  return { cluster: spec.name, good, conditions, unchecked, ...(warnings.length === 0 ? {} : { warnings }) };
 }
 
 /** Every control plane has these files, whatever the etcd topology. */
@@ -169,9 +181,9 @@ export function uncheckedCertificates({ machines }: ClusterCertificates): readon
   return machines.flatMap((seen) => gapsOf(seen).map((gap) => `${seen.machine.name}: ${gap}`));
 }
 
-function gapsOf({ machine, kubeconfigs, programs, digests }: MachineCertificates): readonly string[] {
+function gapsOf({ machine, kubeconfigs, programs, digests, discovered }: MachineCertificates): readonly string[] {
   const isPlane = machine.role === 'control-plane';
-  const unread = [
+  const unread = discovered?.gaps ?? [
     ...(isNode(machine) && !kubeconfigs.some(({ path }) => path === KUBELET_CONF_PATH) ? [KUBELET_CONF_PATH] : []),
     ...(isPlane ? ON_CONTROL_PLANES.filter((path) => digests[path] === undefined) : []),
   ];

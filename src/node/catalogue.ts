@@ -13,6 +13,7 @@ import { etcdService } from './components/etcd-service.ts';
 import { haproxy } from './components/haproxy.ts';
 import { keepalived } from './components/keepalived.ts';
 import { kubelet } from './components/kubelet.ts';
+import { machineFiles } from './components/machine-files.ts';
 import { controllerManagerMetrics, schedulerMetrics } from './components/metrics-sockets.ts';
 import { network } from './components/network.ts';
 import { nginx } from './components/nginx.ts';
@@ -38,6 +39,7 @@ export const CATALOGUE: readonly Component[] = [
   shellProfile,
   certificateRenewal,
   backup,
+  machineFiles,
   defragmentation,
   etcdService,
   staticPods,

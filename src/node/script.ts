@@ -9,19 +9,24 @@ import layoutAwk from './scripts/layout.awk';
 import certificates from './scripts/lib/certificates.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
 import deleteTrees from './scripts/lib/delete.sh';
+import describeProgram from './scripts/lib/describe-program.sh';
 import endpoint from './scripts/lib/endpoint.sh';
 import etcdDisk from './scripts/lib/etcd-disk.sh';
 import etcdSandbox from './scripts/lib/etcd-sandbox.sh';
+import findEtcd from './scripts/lib/find-etcd.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
 import kernel from './scripts/lib/kernel.sh';
 import layout from './scripts/lib/layout.sh';
 import lease from './scripts/lib/lease.sh';
 import lock from './scripts/lib/lock.sh';
+import machineFiles from './scripts/lib/machine-files.sh';
 import metrics from './scripts/lib/metrics.sh';
 import podNetworks from './scripts/lib/pod-networks.sh';
 import programs from './scripts/lib/programs.sh';
 import removeCilium from './scripts/lib/remove-cilium.sh';
+import renew from './scripts/lib/renew.sh';
+import setDataAside from './scripts/lib/set-data-aside.sh';
 import standIns from './scripts/lib/stand-ins.sh';
 import unmount from './scripts/lib/unmount.sh';
 
@@ -43,19 +48,24 @@ const LIBRARY: Readonly<Record<string, string>> = {
   certificates,
   'cluster-paths': clusterPaths,
   delete: deleteTrees,
+  'describe-program': describeProgram,
   endpoint,
   'etcd-disk': etcdDisk,
   'etcd-sandbox': etcdSandbox,
+  'find-etcd': findEtcd,
   'flannel-address': flannelAddress,
   foreign,
   kernel,
   layout,
   lease,
   lock,
+  'machine-files': machineFiles,
   metrics,
   'pod-networks': podNetworks,
   programs,
   'remove-cilium': removeCilium,
+  renew,
+  'set-data-aside': setDataAside,
   'stand-ins': standIns,
   unmount,
 };

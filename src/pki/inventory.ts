@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type ExpectedCertificate, leafCertificatesOf } from './expected.ts';
 import { type CertificateInfo, certificatesIn, daysLeft, tryParseCertificate } from './inspect.ts';
-import { CA_NAMES, certificatePath, PKI_DIR } from './names.ts';
+import { CA_NAMES, type CaName, PKI_DIR } from './names.ts';
 import { type CertificateProblem, certificateProblems } from './problems.ts';
 import type { ServingPort } from './serving.ts';
 
@@ -70,20 +70,23 @@ export interface InventoryInput {
   /** PEM by absolute path. */
   readonly certificates: Readonly<Record<string, string>>;
   readonly served: readonly ServedPort[];
+  /** Default: those that quorate issues. */
+  readonly leaves?: readonly ExpectedCertificate[];
+  readonly pkiDir?: string;
 }
 
 /** All certificates of a machine; those that should be there and cannot be read are listed separately. */
 export function certificateInventory(
   spec: ClusterSpec,
-  { machine, certificates, served }: InventoryInput,
+  { machine, certificates, served, leaves = leafCertificatesOf(spec, machine), pkiDir = PKI_DIR }: InventoryInput,
   nowMs: number,
 ): { readonly rows: readonly CertificateRow[]; readonly missing: readonly MissingCertificate[] } {
-  const expected = new Map(leafCertificatesOf(spec, machine).map((leaf) => [leaf.path, leaf]));
+  const expected = new Map(leaves.map((leaf) => [leaf.path, leaf]));
   const problemsOf = (path: string): readonly CertificateProblem[] => {
     const leaf = expected.get(path);
-    return leaf ? certificateProblems(leaf, certificates[path], certificates[certificatePath(leaf.issuer)], nowMs) : [];
+    return leaf ? certificateProblems(leaf, certificates[path], certificates[caPath(pkiDir, leaf.issuer)], nowMs) : [];
   };
-  const nameOf = (path: string) => expected.get(path)?.name ?? nameByPath(path);
+  const nameOf = (path: string) => expected.get(path)?.name ?? nameByPath(pkiDir, path);
   const paths = [...new Set([...Object.keys(certificates), ...expected.keys()])];
   const rows: CertificateRow[] = [];
   const missing: MissingCertificate[] = [];
@@ -97,7 +100,7 @@ export function certificateInventory(
     const { subject, sans, serial, fingerprint, notBefore, notAfter } = info;
     rows.push({
       ...about,
-      kind: kindOf(path, expected.get(path)),
+      kind: kindOf(pkiDir, path, expected.get(path)),
       subject,
       begins: notBefore.toISOString(),
       ends: notAfter.toISOString(),
@@ -105,7 +108,7 @@ export function certificateInventory(
       sans,
       serial,
       fingerprint,
-      authority: issuerOf(certificates, path, info),
+      authority: issuerOf(certificates, pkiDir, path, info),
       served: served.filter((port) => port.path === path),
     });
   }
@@ -113,24 +116,33 @@ export function certificateInventory(
 }
 
 const UNREADABLE: readonly CertificateProblem[] = [{ kind: 'unreadable', detail: 'not a certificate' }];
-const CA_PATHS = CA_NAMES.map(certificatePath);
+const caPath = (pkiDir: string, name: CaName): string => `${pkiDir}/${name}.crt`;
 const KUBELET_PKI = '/var/lib/kubelet/pki/';
 
-function kindOf(path: string, expected: ExpectedCertificate | undefined): CertificateRow['kind'] {
-  if (CA_PATHS.includes(path)) return 'authority';
-  if (path.startsWith(KUBELET_PKI)) return 'kubelet';
+function kindOf(pkiDir: string, path: string, expected: ExpectedCertificate | undefined): CertificateRow['kind'] {
+  if (CA_NAMES.some((name) => caPath(pkiDir, name) === path)) return 'authority';
+  if (path.startsWith(KUBELET_PKI) || expected?.kind === 'kubelet') return 'kubelet';
   return expected === undefined ? 'other' : 'leaf';
 }
 
 /** `etcd/ca.crt` below pki/ is etcd-ca, as in `kubeadm certs check-expiration`. */
-function nameByPath(path: string): string {
+function nameByPath(pkiDir: string, path: string): string {
   if (path.startsWith(KUBELET_PKI)) return path.slice(KUBELET_PKI.length).replace(/(-current)?\.pem$/, '');
-  if (path.startsWith(`${PKI_DIR}/`)) return path.slice(PKI_DIR.length + 1, -'.crt'.length).replaceAll('/', '-');
+  if (path.startsWith(`${pkiDir}/`))
+    return path
+      .slice(pkiDir.length + 1)
+      .replace(/\.crt$/, '')
+      .replaceAll('/', '-');
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
 /** Decided by the signature: the CAs of all clusters have the same names. */
-function issuerOf(certificates: Readonly<Record<string, string>>, path: string, info: CertificateInfo): string {
+function issuerOf(
+  certificates: Readonly<Record<string, string>>,
+  pkiDir: string,
+  path: string,
+  info: CertificateInfo,
+): string {
   const certificate = new X509Certificate(certificates[path] ?? '');
   const signedBy = (pem: string) => {
     try {
@@ -142,7 +154,7 @@ function issuerOf(certificates: Readonly<Record<string, string>>, path: string, 
   };
   if (info.subject === info.issuer && signedBy(certificates[path] ?? '')) return 'self';
   const found = CA_NAMES.find((name) =>
-    certificatesIn(certificates[certificatePath(name)] ?? '').some((pem) => signedBy(pem)),
+    certificatesIn(certificates[caPath(pkiDir, name)] ?? '').some((pem) => signedBy(pem)),
   );
   return found?.replace('/', '-') ?? `unknown (${info.issuer})`;
 }

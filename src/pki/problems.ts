@@ -18,6 +18,8 @@ import { certificatePath } from './names.ts';
  * Kubelets renew much earlier (at 70 to 90 % of the lifetime), so for a kubelet this means that its rotation failed.
  */
 export const RENEW_BELOW_DAYS = 30;
+/** With fewer days left, an unhealthy cluster is no reason to wait. */
+export const URGENT_BELOW_DAYS = 7;
 
 export interface CertificateProblem {
   readonly kind:

@@ -5,15 +5,16 @@ import { keyspaceDifferences, readKeyspaceSummary } from '../../backup-archive/c
 import { type FileGroupInput, fileGroupInput } from '../../change/files/node-groups.ts';
 import { startMemberAlone } from '../../change/machine/start-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
-import type { Toolbox } from '../../change/toolbox.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
+import { PORTABLE_ETCDCTL } from '../../machines/etcdctl.ts';
+import type { Machine } from '../../machines/machine.ts';
 import { initialCluster, peerURL } from '../../node/etcd.ts';
-import { UNPROVED_MARK } from '../../node/paths.ts';
+import { ETCD_DATA_DIR, UNPROVED_MARK } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import restoreMember from '../../node/scripts/restore-member.sh';
 import { etcdMachines } from '../../spec/types.ts';
@@ -35,7 +36,8 @@ export function restoreMembers(source: RestoreSource): Phase {
             id: `${machine.name}/snapshot`,
             title: `restore the snapshot of ${takenAt} (revision ${revision})`,
             why: 'all members begin with the same data, in a new etcd cluster',
-            run: (ctx, tools) => restoreData(ctx, tools, input, source, newRevision(source, results)),
+            run: (ctx, { fleet }) =>
+              restoreData(ctx, fleet.machine(machine.name), ownMember(input), source, newRevision(source, results)),
           },
           {
             ...about,
@@ -50,35 +52,56 @@ export function restoreMembers(source: RestoreSource): Phase {
 }
 
 /** On the machine, during the restore. It contains the Secrets of the cluster. */
-const SNAPSHOT_PATH = '/var/lib/quorate/restore/snapshot.db';
+const WORK_DIR = '/var/lib/quorate/restore';
+const SNAPSHOT_PATH = `${WORK_DIR}/snapshot.db`;
 const RESTORE_SCRIPT = renderScript(restoreMember, { SNAPSHOT_PATH });
 
-async function restoreData(
+/** A member of the restored cluster, in the words of etcd's flags. */
+export interface RestoredMember {
+  readonly name: string;
+  readonly peerUrls: string;
+  readonly cluster: string;
+  readonly dataDir: string;
+  /** A binary on this host, for a machine whose own may have another version. */
+  readonly etcdutl?: string;
+}
+
+function ownMember({ spec, machine }: FileGroupInput): RestoredMember {
+  const cluster = initialCluster(etcdMachines(spec));
+  return { name: machine.name, peerUrls: peerURL(machine), cluster, dataDir: ETCD_DATA_DIR };
+}
+
+export function unprovedMarkIn(dataDir: string): string {
+  return dataDir + UNPROVED_MARK.slice(ETCD_DATA_DIR.length);
+}
+
+export async function restoreData(
   ctx: Context,
-  { fleet }: Toolbox,
-  { spec, machine }: FileGroupInput,
-  { meta, snapshotPath, etcdToken }: RestoreSource,
+  remote: Machine,
+  { name, peerUrls, cluster, dataDir, etcdutl }: RestoredMember,
+  { meta, snapshotPath, etcdToken }: Omit<RestoreSource, 'material'>,
   revision: number,
 ): Promise<void> {
-  const remote = fleet.machine(machine.name);
-  await remote.exec(ctx, ['install', '-d', '-m', '0700', '/var/lib/quorate/restore']);
+  await remote.exec(ctx, ['install', '-d', '-m', '0700', WORK_DIR]);
   await remote.upload(ctx, snapshotPath, SNAPSHOT_PATH, 0o600);
+  if (etcdutl !== undefined) await remote.upload(ctx, etcdutl, `${WORK_DIR}/etcdutl`, 0o700);
   const flags = [
-    `--name=${machine.name}`,
-    `--initial-cluster=${initialCluster(etcdMachines(spec))}`,
+    `--name=${name}`,
+    `--initial-cluster=${cluster}`,
     `--initial-cluster-token=${etcdToken}`,
-    `--initial-advertise-peer-urls=${peerURL(machine)}`,
+    `--initial-advertise-peer-urls=${peerUrls}`,
     `--bump-revision=${revision - meta.revision}`,
     '--mark-compacted',
   ];
-  const argv = ['sh', '-c', RESTORE_SCRIPT, 'restore', JSON.stringify({ revision }), ...flags];
+  const argv = ['sh', '-c', RESTORE_SCRIPT, 'restore', JSON.stringify({ revision }), dataDir, ...flags];
   await remote.exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS });
 }
 
 /** Members start and elect a leader; reading the database takes longer. */
 const ELECTION_DEADLINE_MS = 180_000;
 
-export function compareData({ meta }: RestoreSource): Phase {
+/** `dataDirs`: those of the restored members by machine; default: every member of cluster.yaml. */
+export function compareData({ meta }: Pick<RestoreSource, 'meta'>, dataDirs?: ReadonlyMap<string, string>): Phase {
   return {
     id: 'prove-data',
     title: 'Compare the restored data with the backup',
@@ -89,7 +112,8 @@ export function compareData({ meta }: RestoreSource): Phase {
         title: `compare ${meta.keys} keys and their content hash`,
         why: 'incomplete data must not be served',
         run: async (ctx, { fleet }) => {
-          const machines = etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
+          const names = dataDirs ? [...dataDirs.keys()] : etcdMachines(fleet.spec).map(({ name }) => name);
+          const machines = names.map((name) => fleet.machine(name));
           const condition = `every restored etcd member is serving`;
           const deadlineMs = ELECTION_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
           await waitFor(ctx, { condition, deadlineMs, intervalMs: 300 }, async () => {
@@ -100,14 +124,16 @@ export function compareData({ meta }: RestoreSource): Phase {
           });
           const [first] = machines;
           if (first === undefined) return;
-          const found = await readKeyspaceSummary(ctx, first);
+          const found = await readKeyspaceSummary(ctx, first, undefined, dataDirs && PORTABLE_ETCDCTL);
           const differences = keyspaceDifferences(meta, found);
           if (differences.length > 0) {
             const text = `the restored data differs from the backup: ${differences.join('; ')}`;
             throw new QuorateError('RESTORE_UNPROVED', text, { data: { differences } });
           }
           // From now on API servers write to this data, so a later restore must keep a copy of it.
-          for (const machine of machines) await machine.exec(ctx, ['rm', '-f', UNPROVED_MARK]);
+          for (const machine of machines) {
+            await machine.exec(ctx, ['rm', '-f', unprovedMarkIn(dataDirs?.get(machine.name) ?? ETCD_DATA_DIR)]);
+          }
           const hash = `${found.contentHash.slice(0, 12)}…`;
           ctx.emit('note', { text: `${found.keys} keys with content hash ${hash}, as in the backup` });
         },

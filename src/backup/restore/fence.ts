@@ -129,8 +129,21 @@ function workerSteps(observed: Observed, { name }: MachineSpec, { material }: Re
   const about = { lane: name, machine: name };
   const ca = facts.certificates[certificatePath('ca')];
   const isForeign = ca !== undefined && ca.trim() !== material.cas.ca.certificate.trim();
-  const revision: Step = {
+  const revision = revisionStep(name);
+  const forget: Step = {
     ...about,
+    id: `${name}/forget`,
+    title: 'remove its certificates, so that it joins again',
+    why: "the backup's CAs did not sign these certificates",
+    run: (ctx, { fleet }) => fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT]),
+  };
+  return isForeign ? [revision, forget] : [revision];
+}
+
+export function revisionStep(name: string): Step {
+  return {
+    lane: name,
+    machine: name,
     id: `${name}/revision`,
     title: 'read the highest revision that the node may have seen',
     why: 'the restored revision must be higher',
@@ -140,12 +153,4 @@ function workerSteps(observed: Observed, { name }: MachineSpec, { material }: Re
       return digits === undefined ? undefined : { seenRevision: highestRevision(`restored ${digits}`) };
     },
   };
-  const forget: Step = {
-    ...about,
-    id: `${name}/forget`,
-    title: 'remove its certificates, so that it joins again',
-    why: "the backup's CAs did not sign these certificates",
-    run: (ctx, { fleet }) => fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT]),
-  };
-  return isForeign ? [revision, forget] : [revision];
 }

@@ -25,15 +25,16 @@ import { recordAfterChange, recordObject } from '../../node/cluster-record.ts';
 import { renderScript } from '../../node/script.ts';
 import forgetRevisions from '../../node/scripts/forget-revisions.sh';
 import podSandboxes from '../../node/scripts/pod-sandboxes.sh';
+import { isOurs } from '../../spec/owners.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { controlPlanes, isNode, loadBalancers } from '../../spec/types.ts';
 import { newRevision, type RestoreSource } from './fence.ts';
 
 /** Three API servers at once need half a minute on two cores. */
-const API_DEADLINE_MS = 240_000;
+export const API_DEADLINE_MS = 240_000;
 
 /** What the step `endpoint` returns. */
-interface Ready {
+export interface Ready {
   readonly apiReadyAtMs: number;
 }
 
@@ -78,18 +79,20 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
 
 const FORGET_SCRIPT = renderScript(forgetRevisions);
 
-export function resumeNodes(source: RestoreSource): Phase {
+const REMOVE_OLD_NODES: Step = {
+  id: 'stale-nodes',
+  lane: SERIAL_LANE,
+  title: 'remove nodes that are not in cluster.yaml',
+  why: 'the backup still lists the old machines',
+  run: removeOldNodes,
+};
+
+export function resumeNodes(source: Pick<RestoreSource, 'meta'>): Phase {
   return {
     id: 'resume-nodes',
     title: 'Restart the node components',
     plan: (spec, observed, results = []) => [
-      {
-        id: 'stale-nodes',
-        lane: SERIAL_LANE,
-        title: 'remove nodes that are not in cluster.yaml',
-        why: 'the backup still lists the old machines',
-        run: removeOldNodes,
-      },
+      ...(isOurs(spec, 'host') ? [REMOVE_OLD_NODES] : []),
       ...spec.machines
         .filter(isNode)
         .filter(({ name }) => observed.machines[name]?.facts !== undefined)

@@ -3,6 +3,7 @@ import { finishEndpoint, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/pha
 import { JOIN_PHASES } from '../kubeadm/join.ts';
 import { UPGRADE_PHASES } from '../kubeadm/upgrade.ts';
 import type { Phase } from '../step.ts';
+import { shareMachineFiles } from '../steps/share-files.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
 import { changePodNetwork } from './change-pod-network.ts';
@@ -33,7 +34,12 @@ const besideKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'k
 const throughKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'kubeadm', 'manage', phases);
 
 /** What quorate adds to a kubeadm cluster: marks, tools and timers. These phases restart nothing. */
-export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm(markMachines, shareBackupKey, startTimers);
+export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm(
+  markMachines,
+  shareBackupKey,
+  startTimers,
+  shareMachineFiles,
+);
 
 /**
  * What brings a cluster in line with cluster.yaml, in order. Machines are added before others are removed, and the

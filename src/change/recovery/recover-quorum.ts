@@ -9,12 +9,15 @@ import { clusterView, standInHost } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
 import { wipeMachine } from '../machine/wipe-machine.ts';
 import { openFleet } from '../open-cluster.ts';
 import { PHASES } from '../phases/index.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
+import { kubeadmStandInSource, type StandInSource } from './stand-in-source.ts';
 import { recoverWithStandIns } from './stand-ins.ts';
 
 export interface RecoverOptions extends ChangeOptions {
@@ -33,6 +36,15 @@ export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverO
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
     const members = await sortMembers(ctx, fleet, observed, options);
+    if (!isOurs(spec, 'control-plane')) {
+      const source = await kubeadmStandInSource(ctx, fleet, observed, members.survivor);
+      const { report } = await apply(
+        { fleet, observed },
+        { phases: [recoveryPhase(members, source)], ignoresApi: true },
+      );
+      for (const machine of members.lost) ctx.emit('warning', { text: rejoinAdvice(spec, machine) });
+      return report;
+    }
     const { report } = await apply(
       { fleet, observed },
       {
@@ -112,7 +124,8 @@ async function refuseAnswering(ctx: Context, fleet: Fleet, lost: readonly string
   });
 }
 
-function recoveryPhase({ survivor, survivors, lost }: Members): Phase {
+/** `source`: only for a kubeadm cluster. */
+function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInSource): Phase {
   const step = (id: string, title: string, why: string, run: Step['run'], machine?: MachineSpec): Step => ({
     id,
     lane: SERIAL_LANE,
@@ -126,24 +139,12 @@ function recoveryPhase({ survivor, survivors, lost }: Members): Phase {
     id: 'recover-quorum',
     title: 'Recover etcd quorum',
     plan: (spec, observed) => [
-      ...lost
-        .filter(({ name }) => clusterView(spec, observed).machine(name).state !== 'absent')
-        .map((machine) =>
-          step(
-            `${machine.name}/fence`,
-            `wipe the cluster from ${machine.name}, including its disk`,
-            'lost members that return with their data would form a second cluster',
-            async (ctx, { fleet }) => {
-              await wipeMachine(ctx, fleet, machine);
-            },
-            machine,
-          ),
-        ),
+      ...lost.flatMap((machine) => fenceSteps(spec, observed, machine)),
       step(
         `${survivor.name}/stand-in`,
         `regain quorum with temporary stand-ins for the lost members (${names}), then remove the lost members`,
         'this keeps every write that the survivor has',
-        (ctx, tools) => recoverWithStandIns(ctx, tools, survivor, survivors),
+        (ctx, tools) => recoverWithStandIns(ctx, tools, survivor, survivors, source),
         survivor,
       ),
       step(
@@ -160,6 +161,27 @@ function recoveryPhase({ survivor, survivors, lost }: Members): Phase {
       ),
     ],
   };
+}
+
+function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): readonly Step[] {
+  const { name } = machine;
+  const { state, facts } = clusterView(spec, observed).machine(name);
+  const isWiped = isOurs(spec, 'host');
+  if (isWiped ? state === 'absent' : facts === undefined) return [];
+  return [
+    {
+      id: `${name}/fence`,
+      lane: SERIAL_LANE,
+      title: isWiped
+        ? `wipe the cluster from ${name}, including its disk`
+        : `stop the control plane of ${name}, and move its manifests and data aside`,
+      why: 'lost members that return with their data would form a second cluster',
+      run: async (ctx, { fleet }) => {
+        await (isWiped ? wipeMachine(ctx, fleet, machine) : fenceKubeadmMachine(ctx, fleet.machine(name)));
+      },
+      machine: name,
+    },
+  ];
 }
 
 /** As the cluster will be observed once the lost machines are wiped. */

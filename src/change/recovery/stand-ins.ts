@@ -13,10 +13,11 @@ import { STAND_IN_DATA_DIR, STAND_IN_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import endScript from '../../node/scripts/end-stand-ins.sh';
 import redirectToStandIns from '../../node/scripts/redirect-to-stand-ins.sh';
-import { loadCa } from '../../pki/certificate.ts';
+import { type KeyPair, loadCa } from '../../pki/certificate.ts';
 import { ETCD_PEER_PORT } from '../../spec/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
+import type { StandInSource } from './stand-in-source.ts';
 
 /** Each stand-in gets a peer and a client port above this, derived from its id so that a later run finds them. */
 const FIRST_PORT = 12_380;
@@ -41,6 +42,7 @@ export async function recoverWithStandIns(
   tools: Toolbox,
   survivor: MachineSpec,
   survivors: readonly MachineSpec[],
+  source?: StandInSource,
 ): Promise<void> {
   const remote = tools.fleet.machine(survivor.name);
   const { members } = await readSurvivor(ctx, remote);
@@ -48,7 +50,7 @@ export async function recoverWithStandIns(
   const addresses = survivors.map(({ address }) => address);
   const lost = members.filter((member) => !addresses.includes(peerAddress(member)));
   const standIns = standInsFor(members, lost);
-  if (standIns.length > 0) await startStandIns(ctx, tools, survivor, members, standIns);
+  if (standIns.length > 0) await startStandIns(ctx, tools, survivor, members, standIns, source);
   await awaitLeader(ctx, remote, standIns.length);
   // Only this machine reaches the stand-ins, so another leader could not replicate to them.
   await takeLeadership(ctx, tools, survivor, survivors);
@@ -118,12 +120,21 @@ async function startStandIns(
   survivor: MachineSpec,
   members: readonly SurvivingMember[],
   standIns: readonly StandIn[],
+  source: StandInSource | undefined,
 ): Promise<void> {
   const remote = tools.fleet.machine(survivor.name);
-  await uploadProgram(ctx, tools, remote);
-  await writeCertificates(ctx, tools, survivor, standIns);
+  await (source === undefined ? uploadProgram(ctx, tools, remote) : copyProgram(ctx, remote, source.program));
+  await writeCertificates(ctx, tools, survivor, standIns, source?.ca ?? (await tools.shared(ctx)).cas['etcd/ca']);
   const turned = standIns.flatMap(({ member, peerPort }) => [peerAddress(member), String(peerPort)]);
-  await remote.exec(ctx, ['sh', '-c', TURN_SCRIPT, 'turn', survivor.address, String(ETCD_PEER_PORT), ...turned]);
+  await remote.exec(ctx, [
+    'sh',
+    '-c',
+    TURN_SCRIPT,
+    'turn',
+    survivor.address,
+    String(source?.peerPort ?? ETCD_PEER_PORT),
+    ...turned,
+  ]);
   for (const standIn of standIns) {
     const unit = unitOf(standIn);
     // An interrupted run may already have started the stand-in.
@@ -189,6 +200,11 @@ async function uploadProgram(ctx: Context, tools: Toolbox, remote: Machine): Pro
   await remote.upload(ctx, program.path, `${STAND_IN_DATA_DIR}/etcd`, 0o700);
 }
 
+async function copyProgram(ctx: Context, remote: Machine, program: string): Promise<void> {
+  await remote.exec(ctx, ['install', '-d', '-m', '0700', STAND_IN_DATA_DIR, STAND_IN_DIR]);
+  await remote.exec(ctx, ['install', '-m', '0700', program, `${STAND_IN_DATA_DIR}/etcd`]);
+}
+
 /** Long enough for an interrupted recovery that continues later. */
 const CERTIFICATE_TTL_MS = 86_400_000;
 
@@ -198,9 +214,9 @@ async function writeCertificates(
   tools: Toolbox,
   survivor: MachineSpec,
   standIns: readonly StandIn[],
+  authority: KeyPair,
 ): Promise<void> {
-  const { cas } = await tools.shared(ctx);
-  const issue = await loadCa(cas['etcd/ca']);
+  const issue = await loadCa(authority);
   const files = await Promise.all(
     standIns.map(async ({ member }) => {
       const { certificate, privateKey } = await issue(
@@ -219,7 +235,7 @@ async function writeCertificates(
       ];
     }),
   );
-  const ca = { path: `${STAND_IN_DIR}/ca.crt`, content: cas['etcd/ca'].certificate, mode: 0o644 };
+  const ca = { path: `${STAND_IN_DIR}/ca.crt`, content: authority.certificate, mode: 0o644 };
   await tools.fleet.machine(survivor.name).writeFiles(ctx, [ca, ...files.flat()]);
 }
 

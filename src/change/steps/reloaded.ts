@@ -7,7 +7,7 @@ import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { servedPort } from '../../pki/inventory.ts';
-import { NEEDS_RESTART_TO_RELOAD, servingPorts } from '../../pki/serving.ts';
+import { NEEDS_RESTART_TO_RELOAD, type ServingPort, servingPorts } from '../../pki/serving.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -28,9 +28,10 @@ export async function awaitReloaded(
   machine: MachineSpec,
   leaves: readonly Pick<ExpectedCertificate, 'path'>[],
   onUnresponsive: 'let be' | 'wait' = 'let be',
+  served: readonly ServingPort[] = servingPorts(spec, machine),
 ): Promise<void> {
   const written = new Set(leaves.map(({ path }) => path));
-  const ports = servingPorts(spec, machine).filter(({ path }) => path !== undefined && written.has(path));
+  const ports = served.filter(({ path }) => path !== undefined && written.has(path));
   const programs = Object.entries(NEEDS_RESTART_TO_RELOAD).filter(([, path]) => written.has(path));
   if (ports.length + programs.length === 0) return;
   const remote = tools.fleet.machine(machine.name);

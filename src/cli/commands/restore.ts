@@ -14,7 +14,7 @@ import {
 export const command: CommandDefinition = {
   kind: 'Restore',
   description:
-    'Replaces the state of the cluster with a backup. Use it when the cluster is lost, or when its data is damaged. Everything written since the backup is lost. Checks the backup before it changes anything. Machines may be new or have other addresses. Data that is replaced is kept on the machines. Asks for the name of the cluster.',
+    'Replaces the state of the cluster with a backup. Use it when the cluster is lost, or when its data is damaged. Everything written since the backup is lost. Checks the backup before it changes anything. Machines may be new or have other addresses; those of an adopted cluster may be empty, but keep their names and addresses. Data that is replaced is kept on the machines. Asks for the name of the cluster.',
   examples: [
     ['quorate restore latest', 'the newest backup, from a control plane or the bucket'],
     ['quorate restore ./demo-20261121T060000Z-cp1.tar.age --identity key.txt', 'a file on this host'],
@@ -60,11 +60,13 @@ export async function run(session: Session, { args, options }: Invocation<Restor
 
 function render(report: RestoreReport, { style, glyphs }: Theme): string {
   const { cluster, endpoint, takenAt, apiReadyMs, durationMs, keys, contentHash, revision, restoredRevision } = report;
+  const { notes = ['the replaced data is in /var/lib/etcd/before-restore-* on the members; remove it when you like'] } =
+    report;
   return [
     `${style.green(glyphs.ok)} cluster ${cluster} is restored to ${takenAt}: ${endpoint}`,
     `  the API responded after ${formatDuration(apiReadyMs)}; all checks finished after ${formatDuration(durationMs)}`,
     `  ${keys} keys with content hash ${contentHash.slice(0, 16)}${glyphs.ellipsis}, as in the backup`,
     `  revision ${revision} continues at ${restoredRevision}, higher than any revision that clients have seen`,
-    `  ${style.dim('the replaced data is in /var/lib/etcd/before-restore-* on the members; remove it when you like')}`,
+    ...notes.map((note) => `  ${style.dim(note)}`),
   ].join('\n');
 }

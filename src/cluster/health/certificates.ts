@@ -27,6 +27,16 @@ export interface MachineCertificates {
   readonly digests: Readonly<Record<string, string>>;
   /** Result of the last run of the machine's renewal timer. */
   readonly renewal?: RenewalState;
+  /** Only where kubeadm wrote the files. */
+  readonly discovered?: {
+    readonly caFile: string;
+    /** Files that all control planes must share. */
+    readonly sharedPaths: readonly string[];
+    /** The hosts that a kubeconfig may point to. */
+    readonly hosts: readonly string[];
+    readonly gaps: readonly string[];
+    readonly warnings: readonly string[];
+  };
 }
 
 /** A cluster's certificates at one moment. */
@@ -125,7 +135,8 @@ function programsAreFresh({ machines }: ClusterCertificates): ConditionResult {
 }
 
 function sharedIsEqual({ machines }: ClusterCertificates): ConditionResult {
-  const problems = SHARED_PATHS.flatMap((path) => {
+  const paths = [...new Set(machines.flatMap(({ discovered }) => discovered?.sharedPaths ?? SHARED_PATHS))];
+  const problems = paths.flatMap((path) => {
     const copies = machines.flatMap(({ machine, digests }) =>
       // Workers and load balancers have their own copy, which may differ.
       machine.role === 'control-plane' || machine.role === 'etcd'
@@ -137,26 +148,32 @@ function sharedIsEqual({ machines }: ClusterCertificates): ConditionResult {
     if (new Set(copies.map(({ digest }) => digest)).size < 2) return [];
     return [`${path} differs: ${copies.map(({ name, digest }) => `${name} ${digest.slice(0, 12)}`).join(', ')}`];
   });
-  return expectNoProblems(problems, `${SHARED_PATHS.length} files`);
+  return expectNoProblems(problems, `${paths.length || SHARED_PATHS.length} files`);
 }
 
 function kubeconfigsAreRight({ machines }: ClusterCertificates, spec: ClusterSpec): ConditionResult {
-  const all = machines.flatMap(({ machine, kubeconfigs, certificates }) =>
+  const all = machines.flatMap(({ machine, kubeconfigs, certificates, discovered }) =>
     kubeconfigs.map((conf) => ({
       ...conf,
       machine: machine.name,
-      wanted: serverOf(spec, machine, conf.path),
-      trusted: certificates[certificatePath('ca')],
+      wanted: discovered ? acceptedServer(spec, discovered.hosts, conf.server) : serverOf(spec, machine, conf.path),
+      caFile: discovered?.caFile ?? certificatePath('ca'),
+      trusted: certificates[discovered?.caFile ?? certificatePath('ca')],
     })),
   );
   if (all.length === 0) return skipped('no kubeconfig can be read');
-  const problems = all.flatMap(({ machine, path, server, wanted, caBundle, trusted }) => [
+  const problems = all.flatMap(({ machine, path, server, wanted, caBundle, caFile, trusted }) => [
     ...(server === wanted ? [] : [`${path} of ${machine} points to ${server || 'no server'}, not ${wanted}`]),
     ...(caBundle === '' || trusted === undefined || caBundleDigest(caBundle) === caBundleDigest(trusted)
       ? []
-      : [`${path} of ${machine} trusts a CA other than ${certificatePath('ca')}`]),
+      : [`${path} of ${machine} trusts a CA other than ${caFile}`]),
   ]);
   return expectNoProblems(problems, `${all.length} checked`);
+}
+
+/** kubeadm's versions differ in which kubeconfigs use the endpoint, so any address of the cluster is right. */
+function acceptedServer({ endpoint }: ClusterSpec, hosts: readonly string[], server: string): string {
+  return URL.canParse(server) && hosts.includes(new URL(server).hostname) ? server : endpoint.url;
 }
 
 /** Control plane components use their local API server; every other client uses the endpoint. */

@@ -6,6 +6,7 @@ import { certificatePath, keyPath } from '../../pki/names.ts';
 import { sharedPathsOf } from '../../pki/shared.ts';
 import { ARCHIVE_SUFFIXES, CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
 import { clusterFileText } from '../../spec/export.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec, type S3Spec } from '../../spec/types.ts';
 import { BACKUP_PATH, BACKUP_SERVICE, BACKUP_TIMER, backupTimer, backupUnit } from '../backup-units.ts';
@@ -22,6 +23,11 @@ import {
 } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/backup.sh';
+import ownEtcd from '../scripts/lib/backup-etcd.sh';
+import kubeadmEtcd from '../scripts/lib/backup-etcd-kubeadm.sh';
+import ownFiles from '../scripts/lib/backup-files.sh';
+import kubeadmFiles from '../scripts/lib/backup-files-kubeadm.sh';
+import { SHARE_FILES_PATH } from './machine-files.ts';
 
 export const backup: Component = {
   id: 'backup',
@@ -73,7 +79,10 @@ export function encryptedIdentityPath(spec: ClusterSpec): string {
 
 function backupScript(spec: ClusterSpec): string {
   const cipher = cipherNameOf(spec);
-  return renderScript(script, {
+  const library = isOurs(spec, 'control-plane')
+    ? { 'backup-etcd': ownEtcd, 'backup-files': ownFiles }
+    : { 'backup-etcd': kubeadmEtcd, 'backup-files': kubeadmFiles };
+  const constants = {
     CONTENT_AWK: KEYSPACE_SUMMARY_AWK,
     CONTENT_QUERY: KEYSPACE_QUERY,
     SEAL: cipher,
@@ -81,21 +90,18 @@ function backupScript(spec: ClusterSpec): string {
     RECIPIENT_PREFIX: CIPHER_FORMATS[cipher].recipientPrefix,
     LOCKED_IDENTITY: encryptedIdentityPath(spec),
     ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' '),
-  });
+    SHARE_FILES_PATH,
+  };
+  return renderScript(script, constants, library);
 }
 
-function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
-  const { directory, retention, s3 } = spec.etcd.snapshots;
+/** Where etcd and the keys of a cluster that quorate built are. On kubeadm's hosts the script discovers this. */
+function ownPaths(spec: ClusterSpec, machine: MachineSpec): Readonly<Record<string, string>> {
   const isExternal = spec.etcd.topology === 'external';
   // With external etcd, any member is used, with the API server's client certificate.
   const hosts = isExternal ? etcdMachines(spec).map(({ address }) => address) : ['127.0.0.1'];
   const client = isExternal ? 'apiserver-etcd-client' : 'etcd/healthcheck-client';
-  const values = {
-    cluster: spec.name,
-    machine: machine.name,
-    directory,
-    retention_seconds: String(secondsOf(retention)),
-    kubernetes_version: spec.kubernetesVersion,
+  return {
     etcd_image: imageReference('etcd', spec.kubernetesVersion),
     etcd_endpoints: hosts.map((host) => `https://${host}:${ETCD_CLIENT_PORT}`).join(' '),
     etcd_cacert: certificatePath('etcd/ca'),
@@ -105,6 +111,18 @@ function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
     shared_files: sharedPathsOf(spec, machine)
       .map((path) => path.slice(1))
       .join(' '),
+  };
+}
+
+function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
+  const { directory, retention, s3 } = spec.etcd.snapshots;
+  const values = {
+    cluster: spec.name,
+    machine: machine.name,
+    directory,
+    retention_seconds: String(secondsOf(retention)),
+    kubernetes_version: spec.kubernetesVersion,
+    ...(isOurs(spec, 'control-plane') ? ownPaths(spec, machine) : {}),
     remote: s3 === undefined ? '' : remoteOf(s3),
     remote_authority: s3?.caFile === undefined ? '' : S3_CA_PATH,
   };

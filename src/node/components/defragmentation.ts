@@ -1,9 +1,13 @@
 // Weekly defragmentation frees the space of deleted keys in etcd's database. `quorate etcd defrag` runs it now.
+
+import { isOurs } from '../../spec/owners.ts';
 import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/defragment-etcd.sh';
+import ownMember from '../scripts/lib/defragment-member.sh';
+import kubeadmMember from '../scripts/lib/defragment-member-kubeadm.sh';
 import { scaleTimeoutFor } from '../slow-machines.ts';
 
 /**
@@ -27,11 +31,15 @@ export const defragmentation: Component = {
   runsOn: PLACEMENTS.members,
   files: [
     scriptFile(SCRIPT_PATH, ({ spec }) =>
-      renderScript(script, {
-        DEFRAG_MIN_BYTES,
-        DEFRAG_MIN_PERCENT,
-        DEFRAG_DEADLINE_S: scaleTimeoutFor(spec, DEADLINE_S),
-      }),
+      renderScript(
+        script,
+        {
+          DEFRAG_MIN_BYTES,
+          DEFRAG_MIN_PERCENT,
+          DEFRAG_DEADLINE_S: scaleTimeoutFor(spec, DEADLINE_S),
+        },
+        { 'defragment-member': isOurs(spec, 'etcd') ? ownMember : kubeadmMember },
+      ),
     ),
     textFile(unitPath('quorate-defragment-etcd.service'), service),
     textFile(unitPath(TIMER), timer),

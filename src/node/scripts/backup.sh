@@ -107,7 +107,7 @@ run() {
   fi
   exit "$code"
 }
-
+. lib/backup-etcd.sh
 export ETCDCTL_CACERT="$etcd_cacert" ETCDCTL_CERT="$etcd_cert" ETCDCTL_KEY="$etcd_key" ETCDCTL_DIAL_TIMEOUT=$((5 * TIME_FACTOR))s
 
 # Takes the first voting member that answers: sets ETCDCTL_ENDPOINTS, etcd_version and database_bytes.
@@ -183,27 +183,9 @@ hash_kv() {
   [ "$database_bytes" -le $((256 * 1024 * 1024)) ] || { echo null; return; }
   etcdctl endpoint hashkv --rev="$1" -w json --command-timeout=$((1 * TIME_FACTOR))m 2>/dev/null | jq -ce '
     .[0].HashKV | select(.hash != null)
-    | { hash: (.hash | tostring), compactRevision: ((.compact_revision // 0) | tostring) }' || echo null
+    | { hash: (.hash | tostring), compactRevision: ((.compact_revision // 0) | tostring) }' | grep . || echo null
 }
-
-# Copies the machine's files to $stage/files, so that digests and archive cover the same content. Prints their names.
-collect() {
-  mkdir "$stage/files"
-  cp "$CLUSTER_FILE_PATH" "$stage/files/cluster.yaml"
-  echo cluster.yaml
-  for shared in $shared_files; do
-    [ -f "$root$shared" ] || fail "/$shared is missing"
-    echo "$shared"
-  done
-  (cd "$root" && find etc/kubernetes/manifests -maxdepth 1 -type f -name '*.yaml' | sort)
-  (cd "$root" && find etc/kubernetes/kube-apiserver -type f 2>/dev/null | sort)
-}
-
-# Secrets in a snapshot can be read only with the keys that were in use when it was taken.
-keys_digest() {
-  # shellcheck disable=SC2086 # a list
-  (cd "$root" && cat $shared_files 2>/dev/null) | sha256sum
-}
+. lib/backup-files.sh
 
 # What meta.json and the label have in common.
 facts() {

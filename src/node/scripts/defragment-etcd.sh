@@ -3,19 +3,7 @@
 # and the leader's machine does the work for all: one member after the other, its own last.
 set -u
 . lib/lock.sh
-
-PATH=/usr/local/sbin:/usr/local/bin:$PATH
-pki=/etc/kubernetes/pki/etcd
-own=https://127.0.0.1:2379
-min_percent=$DEFRAG_MIN_PERCENT
-
-# ask URL ARGUMENTS...: etcdctl with one member.
-ask() {
-  url=$1
-  shift
-  etcdctl --endpoints="$url" --cacert=$pki/ca.crt --cert=$pki/healthcheck-client.crt --key=$pki/healthcheck-client.key \
-    --dial-timeout=$((2 * TIME_FACTOR))s --command-timeout=$((5 * TIME_FACTOR))s "$@"
-}
+. lib/defragment-member.sh
 # voters: id, name and URL of each member that votes.
 voters() { ask $own member list | awk -F ', ' '$6 == "false" { sub(/,.*/, "", $5); print $1, $3, $5 }'; }
 # status URL: leader, follower or lost, then the file's size, the bytes in use, and the last applied entry.

@@ -6,6 +6,7 @@
 set -u
 . lib/delete.sh
 . lib/etcd-sandbox.sh
+. lib/set-data-aside.sh
 . lib/stand-ins.sh
 
 end_stand_ins >/dev/null 2>&1
@@ -31,28 +32,5 @@ done
 stop_etcd_sandbox "$2"
 delete_trees "$ROTATION_DIR" || exit 1
 
-# read_revision: from JSON.
-read_revision() { sed -n 's/.*"revision":\([0-9]*\).*/\1/p'; }
-stamp=$(read_revision 2>/dev/null < "$RESTORED_PATH")
-[ -z "$stamp" ] || echo "restored $stamp"
-[ "$1" = yes ] && [ -d /var/lib/etcd/member ] || exit 0
-found=$(etcdutl snapshot status /var/lib/etcd/member/snap/db -w json 2>/dev/null | read_revision)
-# A restored copy that etcd has run on since is worth keeping.
-if [ -e "$UNPROVED_MARK" ] && [ -n "$found" ] && [ "$found" -le "${stamp:-0}" ]; then
-  delete_trees /var/lib/etcd/member
-  exit
-fi
-if [ -n "$found" ]; then
-  echo "revision $found"
-  if [ "$found" -gt "${stamp:-0}" ]; then
-    install -d -m 0700 /var/lib/quorate
-    printf '{"revision":%s}\n' "$found" > "$RESTORED_PATH"
-    sync "$RESTORED_PATH"
-  fi
-else
-  echo unreadable
-fi
-aside=$FORMER_DATA_PREFIX$(date +%s)
-while [ -e "$aside" ]; do aside=$aside-1; done
-install -d -m 0700 "$aside" && mv -T /var/lib/etcd/member "$aside/member" || exit 1
-rm -f "$UNPROVED_MARK"
+print_restored_revision
+[ "$1" != yes ] || set_data_aside "$ETCD_DATA_DIR"

@@ -47,7 +47,7 @@ describe('timeouts follow the time factor', () => {
     const now = String.raw`(Date|performance)\.now\(\)`;
     expect(
       check(CODE, new RegExp(String.raw`${now} \+ |${now} - [^,;]* [<>]=? `), {
-        'src/certificates/renew.ts': 'the age of a lease',
+        'src/certificates/await-renewed.ts': 'the age of a lease',
         'src/cluster/health/await-healthy.ts': 'the interval between full checks',
         'src/cluster/hubble/observe.ts': 'when to report the state of a stream',
         'src/cluster/kube/tokens.ts': 'the lifetime of a token',

@@ -25,7 +25,7 @@ export function exitCodeOf({ good, conditions }: CertificateCheck): number {
   return good ? 0 : FAMILIES.incomplete;
 }
 
-function render({ cluster, conditions, good, unchecked }: CertificateCheck, theme: Theme): string {
+function render({ cluster, conditions, good, unchecked, warnings = [] }: CertificateCheck, theme: Theme): string {
   const { style, glyphs } = theme;
   const failures = conditions.filter(({ state }) => state === 'failed').length;
   const verdict = good
@@ -34,5 +34,6 @@ function render({ cluster, conditions, good, unchecked }: CertificateCheck, them
       ? style.yellow(`not all certificates of ${cluster} could be checked`)
       : style.red(`${failures} of ${conditions.length} checks failed for the certificates of ${cluster}`);
   const gaps = unchecked.map((gap) => `${style.yellow(glyphs.unknown)} ${gap}`);
-  return [renderConditions(conditions, theme), ...gaps, '', verdict].join('\n');
+  const notes = warnings.map((text) => `${style.yellow(glyphs.warning)} ${text}`);
+  return [renderConditions(conditions, theme), ...gaps, ...notes, '', verdict].join('\n');
 }

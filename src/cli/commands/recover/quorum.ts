@@ -1,12 +1,13 @@
 import { Option } from 'commander';
 import { recoverQuorum } from '../../../change/recovery/recover-quorum.ts';
+import { isOurs } from '../../../spec/owners.ts';
 import { changeResult, planSummary } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'QuorumRecovery',
   description:
-    "For etcd members that are permanently lost. Removes what is left of them, and keeps every write on the disk of the survivor: temporary empty members on the survivor's machine restore the quorum until the lost members are removed from etcd. Then new members join, as in cluster.yaml. Asks for the name of the cluster first.",
+    "For etcd members that are permanently lost. Removes what is left of them, and keeps every write on the disk of the survivor: temporary empty members on the survivor's machine restore the quorum until the lost members are removed from etcd. Then new members join, as in cluster.yaml; in an adopted cluster, nothing is deleted and you join them afterwards. Asks for the name of the cluster first.",
   examples: [
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3', ''],
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3 --confirm demo', 'skip the confirmation'],
@@ -34,7 +35,9 @@ export async function run(session: Session, { options }: Invocation<QuorumFlags>
     survivor,
     lost,
     confirm: async (plan) => {
-      const question = `Everything on ${lost.join(', ')} will be deleted. Type the name of the cluster to continue:`;
+      const names = lost.join(', ');
+      const what = isOurs(spec, 'host') ? `Everything on ${names} will be deleted` : `${names} will leave the cluster`;
+      const question = `${what}. Type the name of the cluster to continue:`;
       await session.confirmName(question, spec.name, given, planSummary(plan));
     },
   });

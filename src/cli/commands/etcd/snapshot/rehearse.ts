@@ -29,10 +29,11 @@ export async function run(session: Session, { args, options }: Invocation<OpenBa
 function render(report: RehearsalReport, theme: Theme): string {
   const { style, glyphs } = theme;
   const { archive, outcome, conditions, restoreMs, recoveryPointMs, snapshotBytes, recordedOn } = report;
-  const verdict =
-    outcome === 'ok'
-      ? style.green(`${glyphs.ok} ${archive} can restore the cluster`)
-      : style.red(`${glyphs.failed} ${archive} cannot restore the cluster`);
+  const passed =
+    restoreMs === undefined
+      ? style.yellow(`${glyphs.warning} ${archive} passed the checks that could run; its Secrets were not read`)
+      : style.green(`${glyphs.ok} ${archive} can restore the cluster`);
+  const verdict = outcome === 'ok' ? passed : style.red(`${glyphs.failed} ${archive} cannot restore the cluster`);
   const time =
     restoreMs === undefined ? 'no API server responded' : `the API server responded after ${formatDuration(restoreMs)}`;
   return [

@@ -1,0 +1,78 @@
+// The restore of a kubeadm cluster: the owner's files and data come back, and nothing is rendered.
+import { minorVersionNumber } from '../../backup-archive/format.ts';
+import type { ChangePlan } from '../../change/change-cluster.ts';
+import { markMachines } from '../../change/phases/adopt-machines.ts';
+import { ADOPTION_PHASES } from '../../change/phases/index.ts';
+import { rejoinAdvice, replacedFilesDir } from '../../change/recovery/fence-kubeadm.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { OpenBackup } from '../open-backup.ts';
+import { canRead } from '../programs.ts';
+import { compareData } from '../restore/etcd.ts';
+import { resumeNodes } from '../restore/start.ts';
+import { requireFitHosts, requireOthersOff } from './hosts.ts';
+import { fencePhase, filesPhase, type KubeadmSource, membersPhase, startPhase } from './phases.ts';
+import { chooseTargets } from './targets.ts';
+import { verifyPhase } from './verify.ts';
+
+/** Changes nothing. Throws ARCHIVE_VERSION, and the errors of chooseTargets, requireFitHosts and requireOthersOff. */
+export async function planKubeadmRestore(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observed,
+  backup: OpenBackup,
+  etcdToken: string,
+): Promise<{ readonly plan: ChangePlan; readonly notes: readonly string[] }> {
+  const { meta, snapshotPath, etcdutl } = backup;
+  const targets = chooseTargets(fleet.spec, observed, backup);
+  const versions = versionWarnings(fleet.spec, backup);
+  await requireFitHosts(ctx, fleet, observed, targets.restored);
+  const others = await requireOthersOff(ctx, fleet, observed, targets, backup);
+  const off = others.map((name) => `${name} is no member of the restored etcd: keep it off until it has been reset`);
+  for (const text of [...targets.warnings, ...versions, ...off]) ctx.emit('warning', { text });
+  const savedDir = replacedFilesDir();
+  const source: KubeadmSource = { meta, snapshotPath, etcdToken, etcdutl: etcdutl.path, savedDir, ...targets };
+  const dataDirs = new Map(
+    targets.restored.flatMap(({ saved: { name, layout } }) =>
+      layout.member?.dataDir ? [[name, layout.member.dataDir] as const] : [],
+    ),
+  );
+  const phases = [
+    markMachines,
+    fencePhase(source),
+    filesPhase(source),
+    membersPhase(source),
+    compareData(source, dataDirs),
+    startPhase(source),
+    resumeNodes(source),
+    ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
+    verifyPhase(source),
+  ];
+  const places = [...new Set(dataDirs.values())].map((dataDir) => `${dataDir}/before-restore-*`);
+  const notes = [
+    `replaced data and files, if there were any, are in ${[...places, savedDir].join(' and ')}`,
+    ...targets.leftOut.map(({ machine }) => rejoinAdvice(fleet.spec, machine)),
+    ...off,
+  ];
+  return { plan: { phases, ignoresApi: true }, notes };
+}
+
+/** Throws ARCHIVE_VERSION for a snapshot that no etcdutl of quorate's can restore. */
+function versionWarnings({ kubernetesVersion }: ClusterSpec, { meta, etcdutl }: OpenBackup): readonly string[] {
+  if (!canRead(etcdutl.version, meta.etcdVersion)) {
+    const text = `the backup is from etcd ${meta.etcdVersion}, and quorate's etcdutl ${etcdutl.version} cannot restore it`;
+    throw new QuorateError('ARCHIVE_VERSION', text, {
+      hint: 'get its snapshot for your own etcdutl: age -d -i KEY ARCHIVE | tar -x snapshot.db',
+    });
+  }
+  const isOlder = minorVersionNumber(meta.etcdVersion) < minorVersionNumber(etcdutl.version);
+  return [
+    ...(isOlder ? [`etcdutl ${etcdutl.version} restores the data of etcd ${meta.etcdVersion}, which is untested`] : []),
+    ...(meta.kubernetesVersion === kubernetesVersion
+      ? []
+      : [`the cluster returns to Kubernetes ${meta.kubernetesVersion}; cluster.yaml says ${kubernetesVersion}`]),
+  ];
+}

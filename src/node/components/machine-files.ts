@@ -1,0 +1,80 @@
+// Control planes cannot read each other's files, so those of a kubeadm cluster keep theirs in etcd (ADR 0012).
+import { isOurs } from '../../spec/owners.ts';
+import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
+import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
+import { scriptFile, textFile } from '../file.ts';
+import { BACKUP_STATE_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { renderScript } from '../script.ts';
+import script from '../scripts/share-files.sh';
+
+export const SHARE_FILES_PATH = `${SCRIPTS_DIR}/share-files`;
+/** A copy of the recipients that the machine last encrypted its files to. */
+export const SHARED_STAMP = `${BACKUP_STATE_DIR}/shared-with`;
+/** After the machine's name, in a backup's directory `machines`. */
+export const MACHINE_FILES_SUFFIX = '.tar.gz.age';
+/** Entries beside a machine's files: the output of print_layout, and of describe_host. */
+export const LAYOUT_ENTRY = '.quorate-layout';
+export const HOST_ENTRY = '.quorate-host';
+
+const TIMER = 'quorate-share-files.timer';
+const INTERVAL_MINUTES = 15;
+
+/** The machines whose files a backup holds. None where quorate can render the files again. */
+export function machinesWithOwnFiles(spec: ClusterSpec): readonly MachineSpec[] {
+  return isOurs(spec, 'control-plane') ? [] : [...machinesOf(spec, 'control-plane'), ...machinesOf(spec, 'etcd')];
+}
+
+export const machineFiles: Component = {
+  id: 'machine-files',
+  part: 'backups',
+  what: 'backup of machine files',
+  about: `Every ${INTERVAL_MINUTES} minutes, stores the machine's files in etcd, encrypted with the backup key, so that every backup has them.`,
+  runsOn: {
+    name: 'control planes and machines of role etcd, in adopted clusters',
+    has: (spec, machine) => !isOurs(spec, 'control-plane') && PLACEMENTS.caHosts.has(spec, machine),
+  },
+  files: [
+    scriptFile(SHARE_FILES_PATH, shareScript),
+    textFile(unitPath('quorate-share-files.service'), service),
+    textFile(unitPath(TIMER), () =>
+      timerUnit("save this machine's files for backups", [`OnCalendar=*:7/${INTERVAL_MINUTES}`]),
+    ),
+  ],
+  units: [TIMER],
+  owns: [SHARED_STAMP],
+  change: 'in place',
+};
+
+function shareScript({ spec, machine }: NodeInput): string {
+  const plane = ['kubelet', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
+  const components = [
+    ...(machine.role === 'control-plane' ? plane : []),
+    ...(PLACEMENTS.members.has(spec, machine) ? ['etcd'] : []),
+  ];
+  return renderScript(script, {
+    MACHINE: machine.name,
+    MACHINE_ADDRESS: machine.address,
+    MACHINES: machinesWithOwnFiles(spec)
+      .map(({ name }) => name)
+      .sort()
+      .join(' '),
+    COMPONENTS: components.join(' '),
+    KEY_PREFIX: `/quorate/${spec.name}/files/`,
+    ENTRY_SUFFIX: MACHINE_FILES_SUFFIX,
+    SHARED_STAMP,
+    LAYOUT_ENTRY,
+    HOST_ENTRY,
+  });
+}
+
+function service(): string {
+  return `[Unit]
+Description=quorate: save this machine's files for backups
+
+[Service]
+Type=oneshot
+ExecStart=${SHARE_FILES_PATH} put
+TimeoutStartSec=300
+Nice=10
+`;
+}

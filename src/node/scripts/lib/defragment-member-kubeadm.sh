@@ -1,0 +1,12 @@
+. lib/layout.sh
+
+discover_layout
+own=$(layout_value member.url)
+min_percent=$DEFRAG_MIN_PERCENT
+
+# ask URL ARGUMENTS...: etcdctl with one member.
+ask() {
+  url=$1
+  shift
+  run_etcdctl --endpoints="$url" "$@"
+}

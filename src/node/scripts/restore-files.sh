@@ -1,0 +1,48 @@
+#!/bin/sh
+# Puts files of a backup in their places, with their modes and owners. Argument: a directory for those that it replaces.
+# Standard input: a tar with `plan` (lines of `ACTION PATH`), and the file of line N as `N`. Prints `ACTION PATH` for each change.
+set -eu
+. lib/delete.sh
+saved=$1
+umask 077
+work=$(mktemp -d /run/quorate-restore.XXXXXX)
+trap 'delete_trees "$work"' EXIT
+trap 'exit 1' HUP INT TERM
+tar -x -p --same-owner -f - -C "$work"
+
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+has_content() {
+  if [ -L "$1" ]; then [ "$(readlink "$1")" = "$(readlink -- "$2")" ]; else [ ! -L "$2" ] && cmp -s -- "$1" "$2"; fi
+}
+is_same() { has_content "$1" "$2" && [ "$(stat -c '%a %u %g' "$1")" = "$(stat -c '%a %u %g' -- "$2")" ]; }
+copy_access() { chown --reference="$1" -- "$2" && chmod --reference="$1" -- "$2"; }
+
+# put FROM TO. The kubelet ignores the temporary file because of its dot.
+put() {
+  if [ -d "$2" ] && [ ! -L "$2" ]; then
+    rmdir -- "$2" 2>/dev/null || { echo "$2 is a directory, but not in the backup; move it away" >&2; exit 1; }
+  elif exists "$2"; then
+    mkdir -p -- "$saved${2%/*}"
+    cp -a --backup=numbered -- "$2" "$saved$2"
+  fi
+  temporary=${2%/*}/.quorate-restoring
+  cp -dT --preserve=mode,ownership --remove-destination -- "$1" "$temporary"
+  [ -L "$temporary" ] || sync -- "$temporary"
+  mv -fT -- "$temporary" "$2"
+  sync -- "${2%/*}/"
+  printf '%s %s\n' "$action" "$2"
+}
+
+line=0
+while IFS= read -r entry; do
+  line=$((line + 1)) action=${entry%% *} path=${entry#* }
+  from=$work/$line
+  case $action in
+    parent) exists "$path" || { mkdir -- "$path"; copy_access "$from" "$path"; } ;;
+    directory) exists "$path" || mkdir -- "$path"; copy_access "$from" "$path" ;;
+    replace) is_same "$from" "$path" || put "$from" "$path" ;;
+    add) exists "$path" || put "$from" "$path" ;;
+    offer)
+      if ! exists "$path"; then put "$from" "$path"; elif ! has_content "$from" "$path"; then put "$from" "$path.from-backup"; fi ;;
+  esac
+done < "$work/plan"
