@@ -23,6 +23,7 @@ export function discoveredPki(
     sharedPaths: machine.role === 'worker' ? [] : [...cas, ...named].filter((path) => files[path] !== undefined),
     hosts: [
       ...['localhost', '127.0.0.1', '[::1]', spec.endpoint.host, spec.endpoint.vip ?? ''],
+      ...(spec.previousEndpoints ?? []).map(({ host }) => host),
       ...controlPlanes(spec).flatMap(({ name, address }) => [name, address]),
       ...[layout.apiServer?.advertiseAddress ?? []].flat(),
     ],

@@ -127,9 +127,15 @@ describe('external etcd under standalone kubelets', () => {
   });
 });
 
-/** Signs the certificates again with a date in the past. */
-const EXPIRE = `cd /etc/kubernetes/pki
-  expire() { openssl x509 -CA $1.crt -CAkey $1.key -set_serial $RANDOM -days -1; }
+/** `expire CA` signs a certificate again, with an end in the past. */
+const IN_PKI = `cd /etc/kubernetes/pki
+  expire() {
+    old=$(openssl x509)
+    openssl x509 -x509toreq -copy_extensions copy -key $1.key <<< "$old" |
+      openssl x509 -req -copy_extensions copy -force_pubkey <(openssl x509 -noout -pubkey <<< "$old") \
+        -CA $1.crt -CAkey $1.key -set_serial $RANDOM -days -1
+  }`;
+const EXPIRE = `${IN_PKI}
   for name in apiserver apiserver-kubelet-client; do expire ca < $name.crt > new; mv new $name.crt; done
   for name in apiserver-etcd-client etcd/{server,peer,healthcheck-client}; do expire etcd/ca < $name.crt > new; mv new $name.crt; done
   for file in ../{admin,super-admin,scheduler,controller-manager}.conf; do
@@ -164,9 +170,8 @@ describe('a single machine with etcd in /data/etcd', () => {
   });
 
   it('is restored in place from a backup whose certificate has expired since', async () => {
-    const expire =
-      'openssl x509 -CA ca.crt -CAkey ca.key -set_serial 7 -days -1 -in apiserver-kubelet-client.crt -out new';
-    await c.hosts.run('cp1', `cd /etc/kubernetes/pki; ${expire}; mv new apiserver-kubelet-client.crt`);
+    const file = 'apiserver-kubelet-client.crt';
+    await c.hosts.run('cp1', `${IN_PKI}; expire ca < ${file} > new; mv new ${file}`);
     const archive = await save(c);
     await c.kubectl('create configmap lost');
     await c.run('restore', archive, '--confirm', NAME);

@@ -9,6 +9,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { rollbackVersion } from '../engine/version-change.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
+import { refreshMachineFiles } from './share-files.ts';
 
 const KUBELET = '/usr/local/bin/kubelet';
 
@@ -25,6 +26,7 @@ export function upgradeBackupSteps(spec: ClusterSpec, observed: Observed): Step[
   const run: Step['run'] = async (ctx, { fleet }) => {
     try {
       const earlier = hasBegun ? await firstSince(ctx, fleet, record.upgradingSince) : undefined;
+      if (earlier === undefined) await refreshMachineFiles(ctx, fleet, observed);
       const name = earlier ?? (await backUp(ctx, fleet, makers));
       ctx.emit('note', { text: `the backup from before ${to} is ${name}` });
     } catch (error) {
