@@ -81,7 +81,8 @@ function listDefinitions(kube: KubeClient): Promise<readonly KubernetesObject[]>
       const { items } = await kube
         .api(ApiextensionsV1Api)
         .listCustomResourceDefinition({ labelSelector: MANAGED_SELECTOR }, setHeaderOptions('Accept', accept));
-      return items.map(({ metadata }) => ({ kind: KINDS.definition[1], metadata }));
+      // An empty list of metadata has null for its items.
+      return (items ?? []).map(({ metadata }) => ({ kind: KINDS.definition[1], metadata }));
     } catch (error) {
       // A starting API server briefly lacks API groups.
       if (httpStatus(error) === 404) return [];
