@@ -264,6 +264,11 @@ export const ERRORS = {
     meaning: 'pods could not be evicted from a node; each is listed with the reason',
     hint: 'change the replicas or the PodDisruptionBudget of their workload and retry, or stop the drain with: quorate node uncordon NODE',
   },
+  FENCE_REFUSED: {
+    family: 'precondition',
+    meaning: 'a node cannot be fenced because its machine may be running, or unfenced because it has not booted',
+    hint: 'see docs/guides/fence.md',
+  },
   NODE_NOT_FOUND: {
     family: 'kube',
     meaning: 'the cluster has no node with this name',
@@ -375,6 +380,16 @@ export const ERRORS = {
     family: 'machine',
     meaning: 'a local machine could not be created, started or stopped',
     hint: 'run: quorate machine logs NAME',
+  },
+  REBOOT_FAILED: {
+    family: 'machine',
+    meaning: 'a machine did not reboot, or did not return healthy; the run has stopped',
+    hint: 'check the console of the machine, then run the same command again',
+  },
+  PACKAGE_UPGRADE_FAILED: {
+    family: 'machine',
+    meaning: "apt could not download or install a machine's package upgrades; the machine was not rebooted",
+    hint: "fix apt's error, then run the same command again",
   },
   MACHINE_NOT_FOUND: {
     family: 'machine',

@@ -56,7 +56,11 @@ async function checkMachines(
   const fleet = openFleet(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: DISK_MS });
   // The cluster's record has Cilium's tunnel port.
-  const observed = await observe(ctx, fleet, { parts: spec.networking.cni === 'cilium' ? ['kube'] : [], inspections });
+  const observed = await observe(ctx, fleet, {
+    parts: spec.networking.cni === 'cilium' ? ['kube'] : [],
+    inspections,
+    nextBoot: true,
+  });
   const answers = answerResults(spec, observed);
   const seen = reachableMachines({ spec, observed });
   if (seen.length === 0) return { checks: answers };

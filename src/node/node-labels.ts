@@ -8,7 +8,9 @@ const ROLE_LABELS: Readonly<Record<MachineSpec['role'], readonly string[]>> = {
   loadbalancer: [],
 };
 
-const EXCLUDE_FROM_LOAD_BALANCERS = 'node.kubernetes.io/exclude-from-external-load-balancers';
+export const EXCLUDE_FROM_LOAD_BALANCERS = 'node.kubernetes.io/exclude-from-external-load-balancers';
+/** The label's value on a node that quorate is rebooting. */
+export const EXCLUDED_FOR_REBOOT = 'quorate-reboot';
 
 function ownLabels(machine: MachineSpec): Record<string, string> {
   return { ...(machine.zone ? { 'topology.kubernetes.io/zone': machine.zone } : {}), ...machine.labels };

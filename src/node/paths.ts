@@ -48,6 +48,10 @@ export const HOLD_PLUGIN_PATH = '/opt/cni/bin/hold-pods';
 /** Where flanneld writes the subnet that it has leased for the node. */
 export const FLANNEL_LEASE_PATH = '/run/flannel/subnet.env';
 
+/** Packages create it when their update needs a reboot, and list themselves in its .pkgs. */
+export const REBOOT_REQUIRED_PATH = '/run/reboot-required';
+export const BOOT_DIR = '/boot';
+
 export const PROC_SYS = '/proc/sys';
 export const SYS_NET = '/sys/class/net';
 /** quorate's nftables tables as nft listed them once they were loaded, in files named FAMILY-TABLE. */

@@ -6,6 +6,7 @@ import { NEEDS_RESTART_TO_RELOAD } from '../pki/serving.ts';
 import { BINARIES_STAMP, PINNED_LABEL } from './facts.ts';
 import * as paths from './paths.ts';
 import layoutAwk from './scripts/layout.awk';
+import apt from './scripts/lib/apt.sh';
 import certificates from './scripts/lib/certificates.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
 import deleteTrees from './scripts/lib/delete.sh';
@@ -22,8 +23,10 @@ import lease from './scripts/lib/lease.sh';
 import lock from './scripts/lib/lock.sh';
 import machineFiles from './scripts/lib/machine-files.sh';
 import metrics from './scripts/lib/metrics.sh';
+import ownHost from './scripts/lib/own-host.sh';
 import podNetworks from './scripts/lib/pod-networks.sh';
 import programs from './scripts/lib/programs.sh';
+import reboot from './scripts/lib/reboot.sh';
 import removeCilium from './scripts/lib/remove-cilium.sh';
 import renew from './scripts/lib/renew.sh';
 import setDataAside from './scripts/lib/set-data-aside.sh';
@@ -45,6 +48,7 @@ const CONSTANTS: ScriptConstants = {
     .join('\n'),
 };
 const LIBRARY: Readonly<Record<string, string>> = {
+  apt,
   certificates,
   'cluster-paths': clusterPaths,
   delete: deleteTrees,
@@ -61,8 +65,10 @@ const LIBRARY: Readonly<Record<string, string>> = {
   lock,
   'machine-files': machineFiles,
   metrics,
+  'own-host': ownHost,
   'pod-networks': podNetworks,
   programs,
+  reboot,
   'remove-cilium': removeCilium,
   renew,
   'set-data-aside': setDataAside,

@@ -47,7 +47,10 @@ export async function withOperatorLock<T>(
   const holder: Holder = { id: randomUUID(), who, verb, process: await processIdentity(process.pid) };
   const taken: string[] = [];
   const lost = new AbortController();
-  const beat = setInterval(() => void keep(ctx, fleet, taken, holder, lost), BEAT_MS).unref();
+  let beating: Promise<void> | undefined;
+  const beat = setInterval(() => {
+    beating = keep(ctx, fleet, taken, holder, lost);
+  }, BEAT_MS).unref();
   try {
     for (const name of [...names].sort()) {
       await take(ctx, fleet, name, holder);
@@ -56,6 +59,8 @@ export async function withOperatorLock<T>(
     return await work({ ...ctx, signal: AbortSignal.any([ctx.signal, lost.signal]) });
   } finally {
     clearInterval(beat);
+    // A late heartbeat would take the lock again.
+    await beating;
     await Promise.all(taken.map((name) => drop(ctx, fleet, name, holder)));
   }
 }
@@ -109,7 +114,7 @@ async function keep(
   ctx: Context,
   fleet: Fleet,
   names: readonly string[],
-  { id }: Holder,
+  holder: Holder,
   lost: AbortController,
 ): Promise<void> {
   // Continues after Ctrl-C, because a rollback can take minutes.
@@ -117,8 +122,7 @@ async function keep(
   await Promise.all(
     names.map(async (name) => {
       try {
-        // A reboot clears the machine's lock. That is not a takeover: only another holder aborts the run.
-        const { exitCode } = await run(own, fleet, name, BEAT_MS, 'beat', id);
+        const { exitCode } = await run(own, fleet, name, BEAT_MS, 'beat', holder.id, JSON.stringify(holder));
         if (exitCode === TAKEN)
           lost.abort(new QuorateError('LOCKED', `${name}: another operator has taken over the cluster`));
       } catch (error) {

@@ -22,12 +22,16 @@ export async function withoutBalancerTraffic<T>(
   machine: string,
   work: () => Promise<T>,
 ): Promise<T> {
-  await tellBalancers(ctx, tools, machine, OUT);
+  await takeOutOfBalancers(ctx, tools, machine);
   try {
     return await thenAwaitBalancer(ctx, tools.fleet, machine, work);
   } finally {
     if (!ctx.signal.aborted) await returnToBalancers(ctx, tools, machine);
   }
+}
+
+export async function takeOutOfBalancers(ctx: Context, tools: Toolbox, machine: string): Promise<void> {
+  await tellBalancers(ctx, tools, machine, OUT);
 }
 
 export async function returnToBalancers(ctx: Context, tools: Toolbox, machine: string): Promise<void> {

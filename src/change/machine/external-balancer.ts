@@ -22,7 +22,7 @@ function detectionSecondsOf({ spec, leaving }: Fleet): number | undefined {
 }
 
 /** Waits until the load balancer has had the time to notice API servers that have just become ready. */
-async function awaitBalancer(ctx: Context, fleet: Fleet, machines: readonly string[]): Promise<void> {
+export async function awaitBalancer(ctx: Context, fleet: Fleet, machines: readonly string[]): Promise<void> {
   const seconds = detectionSecondsOf(fleet);
   if (seconds === undefined) return;
   const text = `${machines.join(', ')}: waiting ${seconds} s for the load balancer (loadBalancer.detectionSeconds)`;
@@ -101,10 +101,11 @@ export async function leaveBalancer(
   const going = ready.filter((name) => machines.includes(name));
   // Without another API server, clients gain nothing.
   if (detectionSecondsOf(fleet) === undefined || going.length === ready.length) return;
-  await Promise.all(going.map((name) => terminate(ctx, fleet.machine(name))));
+  await Promise.all(going.map((name) => terminateApiServer(ctx, fleet.machine(name))));
 }
 
-async function terminate(ctx: Context, remote: Machine): Promise<void> {
+/** Returns when the API server has served for its shutdown delay. */
+export async function terminateApiServer(ctx: Context, remote: Machine): Promise<void> {
   const server = await runningApiServer(ctx, remote);
   if (server === undefined) return;
   await remote.exec(ctx, ['sh', '-c', 'kill -TERM "$1"', 'kill', server.pid], { allowFailure: true });

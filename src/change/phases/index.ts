@@ -15,6 +15,7 @@ import { prepareHost } from './prepare-host.ts';
 import { prepareMachines } from './prepare-machines.ts';
 import { recordCluster } from './record-cluster.ts';
 import { removeMachines } from './remove-machines.ts';
+import { returnNodes } from './return-nodes.ts';
 import { rollControlPlanes } from './roll-control-planes.ts';
 import { rollWorkers } from './roll-workers.ts';
 import { startControlPlane } from './start-control-plane.ts';
@@ -67,6 +68,7 @@ export const PHASES: readonly Phase[] = [
   ...ours('pki', prepareMachines),
   ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
   ...ours('cluster-objects', formCluster),
+  returnNodes,
   ...ours('kubelet', rollWorkers),
   ...ours('host', removeMachines),
   ...ours('pod-network', changePodNetwork, denyByDefault),

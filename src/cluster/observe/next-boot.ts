@@ -49,6 +49,10 @@ export interface NextBoot {
   /** Firewall units that are enabled, and whose rules are not loaded. */
   readonly stoppedFirewalls: readonly string[];
   readonly isContainer: boolean;
+  /** Why the machine needs a reboot. */
+  readonly rebootRequired?: string;
+  /** unattended-upgrades may reboot the machine. */
+  readonly rebootsUnattended?: boolean;
 }
 
 /** Undefined if the script did not run to its end. */
@@ -70,6 +74,8 @@ export function parseNextBoot(output: string): NextBoot | undefined {
     devices: words('device'),
     stoppedFirewalls: words('firewall'),
     isContainer: of('container').length > 0,
+    rebootRequired: words('required')[0],
+    rebootsUnattended: of('unattended').length > 0,
   };
 }
 

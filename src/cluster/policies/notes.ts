@@ -14,7 +14,11 @@ export interface Note {
     | 'nodes-omitted'
     | 'not-highly-available'
     | 'not-in-file'
-    | 'stray-manifest';
+    | 'stray-manifest'
+    | 'reboot-required'
+    | 'reboot-unfinished'
+    | 'node-down'
+    | 'node-fenced';
   readonly text: string;
   /** The next command. */
   readonly fix?: string;

@@ -14,6 +14,7 @@ import { addressCheck, foreignClusterCheck, identityCheck } from './identity.ts'
 import { dnsServerCheck, forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
 import { egressCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
+import { unattendedRebootCheck } from './reboots.ts';
 import type { MachineCheck, MachineCheckInput, MachineProblem } from './types.ts';
 import { uncheckedMachines } from './unchecked.ts';
 
@@ -32,6 +33,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   machineDiskLatencyCheck,
   machineClockCheck,
   servicesCheck,
+  unattendedRebootCheck,
   portsCheck,
   reachabilityCheck,
   forwardingCheck,

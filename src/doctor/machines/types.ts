@@ -30,15 +30,16 @@ export interface ReachableMachine {
   readonly machine: MachineSpec;
   readonly facts: NonNullable<ObservedMachine['facts']>;
   readonly inspection?: HostInspection;
+  readonly boot?: ObservedMachine['boot'];
   /** The machine has not joined yet, so problems can be fixed before quorate writes to it. */
   readonly isNew: boolean;
 }
 
 export function reachableMachines({ spec, observed }: MachineCheckInput): readonly ReachableMachine[] {
   return spec.machines.flatMap((machine) => {
-    const { facts, inspection } = observed.machines[machine.name] ?? {};
+    const { facts, inspection, boot } = observed.machines[machine.name] ?? {};
     if (facts === undefined) return [];
-    return [{ machine, facts, isNew: isNewMachine(facts), inspection }];
+    return [{ machine, facts, isNew: isNewMachine(facts), inspection, boot }];
   });
 }
 

@@ -33,6 +33,7 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
   'machine-system': [ofHosts(inspected), ofHosts(({ facts }) => facts.kernel === '' && 'its kernel is unknown')],
   'machine-disk': [ofHosts(({ facts }) => facts.disks.length === 0 && 'no file system was measured')],
   'machine-disk-latency': [ofHosts(latency)],
+  'machine-unattended-reboot': [({ boot }) => boot === null && 'its boot configuration cannot be read'],
   'machine-ports': [inspected],
   'machine-reachability': [inspected],
   'machine-forwarding': [inspected, rules],

@@ -1,6 +1,8 @@
 #!/bin/sh
 # Prints what a machine will boot with, as records `boot KIND …` separated by tabs (next-boot.ts reads them).
 export LC_ALL=C
+. lib/reboot.sh
+
 say() { printf 'boot\t%s\t%s\n' "$1" "${2-}"; }
 # lines KIND PATTERN FILE...: the lines that match, with file and line number.
 lines() {
@@ -56,4 +58,7 @@ if grep -qsE '^[^#]*(drop|reject|include)' /etc/nftables.conf && systemctl -q is
     say firewall nftables.service
   fi
 fi
+reason=$(reboot_reason)
+[ -z "$reason" ] || say required "$reason"
+apt-config shell on Unattended-Upgrade::Automatic-Reboot/b | grep -q true && say unattended
 say complete

@@ -2,7 +2,7 @@ import type { CommandGroup } from '../../command.ts';
 
 export const machine: CommandGroup = {
   name: 'machine',
-  summary: 'list, start, stop, kill and enter the machines of the cluster',
+  summary: 'list, start, stop, reboot and enter the machines of the cluster',
   description:
     'A machine is a host that runs a node. Machines that quorate created on this host can be started, shut down, and killed as in a power failure. You can run commands on any of them.',
   examples: [
@@ -15,6 +15,7 @@ export const machine: CommandGroup = {
     { name: 'start', summary: 'start machines', load: () => import('./start.ts') },
     { name: 'stop', summary: 'shut machines down', load: () => import('./stop.ts') },
     { name: 'kill', summary: 'power off machines without a shutdown', load: () => import('./kill.ts') },
+    { name: 'reboot', summary: 'reboot machines in turn, without an outage', load: () => import('./reboot.ts') },
     { name: 'replace', summary: 'replace a machine that is permanently lost', load: () => import('./replace.ts') },
     { name: 'exec', summary: 'run a command on a machine', load: () => import('./exec.ts') },
     { name: 'shell', summary: 'open a root shell on a machine', load: () => import('./shell.ts') },

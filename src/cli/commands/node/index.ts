@@ -2,7 +2,7 @@ import type { CommandGroup } from '../../command.ts';
 
 export const node: CommandGroup = {
   name: 'node',
-  summary: 'list, cordon and drain nodes',
+  summary: 'list, cordon, drain and fence nodes',
   description:
     'The nodes of the cluster as Kubernetes sees them. Drain a node before you work on its machine, and uncordon it afterwards.',
   examples: [
@@ -20,5 +20,7 @@ export const node: CommandGroup = {
     { name: 'cordon', summary: 'mark nodes as unschedulable', load: () => import('./cordon.ts') },
     { name: 'uncordon', summary: 'mark nodes as schedulable', load: () => import('./uncordon.ts') },
     { name: 'drain', summary: 'cordon nodes and evict their pods', load: () => import('./drain.ts') },
+    { name: 'fence', summary: 'move the pods of a dead node at once', load: () => import('./fence.ts') },
+    { name: 'unfence', summary: 'let a fenced node take pods again', load: () => import('./unfence.ts') },
   ],
 };

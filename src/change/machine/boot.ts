@@ -1,0 +1,103 @@
+// Reboots one machine, and waits until it answers with a new boot ID.
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { processIdentity } from '../../core/process.ts';
+import { firstLine } from '../../core/text.ts';
+import { throwIfAborted, waitFor } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { SHUTDOWN_CHECK_SCRIPT } from '../../machines/systemd.ts';
+import { renderScript } from '../../node/script.ts';
+import type { MachineSpec } from '../../spec/types.ts';
+
+/** Servers may test their memory for ten minutes. */
+const BOOT_DEADLINE_MS = 900_000;
+const ASK_DEADLINE_MS = 15_000;
+const BOOT_ID = '"$(cat /proc/sys/kernel/random/boot_id)"';
+
+const READ_BOOT = renderScript(`. lib/reboot.sh
+printf '%s\\n' ${BOOT_ID} "$(reboot_reason)"
+${SHUTDOWN_CHECK_SCRIPT}`);
+
+/** The machine compares the boot ID itself, so a repeated request cannot reboot it twice. */
+const REBOOT = `[ ${BOOT_ID} != "$1" ] || exec systemctl reboot`;
+
+export interface Boot {
+  readonly id: string;
+  /** Why the machine needs a reboot. */
+  readonly required?: string;
+  readonly isShuttingDown: boolean;
+}
+
+/** Throws MACHINE_UNREACHABLE. */
+export async function readBoot(ctx: Context, remote: Machine): Promise<Boot> {
+  const { stdout } = await remote.exec(ctx, ['sh', '-c', READ_BOOT, 'read-boot'], { timeoutMs: ASK_DEADLINE_MS });
+  const [id = '', required = '', shutdown = ''] = stdout.split('\n');
+  if (id === '') throw new QuorateError('MACHINE_UNREACHABLE', `${remote.name} did not report its boot ID`);
+  return { id, ...(required === '' ? {} : { required }), isShuttingDown: shutdown !== '' };
+}
+
+/** True if quorate itself runs on the machine, and would end with it. */
+export async function isOperatorHost(ctx: Context, remote: Machine): Promise<boolean> {
+  const { bootId, pidNamespace } = await processIdentity(process.pid);
+  const constants = { OPERATOR_BOOT_ID: bootId, OPERATOR_PID_NAMESPACE: pidNamespace };
+  const script = renderScript('. lib/own-host.sh\nif is_operator_host; then echo yes; fi', constants);
+  return (await remote.exec(ctx, ['sh', '-c', script, 'own-host'])).stdout !== '';
+}
+
+/** Ends the boot `bootId`, and returns the next one. Throws REBOOT_FAILED, MACHINE_FAILED. */
+export async function reboot(ctx: Context, fleet: Fleet, machine: MachineSpec, bootId: string): Promise<Boot> {
+  const remote = fleet.machine(machine.name);
+  // A local machine shares this host's kernel. Its driver ends only its processes, and nothing there asks for a reboot.
+  if (fleet.provider !== undefined) await fleet.provider.stop(ctx, fleet.spec, machine);
+  let isAsked = fleet.provider !== undefined;
+  return awaitBoot(ctx, fleet, machine, async ({ id }) => {
+    if (id !== bootId) return true;
+    if (isAsked) return 'it still has its old boot ID';
+    const argv = ['sh', '-c', REBOOT, 'reboot', bootId];
+    const { exitCode, stderr } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
+    // Other codes mean that the shutdown has ended the command.
+    if (exitCode === 1 && !(await readBoot(ctx, remote)).isShuttingDown)
+      throw rebootFailed(machine.name, `${machine.name} refuses to reboot: ${stderr.trim()}`);
+    isAsked = exitCode === 0;
+    return 'it was asked to reboot';
+  });
+}
+
+/** Waits until the machine answers and is not shutting down. Starts a local machine. Throws REBOOT_FAILED. */
+export async function awaitBoot(
+  ctx: Context,
+  fleet: Fleet,
+  machine: MachineSpec,
+  accept: (boot: Boot) => Promise<true | string> = async () => true,
+): Promise<Boot> {
+  const { name } = machine;
+  await fleet.provider?.start(ctx, fleet.spec, machine);
+  let boot: Boot | undefined;
+  const isFinal = (error: unknown) => hasCode(error, 'REBOOT_FAILED');
+  const wait = { condition: `${name} has booted`, deadlineMs: BOOT_DEADLINE_MS, intervalMs: 1_000, isFinal };
+  try {
+    await waitFor(ctx, wait, async () => {
+      try {
+        boot = await readBoot(ctx, fleet.machine(name));
+        return boot.isShuttingDown ? 'it is shutting down' : await accept(boot);
+      } catch (error) {
+        // While a machine boots or shuts down, pam_nologin refuses logins that are otherwise valid.
+        if (hasCode(error, 'SSH_AUTH_FAILED', 'SUDO_REFUSED')) return firstLine(messageOf(error));
+        throw error;
+      }
+    });
+  } catch (error) {
+    throwIfAborted(ctx);
+    throw hasCode(error, 'WAIT_TIMED_OUT') ? rebootFailed(name, error.message, error) : error;
+  }
+  return boot ?? readBoot(ctx, fleet.machine(name));
+}
+
+export function rebootFailed(machine: string, text: string, cause?: unknown): QuorateError {
+  return new QuorateError('REBOOT_FAILED', `${text}\nthe run has stopped; no further machine was taken down`, {
+    hint: `check the console of ${machine}, or: quorate machine logs ${machine}; then run the same command again`,
+    data: { machine },
+    cause,
+  });
+}

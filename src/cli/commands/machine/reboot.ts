@@ -1,0 +1,131 @@
+import { Argument, Option } from 'commander';
+import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
+import { isOperatorHost } from '../../../change/machine/boot.ts';
+import type { RebootResult, RebootSettings } from '../../../change/machine/reboot-machine.ts';
+import { readProgress } from '../../../change/machine/reboot-progress.ts';
+import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
+import {
+  chooseReboots,
+  type RebootChoice,
+  type RebootRequest,
+  rebootPhases,
+} from '../../../change/phases/reboot-machines.ts';
+import { connectKube } from '../../../cluster/kube/connect.ts';
+import { observe } from '../../../cluster/observe/observe.ts';
+import type { Observed } from '../../../cluster/observe/observed.ts';
+import { mapLimit } from '../../../core/concurrency.ts';
+import type { Context } from '../../../core/context.ts';
+import { FAMILIES } from '../../../core/error-codes.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { count, formatDuration } from '../../../core/terminal/format.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import { firstLine } from '../../../core/text.ts';
+import type { Fleet } from '../../../machines/fleet.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
+import { confirmPlan } from '../../change.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+
+export const command: CommandDefinition = {
+  kind: 'MachineReboot',
+  description:
+    'Reboots machines while the cluster keeps serving: control planes one at a time and only if etcd keeps its quorum, then workers as rollingUpdate.maxUnavailable allows. Each is drained, hands over etcd leadership and the virtual IP, and must return healthy with a new boot ID before the run continues. After an interruption, the same command resumes and reboots no machine twice.',
+  examples: [
+    ['quorate machine reboot', 'all machines'],
+    ['quorate machine reboot w1 w2', ''],
+    ['quorate machine reboot --upgrade-packages --if-required --yes', 'regular patching'],
+  ],
+  takes: ['cluster', 'act'],
+  arguments: [new Argument('[machines...]', 'names, as shown by quorate machine list; default: all')],
+  options: [
+    new Option('--if-required', 'only machines with /run/reboot-required or a newly installed kernel'),
+    new Option('--upgrade-packages', "first upgrade the system's packages, except Kubernetes, etcd and the runtime"),
+  ],
+};
+
+export interface RebootReport {
+  readonly cluster: string;
+  /** `earlier`: an interrupted run had finished the machine. */
+  readonly machines: readonly (RebootResult & { readonly earlier?: string })[];
+  /** Machines that could not be rebooted. */
+  readonly skipped: readonly { readonly name: string; readonly reason: string }[];
+  readonly durationMs: number;
+}
+
+/** Throws MACHINE_NOT_FOUND, MACHINE_UNFIT, API_UNREACHABLE, the errors of rebootMachine and of changeCluster. */
+export function rebootMachines(
+  ctx: Context,
+  spec: ClusterSpec,
+  request: RebootRequest,
+  options: ChangeOptions,
+): Promise<RebootReport> {
+  return changeCluster(ctx, spec, { ...options, verb: 'machine reboot' }, async ({ apply }) => {
+    const cluster = await openCluster(ctx, spec, options);
+    const { fleet } = cluster;
+    for (const name of request.names) machineNamed(fleet, name);
+    requireApi(cluster.observed);
+    const { machines } = await observe(ctx, fleet, { parts: [], nextBoot: true });
+    const observed = { ...cluster.observed, machines };
+    const progress = await readProgress(await connectKube(ctx, fleet));
+    const choices = chooseReboots(fleet.spec, observed, progress, request);
+    await refuseOwnHost(ctx, fleet, choices);
+    const { report, results } = await apply(cluster, { phases: rebootPhases(choices, progress, request, observed) });
+    return {
+      cluster: spec.name,
+      machines: choices.flatMap(({ machine: { name }, action, why }) => {
+        if (action === 'skip') return [];
+        const untouched = { name, rebooted: false, ...(action === 'done' ? { earlier: why } : {}) };
+        return [results.find((result) => result?.name === name) ?? untouched];
+      }),
+      skipped: choices.flatMap(({ machine: { name }, action, why }) =>
+        action === 'skip' ? [{ name, reason: why }] : [],
+      ),
+      durationMs: report.durationMs,
+    };
+  });
+}
+
+async function refuseOwnHost(ctx: Context, fleet: Fleet, choices: readonly RebootChoice[]): Promise<void> {
+  if (fleet.provider !== undefined) return;
+  const names = choices.filter(({ action }) => action === 'reboot').map(({ machine }) => machine.name);
+  const found = await mapLimit(names, 16, (name) => isOperatorHost(ctx, fleet.machine(name)));
+  const own = names[found.indexOf(true)];
+  if (own === undefined) return;
+  const others = names.filter((name) => name !== own);
+  const instead = others.length === 0 ? '' : `, or name the others: quorate machine reboot ${others.join(' ')}`;
+  throw new QuorateError('MACHINE_UNFIT', `${own} cannot be rebooted from here: quorate itself runs on it`, {
+    hint: `run the command on another host${instead}`,
+  });
+}
+
+/** Also after a run that was interrupted while the only control plane was down. */
+function requireApi({ kube, machines }: Observed): void {
+  if (kube !== undefined) return;
+  const isOff = Object.values(machines).some(({ state }) => state === 'stopped');
+  throw new QuorateError('API_UNREACHABLE', 'the API is unavailable, so no node can be drained; nothing was changed', {
+    hint: `run: ${isOff ? 'quorate machine start; ' : ''}quorate health --wait; then the same command again`,
+  });
+}
+
+export async function run(
+  session: Session,
+  { args: [names], options }: Invocation<RebootSettings, [names: string[]]>,
+): Promise<Result> {
+  const { ifRequired, upgradePackages } = options;
+  const request = { names, ifRequired, upgradePackages };
+  const report = await rebootMachines(session.ctx, await session.spec(), request, { confirm: confirmPlan(session) });
+  const exitCode = report.skipped.length === 0 ? 0 : FAMILIES.incomplete;
+  return { data: report, text: (theme) => renderReboots(report, theme), exitCode };
+}
+
+export function renderReboots({ machines, skipped, durationMs }: RebootReport, { style, glyphs }: Theme): string {
+  const lines = machines.map(({ name, rebooted, upgraded, earlier }) => {
+    const what = rebooted ? 'rebooted' : earlier === undefined ? 'needs no reboot' : `not rebooted again: ${earlier}`;
+    const packages = upgraded === undefined ? '' : `, ${count(upgraded, 'package')} upgraded`;
+    return `${style.green(glyphs.ok)} ${name}: ${what}${packages}`;
+  });
+  return [
+    ...lines,
+    ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${firstLine(reason)}`)),
+    `  ${style.dim(formatDuration(durationMs))}`,
+  ].join('\n');
+}

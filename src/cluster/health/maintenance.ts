@@ -1,0 +1,56 @@
+// Notes about machines that need a reboot, and about dead and fenced nodes.
+import { findByName } from '../../core/per-object.ts';
+import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { fencedBootOf, isFenced } from '../kube/fence.ts';
+import type { ObservedNode } from '../kube/types.ts';
+import type { Observed, ObservedMachine } from '../observe/observed.ts';
+import type { Note } from '../policies/notes.ts';
+import { abbreviateNames } from './condition.ts';
+
+const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
+const FENCE_PAGE = 'docs/guides/fence.md';
+
+export function maintenanceNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
+  const ofNodes = spec.machines.flatMap(({ name }) => {
+    const node = findByName(observed.kube?.nodes, name);
+    const machine = observed.machines[name];
+    return node === undefined || machine === undefined ? [] : [...fenceNotes(node, machine), ...unfinishedReboot(node)];
+  });
+  return [...ofNodes, ...requiredReboots(spec, observed)];
+}
+
+/** Machines with the same reason share one note. */
+function requiredReboots(spec: ClusterSpec, { machines }: Observed): readonly Note[] {
+  const reasonOf = (name: string) => machines[name]?.boot?.rebootRequired;
+  const names = spec.machines.map(({ name }) => name);
+  return [...new Set(names.flatMap((name) => reasonOf(name) ?? []))].map((reason) => ({
+    id: 'reboot-required',
+    text: `${abbreviateNames(names.filter((name) => reasonOf(name) === reason))}: ${reason}`,
+    fix: 'quorate machine reboot --if-required',
+    more: REBOOT_PAGE,
+  }));
+}
+
+function unfinishedReboot({ name, labels }: ObservedNode): readonly Note[] {
+  if (labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_REBOOT) return [];
+  const text = `${name} is out of service: its reboot is in progress, or was interrupted`;
+  return [{ id: 'reboot-unfinished', text, fix: `quorate machine reboot ${name}`, more: REBOOT_PAGE }];
+}
+
+function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine): readonly Note[] {
+  const { name } = node;
+  if (isFenced(node)) {
+    const about = { id: 'node-fenced', more: FENCE_PAGE } as const;
+    if (facts === undefined) return [{ ...about, text: `${name} is fenced, and takes no pods` }];
+    if (facts.bootId !== fencedBootOf(node))
+      return [{ ...about, text: `${name} runs again, but is still fenced`, fix: `quorate node unfence ${name}` }];
+    const text = `${name} is fenced, but was never off: its former pods may have run twice`;
+    return [{ ...about, text, fix: `quorate machine reboot ${name}` }];
+  }
+  const isDead = facts === undefined && (state !== 'unreachable' || !node.ready);
+  const isReserved = node.taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
+  if (!isDead || isReserved) return [];
+  const text = `${name} is down: its pods wait for their eviction, and those of StatefulSets until it returns or is fenced`;
+  return [{ id: 'node-down', text, fix: `quorate node fence ${name}`, more: FENCE_PAGE }];
+}

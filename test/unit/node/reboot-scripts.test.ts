@@ -1,0 +1,114 @@
+// The scripts of `quorate machine reboot`, on directories of the test's own, with the real apt.
+import { execFileSync, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { upgradeScript } from '../../../src/change/machine/upgrade-packages.ts';
+import { NEXT_BOOT_SCRIPT, parseNextBoot } from '../../../src/cluster/observe/next-boot.ts';
+import { renderScript } from '../../../src/node/script.ts';
+import { hasProgram } from '../../helpers/programs.ts';
+
+let root: string;
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'quorate-reboot-'));
+});
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+function write(path: string, text = ''): string {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), text);
+  return join(root, path);
+}
+
+describe('the reason for a reboot', () => {
+  function reason(bootedS: number): string {
+    const constants = { REBOOT_REQUIRED_PATH: join(root, 'required'), BOOT_DIR: join(root, 'boot') };
+    const script = renderScript('. lib/reboot.sh\nreboot_reason', constants)
+      .replace('/run/systemd/container', join(root, 'container'))
+      .replace('/proc/stat', write('stat', `cpu 1 2\nbtime ${Math.round(bootedS)}\nprocesses 9\n`));
+    return execFileSync('sh', ['-uc', script], { encoding: 'utf8' }).trim();
+  }
+
+  it('names the packages of /run/reboot-required', () => {
+    expect(reason(0)).toBe('');
+    write('required');
+    expect(reason(0)).toBe('updates need a reboot');
+    write('required.pkgs', 'libc6\ndbus\nlibc6\n');
+    expect(reason(0)).toBe('updates need a reboot: dbus libc6');
+  });
+
+  it('is a kernel that was installed after the boot, and ends with the next boot', () => {
+    for (const version of ['6.1.0-9-amd64', '6.1.0-10-amd64']) write(`boot/vmlinuz-${version}`);
+    expect(reason(Date.now() / 1000 - 3600)).toBe('Linux 6.1.0-10-amd64 was installed after the last boot');
+    expect(reason(Date.now() / 1000 + 3600)).toBe('');
+  });
+});
+
+describe.skipIf(!hasProgram('apt-get'))('apt (needs apt-get)', () => {
+  const stanza = (name: string, version: string, more = '') =>
+    `Package: ${name}\nVersion: ${version}\nArchitecture: all\nMaintainer: t\nDescription: t\n${more}`;
+
+  /** A system with `installed` at version 1, and a repository with `offered` at version 2. */
+  function system(installed: readonly string[], offered: Readonly<Record<string, string>>): NodeJS.ProcessEnv {
+    const status = installed.map((name) => stanza(name, '1', 'Status: install ok installed\n'));
+    const packages = Object.entries(offered).map(([name, more]) => {
+      write(`repo/${name}.deb`, name);
+      const sum = createHash('sha256').update(name).digest('hex');
+      return stanza(name, '2', `Filename: ${name}.deb\nSize: ${name.length}\nSHA256: ${sum}\n${more}`);
+    });
+    write('repo/Packages', packages.join('\n'));
+    write('etc/apt/sources.list', `deb [trusted=yes] copy:${root}/repo ./\n`);
+    for (const directory of ['var/lib/apt/lists/partial', 'var/cache/apt/archives/partial', 'etc/apt/apt.conf.d'])
+      mkdirSync(join(root, directory), { recursive: true });
+    const dpkg = write('dpkg/status', status.join('\n'));
+    const config = `Dir "${root}"; Dir::State::status "${dpkg}"; APT::Sandbox::User "root";\n`;
+    return { PATH: process.env.PATH, APT_CONFIG: write('apt.conf', config), DPKG_ADMINDIR: dirname(dpkg) };
+  }
+
+  function download(env: NodeJS.ProcessEnv) {
+    const argv = ['-c', upgradeScript(join(root, 'run')), 'upgrade-packages', 'download'];
+    const { status, stdout, stderr } = spawnSync('sh', argv, { env, input: '', encoding: 'utf8' });
+    return { status, stderr, names: stdout.split('\n').filter(Boolean).sort() };
+  }
+
+  it('takes new kernels, and neither Kubernetes nor the runtime, nor what would pull them in', () => {
+    const cluster = ['kubelet', 'kubernetes-cni', 'containerd.io', 'runc', 'cri-tools', 'etcd-server'];
+    const offered = {
+      ...Object.fromEntries([...cluster, 'libssl3', 'linux-image-2'].map((name) => [name, ''])),
+      'linux-image': 'Depends: linux-image-2\n',
+      agent: 'Depends: runc (>= 2)\n',
+    };
+    const env = system([...cluster, 'libssl3', 'linux-image', 'agent'], offered);
+    expect(download(env)).toEqual({ status: 0, stderr: '', names: ['libssl3', 'linux-image', 'linux-image-2'] });
+    expect(existsSync(join(root, 'var/cache/apt/archives/libssl3_2_all.deb'))).toBe(true);
+    expect(readFileSync(join(root, 'dpkg/status'), 'utf8')).not.toMatch(/hold|Version: 2/);
+  });
+
+  it("keeps the owner's pins, except those that would move Kubernetes", () => {
+    const env = system(['kubelet', 'libssl3', 'tzdata'], { kubelet: '', libssl3: '', tzdata: '' });
+    const pin = (name: string, version: number) => `Package: ${name}\nPin: version ${version}\nPin-Priority: 1001\n\n`;
+    write('etc/apt/preferences', pin('libssl3', 1));
+    write('etc/apt/preferences.d/kubernetes', pin('kubelet', 2));
+    expect(download(env)).toMatchObject({ status: 0, names: ['tzdata'] });
+  });
+
+  it('fails if the lists cannot be fetched, instead of finding nothing to upgrade', () => {
+    const env = system(['libssl3'], {});
+    rmSync(join(root, 'repo'), { recursive: true });
+    expect(download(env)).toMatchObject({ status: 100, stderr: expect.stringContaining('Failed to fetch') });
+  });
+
+  it.each([
+    ['Unattended-Upgrade::Automatic-Reboot "true";', true],
+    ['Unattended-Upgrade { Automatic-Reboot "1"; };', true],
+    ['//Unattended-Upgrade::Automatic-Reboot "true";\nUnattended-Upgrade::Automatic-Reboot-WithUsers "true";', false],
+    ['Unattended-Upgrade::Automatic-Reboot "false";', false],
+  ])('reboots by itself with %j: %s', (text, expected) => {
+    const env = system([], {});
+    write('etc/apt/apt.conf.d/50unattended-upgrades', `${text}\n`);
+    const { stdout } = spawnSync('sh', ['-c', NEXT_BOOT_SCRIPT], { env, encoding: 'utf8' });
+    expect(parseNextBoot(stdout)?.rebootsUnattended).toBe(expected);
+  });
+});
