@@ -2,6 +2,7 @@
 import { changeCluster } from '../change/change-cluster.ts';
 import { refuseOtherCluster } from '../change/engine/guard-adopted.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
+import { deleteProgress } from '../change/machine/reboot-progress.ts';
 import { releaseMachine, stopTimers } from '../change/machine/release-machine.ts';
 import { type DriverOptions, type OpenCluster, openFleet } from '../change/open-cluster.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
@@ -118,6 +119,7 @@ async function removeStored(
   );
   const removals: Readonly<Record<string, () => Promise<unknown>>> = {
     "the machines' encrypted files below /quorate/files/ in etcd": async () => holder?.exec(ctx, [script, 'forget']),
+    'the record of an unfinished reboot': async () => deleteProgress(await connectKube(ctx, fleet)),
     [`the ConfigMap kube-system/${RECORD_NAME}`]: async () => {
       const kube = await connectKube(ctx, fleet);
       const core = kube.api(kube.library.CoreV1Api);

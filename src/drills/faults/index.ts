@@ -1,4 +1,5 @@
 // All faults. Scenarios and the journal refer to them by name.
+import { gatewayKill, powerOffAndFence } from './application.ts';
 import { certificateExpired } from './certificate.ts';
 import { clockStep } from './clock.ts';
 import { dataDamage, diskFull, diskSlow } from './etcd-data.ts';
@@ -16,6 +17,8 @@ export const FAULTS: readonly Fault[] = [
   machineHang,
   powerOff,
   powerCycle,
+  powerOffAndFence,
+  gatewayKill,
   networkDrop,
   networkDelay,
   vipConflict,

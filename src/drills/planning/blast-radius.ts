@@ -47,7 +47,7 @@ const SELF_HEAL_MS = 10_000;
 /** Faults that only slow a member down; a slow member still votes. */
 const SLOW_ONLY = ['api-flood', 'cpu-hog'];
 /** Faults that affect neither etcd members nor the network between them. */
-const BESIDE_VOTES = ['vip-removed', 'vip-conflict', 'network-delay', 'clock-step'];
+const BESIDE_VOTES = ['vip-removed', 'vip-conflict', 'network-delay', 'clock-step', 'gateway-kill'];
 /** Percent of lost packets that TCP can handle. */
 const BEARABLE_LOSS = 10;
 /** Components that etcd does not need in order to vote. */

@@ -6,7 +6,14 @@ import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { didYouMean } from '../../spec/suggest.ts';
-import { type ClusterSpec, controlPlanes, etcdMachines, loadBalancers, machinesOf } from '../../spec/types.ts';
+import {
+  type ClusterSpec,
+  controlPlanes,
+  etcdMachines,
+  loadBalancers,
+  machinesOf,
+  workloadMachines,
+} from '../../spec/types.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import { votersLost } from './blast-radius.ts';
 import { lackOfOwnership } from './owners-parts.ts';
@@ -74,6 +81,7 @@ export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): stri
     [needs.controlPlanes, controlPlanes(spec).length, 'control plane'],
     [needs.members, etcdMachines(spec).length, 'etcd member'],
     [needs.workers, machinesOf(spec, 'worker').length, 'worker'],
+    [needs.workloadNodes, workloadMachines(spec).length, 'workload node'],
     [needs.zones, zones, 'zone'],
   ];
   const lacks = [
@@ -83,6 +91,9 @@ export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): stri
     needs.stackedEtcd && spec.etcd.topology !== 'stacked'
       ? 'needs stacked etcd, the cluster has external etcd'
       : undefined,
+    needs.setting === undefined || (needs.setting === 'gateway' ? spec.gateway : spec.services)
+      ? undefined
+      : `needs spec.${needs.setting} in cluster.yaml`,
     needs.quorumLoss ? lackOfLoss(scenario, spec) : undefined,
     needs.vip === undefined ? undefined : lackOfVip(needs.vip, spec),
     needs.balancer === undefined ? undefined : lackOfHaproxy(spec),

@@ -4,13 +4,23 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { failureTolerance, quorum } from '../../cluster/quorum.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers, machinesOf } from '../../spec/types.ts';
+import {
+  type ClusterSpec,
+  controlPlanes,
+  etcdMachines,
+  isNode,
+  loadBalancers,
+  machinesOf,
+  workloadMachines,
+} from '../../spec/types.ts';
 import type { FaultCall, Scenario, Target } from '../scenarios/scenario.ts';
 
 /** Which machines have the roles that move. Absent: none, or unknown. */
 export interface RoleHolders {
   readonly etcdLeader?: string;
   readonly vipHolder?: string;
+  /** Known only once the drill has deployed its application. */
+  readonly application?: string;
   /** By the name of the lease. */
   readonly leases: Readonly<Record<string, string>>;
 }
@@ -83,6 +93,11 @@ export function targetScope(spec: ClusterSpec, target: Target): TargetScope {
     case 'vip-holder':
     case 'vip-backup':
       return { ...role, among: namesOf(loadBalancers(spec)) };
+    case 'application':
+      return {
+        ...role,
+        among: namesOf(target.of === 'stateful-set' ? machinesOf(spec, 'worker') : workloadMachines(spec)),
+      };
     case 'zones': {
       const among = namesOf(spec.machines.filter(({ zone }) => zone !== undefined));
       return { count: target.count, among, noun: 'zone' };
@@ -139,6 +154,11 @@ export function chooseTargets(target: Target, choice: TargetChoice): readonly st
 function chosen(target: Target, { spec, roles, random, named, taken = [] }: TargetChoice): readonly string[] {
   const holder = holderOf(target, roles) ?? '';
   if (target.pick === 'leader' || target.pick === 'vip-holder') return holder === '' ? [] : [holder];
+  if (target.pick === 'application') {
+    const { among } = targetScope(spec, target);
+    // Before the application is deployed, any of them shows that the scenario can run.
+    return among.filter((name) => name === (roles.application ?? among[0]));
+  }
   if (target.pick === 'zones') {
     const zones = [...new Set(spec.machines.flatMap(({ zone }) => zone ?? []))].sort();
     const hit = random.some(zones, target.count);
@@ -163,6 +183,12 @@ const KINDS = {
   loadbalancer: 'load balancer',
 } as const;
 
+const APPLICATION_ROLES = {
+  'load-balancer': "the node that announces a Service's address",
+  gateway: 'the node with the gateway replica that serves the client',
+  'stateful-set': "the worker with a StatefulSet's pod",
+} as const;
+
 /** `one control plane`, `the etcd leader`, `more than half of the workers`. */
 export function describeTarget(target: Target): string {
   switch (target.pick) {
@@ -183,6 +209,8 @@ export function describeTarget(target: Target): string {
       return 'the machine with the virtual IP';
     case 'vip-backup':
       return 'a machine that can take the virtual IP';
+    case 'application':
+      return APPLICATION_ROLES[target.of];
     case 'zones':
       return target.count === 1 ? 'all machines of one zone' : `all machines of ${target.count} zones`;
   }

@@ -24,6 +24,7 @@ import {
   removeSets,
   serverSeries,
 } from './api.ts';
+import { type Application, applicationSeries } from './application.ts';
 import {
   connectToMember,
   ETCD_REGISTERS,
@@ -57,6 +58,7 @@ export interface ProbeOptions {
   readonly prefix: string;
   readonly isLight: boolean;
   readonly watched?: WatchPlan;
+  readonly application?: Application;
 }
 
 export interface PreparedProbes {
@@ -131,7 +133,7 @@ type Parts = ReturnType<typeof makeParts>;
 function makeParts(
   ctx: Context,
   fleet: Fleet,
-  { prefix, isLight, watched }: ProbeOptions,
+  { prefix, isLight, watched, application }: ProbeOptions,
   { api, etcd, place, guarded }: Access,
 ) {
   const { spec } = fleet;
@@ -158,7 +160,11 @@ function makeParts(
     ...workloadSeries(ctx, fleet, place),
     ...(guarded === undefined ? [] : policySeries(spec, guarded)),
   ].map((one) => (isLight ? reduceRate(one) : one));
-  const series = [...own, ...(watched === undefined ? [] : watchedSeries(ctx, fleet, watched))];
+  const series = [
+    ...own,
+    ...(application === undefined ? [] : [applicationSeries(application)]),
+    ...(watched === undefined ? [] : watchedSeries(ctx, fleet, watched)),
+  ];
   const watch: SeriesInfo = {
     name: WATCH_SERIES,
     title: 'watch of registers and sets through the VIP',

@@ -35,6 +35,8 @@ export interface Series {
   readonly next: () => Operation | undefined;
   /** Operations that start together; default 1. */
   readonly atOnce?: number;
+  /** Operations that may be pending, for a series of more than five a second. */
+  readonly maxOutstanding?: number;
   /** The server closes a connection that is idle for this long. */
   readonly idleTimeoutMs?: number;
 }
@@ -69,13 +71,13 @@ export function startTicking(
   numbers: ClientIdAllocator,
   phaseMs: number,
 ): RunningTask {
-  const { info, atOnce = 1 } = series;
+  const { info, atOnce = 1, maxOutstanding = MAX_OUTSTANDING } = series;
   const free: number[] = [];
   const outstanding = new Set<Promise<void>>();
   let due = recorder.now() + phaseMs;
   let timer: NodeJS.Timeout | undefined;
   const begin = (): void => {
-    const operation = outstanding.size < MAX_OUTSTANDING ? series.next() : undefined;
+    const operation = outstanding.size < maxOutstanding ? series.next() : undefined;
     if (operation === undefined) return;
     const process = free.pop() ?? numbers();
     const running = perform(series, operation, process, recorder).then((record) => {

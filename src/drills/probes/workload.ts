@@ -74,17 +74,23 @@ function deployment(spec: ClusterSpec, image: string | undefined): KubeObject {
       template: {
         metadata: { labels: LABELS },
         spec: {
-          automountServiceAccountToken: false,
-          enableServiceLinks: false,
-          terminationGracePeriodSeconds: 1,
+          ...workloadPod(spec, image),
           topologySpreadConstraints: [spread('kubernetes.io/hostname'), spread('topology.kubernetes.io/zone')],
           ...(machines === 0 ? { tolerations: onPlanes } : {}),
-          securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: 'RuntimeDefault' } },
-          containers: [workloadContainer(spec, image)],
-          volumes: [{ name: 'corefile', configMap: { name: 'corefile' } }],
         },
       },
     },
+  };
+}
+
+export function workloadPod(spec: ClusterSpec, image?: string): object {
+  return {
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: 1,
+    securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: 'RuntimeDefault' } },
+    containers: [workloadContainer(spec, image)],
+    volumes: [{ name: 'corefile', configMap: { name: 'corefile' } }],
   };
 }
 

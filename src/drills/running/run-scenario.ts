@@ -15,6 +15,7 @@ import { type FaultRecord, HISTORY_VERSION, type WatchedInfo } from '../history/
 import { createRecorder, type FileRecorder } from '../history/recorder.ts';
 import { sharesClock } from '../planning/select.ts';
 import { chooseAllTargets, createRandom, type RoleHolders, roleHolders } from '../planning/targets.ts';
+import { type Application, prepareApplication } from '../probes/application.ts';
 import { removePolicyTestPod } from '../probes/guarded-pod.ts';
 import { startProbeProcess } from '../probes/probe-process.ts';
 import type { RunningProbes } from '../probes/probes.ts';
@@ -94,14 +95,16 @@ async function breakAndRecord(
     // Former leaders were killed and have to restart.
     await requireSteady(ctx, tools);
   }
-  const planned = await planFaults(tools, repetition, roles);
+  const [kind] = scenario.faults.flatMap(({ target }) => (target.pick === 'application' ? [target.of] : []));
+  const application = kind && (await prepareApplication(ctx, tools, kind));
+  const planned = await planFaults(tools, repetition, { ...roles, application: application?.node });
   const watched = await predict(ctx, tools, repetition, planned, observed);
   for (const { fault, active, entry } of planned) {
     await tools.store.add(entry);
     await fault.prepare?.(ctx, tools, active);
   }
   if (planned.some(({ fault }) => fault.isPreparationFelt)) await requireSteady(ctx, tools);
-  await record(ctx, tools, repetition, planned, watched);
+  await record(ctx, tools, repetition, planned, { watched, application });
 }
 
 async function predict(
@@ -166,7 +169,7 @@ async function record(
   tools: DrillTools,
   { scenario, run, repetition, seed, historyPath, watches = [] }: Repetition,
   planned: readonly PlannedFault[],
-  watched: readonly WatchedInfo[] | undefined,
+  { watched, application }: { readonly watched?: readonly WatchedInfo[]; readonly application?: Application },
 ): Promise<void> {
   const { spec } = tools.fleet;
   // Part of object names, so it is short and never reused.
@@ -175,6 +178,7 @@ async function record(
   const probes = await startProbeProcess(ctx, spec, {
     prefix,
     isLight: scenario.lightProbes === true,
+    application,
     ...(watched && { watched: { watches, node: probingNode(spec, targets) } }),
   });
   const recorder = createRecorder(historyPath);

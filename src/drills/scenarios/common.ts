@@ -47,6 +47,7 @@ const SERIES: Readonly<Record<string, string>> = {
   'api-write-reused': 'writes through the VIP, reused connections',
   'api-read-reused': 'reads through the VIP, reused connections',
   'nodeport-new': 'requests to the workload, new connections',
+  application: 'requests to the application, new connections',
   'server-read-*-new': 'reads from each API server',
   'policy-allowed': 'connections that the policy allows before and after',
   'policy-old': 'connections that only the old policy allows',

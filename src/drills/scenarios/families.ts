@@ -8,6 +8,7 @@ export const FAMILIES = {
   machine: 'Machines',
   network: 'Network',
   'load-balancer': 'Load balancer',
+  application: 'Applications',
   disk: 'Disks',
   certificates: 'Certificates',
   clock: 'Clocks',

@@ -1,3 +1,4 @@
+import { APPLICATION_SCENARIOS } from './applications.ts';
 import { CILIUM_SCENARIOS } from './cilium.ts';
 import { CONTROL_PLANE_SCENARIOS } from './control-plane.ts';
 import { ETCD_SCENARIOS } from './etcd.ts';
@@ -20,5 +21,6 @@ export const SCENARIOS: readonly Scenario[] = [
   ...NETWORK_SCENARIOS,
   ...CILIUM_SCENARIOS,
   ...LOAD_BALANCER_SCENARIOS,
+  ...APPLICATION_SCENARIOS,
   ...QUIET_SCENARIOS,
 ].sort((a, b) => ORDER.indexOf(a.family) - ORDER.indexOf(b.family));

@@ -21,6 +21,9 @@ export type ScenarioComponent =
 /** Components that use leader election. */
 export type LeaderElectedComponent = 'kube-scheduler' | 'kube-controller-manager' | 'cilium-operator';
 
+/** How the users of the drill's application reach it (probes/application.ts). */
+export type ApplicationKind = 'load-balancer' | 'gateway' | 'stateful-set';
+
 /**
  * Which machines a fault hits. Decided just before the injection, using the seed for random choices. A fault never
  * chooses a machine that an earlier fault of the scenario has hit.
@@ -40,6 +43,8 @@ export type Target =
       readonly on?: 'control-plane';
     }
   | { readonly pick: 'vip-holder' | 'vip-backup' }
+  /** The drill deploys such an application, and probes it. This is the node that its client depends on. */
+  | { readonly pick: 'application'; readonly of: ApplicationKind }
   /** All machines of that many zones. */
   | { readonly pick: 'zones'; readonly count: number };
 
@@ -81,7 +86,11 @@ export interface Prerequisites {
   /** The faults must break the etcd quorum, whatever the seed chooses. */
   readonly quorumLoss?: true;
   readonly workers?: number;
+  /** Workers, and control planes that run ordinary pods. */
+  readonly workloadNodes?: number;
   readonly zones?: number;
+  /** An add-on, by its switch in cluster.yaml. */
+  readonly setting?: 'services.addresses' | 'gateway';
   /** A virtual IP that at least two machines can hold. control-plane: the holders must be control planes. */
   readonly vip?: true | 'control-plane';
   readonly balancer?: 'haproxy';

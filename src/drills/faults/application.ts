@@ -1,0 +1,46 @@
+// Faults that applications feel: a gateway replica dies, a dead worker is fenced.
+import { fenceNode, unfenceNode } from '../../change/machine/fence-node.ts';
+import { fencedBootOf } from '../../cluster/kube/fence.ts';
+import { readNode } from '../../cluster/kube/read-node.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { gatewayReplicas } from '../probes/application.ts';
+import { type Fault, forEachTarget } from './fault.ts';
+import { powerOff } from './power.ts';
+
+/** By the container's cgroup: the user may run a program of the same name on the node. */
+const KILL_CONTAINER = 'kill -KILL $(grep -lsF -- "$1" /proc/[0-9]*/cgroup | cut -d/ -f3)';
+
+export const gatewayKill: Fault = {
+  name: 'gateway-kill',
+  title: (targets) => `the gateway replica on ${targets.join(', ')} gets SIGKILL`,
+  inject: (ctx, tools, fault) =>
+    forEachTarget(fault, async ({ name }) => {
+      const pod = (await gatewayReplicas(await tools.kube(ctx))).find(({ spec }) => spec?.nodeName === name);
+      const id = /[0-9a-f]{64}$/.exec(pod?.status?.containerStatuses?.[0]?.containerID ?? '')?.[0];
+      if (id === undefined) throw new QuorateError('DRILL_FAULT_FAILED', `${name} has no ready gateway replica`);
+      await tools.fleet.machine(name).exec(ctx, ['sh', '-c', KILL_CONTAINER, 'kill-container', id]);
+    }),
+  // The kubelet restarts the container.
+  heal: async () => {},
+};
+
+export const powerOffAndFence: Fault = {
+  name: 'power-off-fence',
+  title: (targets) => `${targets.join(', ')} loses its power, and is fenced`,
+  whyNot: async (_ctx, { fleet }) =>
+    fleet.provider === undefined
+      ? 'needs local machines: a power cut over SSH is simulated, and a host that runs must not be fenced'
+      : undefined,
+  inject: async (ctx, tools, fault) => {
+    await powerOff.inject(ctx, tools, fault);
+    await forEachTarget(fault, async ({ name }) => {
+      await fenceNode(ctx, tools, name, { confirm: async () => {} });
+    });
+  },
+  heal: async (ctx, tools, fault) => {
+    await powerOff.heal(ctx, tools, fault);
+    await forEachTarget(fault, async ({ name }) => {
+      if (fencedBootOf(await readNode(await tools.kube(ctx), name)) !== undefined) await unfenceNode(ctx, tools, name);
+    });
+  },
+};
