@@ -18,7 +18,7 @@ const ATTEMPTS = 40;
 export function backendAdvice(spec: ClusterSpec, machines: readonly MachineSpec[], port: number): string | undefined {
   if (isOurs(spec, 'balancer') || machines.length === 0) return undefined;
   const backends = machines.map(({ address }) => `${address}:${port}`).join(' and ');
-  return `the load balancer at ${spec.endpoint.authority} needs ${backends} as backends, with a health check of /readyz`;
+  return `the load balancer at ${spec.endpoint.authority} needs ${backends} as ${machines.length === 1 ? 'a backend' : 'backends'}, with a health check of /readyz`;
 }
 
 /** A file of the model's balancer, for a machine that must not take the virtual IP at once. Pure. */

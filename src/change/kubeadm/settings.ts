@@ -1,6 +1,7 @@
 // Moves differences into kubeadm's configuration, or into patches. Pure.
 import { isDeepStrictEqual } from 'node:util';
 import { writeYaml } from '../../core/yaml.ts';
+import { hideSecrets } from '../files/changed-lines.ts';
 import type { Difference, NodeChanges, Survey } from './compare.ts';
 import {
   type ClusterConfiguration,
@@ -95,7 +96,7 @@ export function withCommonChanges(
   for (const change of common) {
     if ('flag' in change && planes.some(({ node }) => isOwnValue(change.flag, change.running, node))) continue;
     const settings = settingsOf(cluster, change.target);
-    if (settings === undefined) continue;
+    if (settings === undefined || hasSecret(change)) continue;
     if ('flag' in change) setFlag(settings, change);
     else addItem(settings, change, common);
   }
@@ -103,6 +104,13 @@ export function withCommonChanges(
     if (change.target === 'kubeletconfiguration' && 'path' in change) setField(kubelet, change.path, change.running);
   }
   return { cluster, kubelet };
+}
+
+/** Every node and bootstrap token may read kubeadm-config. Only root reads a patch. */
+function hasSecret(change: Change): boolean {
+  const { name, value } = isObject(change.running) ? change.running : {};
+  const text = 'flag' in change ? `--${change.flag}=${change.running.join(',')}` : `${name}=${value}`;
+  return hideSecrets(text) !== text;
 }
 
 function setFlag(settings: ComponentSettings, { flag, running }: FlagChange): void {
