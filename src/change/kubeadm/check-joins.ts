@@ -18,22 +18,22 @@ import { planSoftware } from './node-software.ts';
 
 const MACHINES_AT_ONCE = 8;
 
-/** Pure. Throws MACHINE_UNREACHABLE if the joins would stop at two etcd members. */
+/** Pure. Throws MACHINE_UNREACHABLE or KUBEADM_UNFIT if the joins would stop at two etcd members. */
 export function refuseTwoMembers(spec: ClusterSpec, observed: Observed, joining: readonly MachineSpec[]): void {
   const view = clusterView(spec, observed);
   const added = joining.filter((machine) => runsEtcd(spec, machine) && view.machine(machine.name).member === undefined);
+  if (observed.etcd === undefined) return;
   if (!joining.some((machine) => runsEtcd(spec, machine)) || view.members.length + added.length !== 2) return;
   const absent = controlPlanes(spec).filter(
     (one) => !joining.includes(one) && view.machine(one.name).member === undefined,
   );
-  const names = absent.map(({ name }) => name).join(', ') || 'a third control plane';
-  throw new QuorateError(
-    'MACHINE_UNREACHABLE',
-    `without ${names}, etcd would have two members, which fail more often than one`,
-    {
-      hint: `make ${names} reachable (quorate doctor), then run the same command again`,
-    },
-  );
+  const names = absent.map(({ name }) => name).join(', ');
+  const text = 'etcd would have two members, which fail more often than one';
+  if (names === '')
+    throw new QuorateError('KUBEADM_UNFIT', text, { hint: 'add a third control plane to cluster.yaml' });
+  throw new QuorateError('MACHINE_UNREACHABLE', `without ${names}, ${text}`, {
+    hint: `make ${names} reachable (quorate doctor), then run the same command again`,
+  });
 }
 
 /** Changes nothing. Throws KUBEADM_DIFFERS, KUBEADM_UNFIT. */

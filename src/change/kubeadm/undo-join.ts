@@ -23,7 +23,8 @@ export async function undoJoin(ctx: Context, tools: Toolbox, machine: MachineSpe
     throw new QuorateError('ETCD_UNAVAILABLE', `etcd does not respond, so ${name} keeps its member and data`);
   if (node?.ready) await drainNode(ctx, await tools.kube(ctx), name, { deadlineMs: DRAIN_DEADLINE_MS, force: true });
   if (member !== undefined) await tools.checkQuorumGate(ctx, 'undo the join', { machine: name, kind: 'remove' });
-  if (facts?.layout.apiServer !== undefined) await stopApi(ctx, tools, name);
+  // A kubelet that has never reached the API stops no pods.
+  if (node !== undefined && facts?.layout.apiServer !== undefined) await stopApi(ctx, tools, name);
   if (member !== undefined) await leaveEtcd(ctx, tools, machine);
   // Until the kubelet has stopped, it would register its Node again.
   const kubeadm = facts?.layout.programs.kubeadm?.path ?? '';

@@ -8,7 +8,6 @@ import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Layout } from '../../node/layout.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { parseVersion } from '../../spec/versions.ts';
 import { handOverLeadership } from '../machine/apply-change.ts';
 import { type HealthyState, waitUntilHealthy } from '../machine/await-node.ts';
 import { withoutBalancerTraffic } from '../machine/balancer-rotation.ts';
@@ -80,14 +79,13 @@ async function upgradeMachine(ctx: Context, tools: Toolbox, upgrade: Upgrade): P
   const host = tools.fleet.machine(name);
   await awaitKubeadm(ctx, host);
   const saved = await readFormerState(ctx, host);
-  const isBack =
-    saved !== undefined &&
-    (saved.apiServer ?? saved.kubelet) === spec.kubernetesVersion &&
-    saved.kubelet === spec.kubernetesVersion;
+  const to = spec.kubernetesVersion;
+  // A rollback of an interrupted upgrade needs only the saved state.
+  const isBack = saved?.kubelet === to && (saved.apiServer ?? to) === to;
   if (machine.role === 'worker') await requireUpgradedControlPlanes(ctx, tools, spec);
   if (!isBack) await stageSoftware(ctx, tools, name, layout);
   const isOwnersCordon = await drain(ctx, tools, upgrade);
-  const former = saved ?? (await saveFormerState(ctx, host, layout, versions, spec.kubernetesVersion));
+  const former = saved ?? (await saveFormerState(ctx, host, layout, versions, to));
   const change = () =>
     isBack ? rollBack(ctx, tools, upgrade, former).then(() => undefined) : applyOrRollBack(ctx, tools, upgrade, former);
   // kubeadm needs the API through the endpoint.
@@ -167,9 +165,9 @@ async function rollBack(ctx: Context, tools: Toolbox, upgrade: Upgrade, former: 
   const { fleet } = tools;
   const host = fleet.machine(upgrade.machine.name);
   await awaitKubeadm(ctx, host);
-  if (parseVersion(former.etcd ?? '') !== undefined && upgrade.layout.member !== undefined) {
+  if (former.etcd !== undefined && upgrade.layout.member !== undefined) {
     const members = etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
-    await prepareEtcdVersion(ctx, members, former.etcd ?? '');
+    await prepareEtcdVersion(ctx, members, former.etcd);
   }
   await restoreFormerState(ctx, host, former);
   await waitUntilHealthy(ctx, tools, healthyAt(upgrade, former.kubelet));

@@ -1,0 +1,135 @@
+// Machines join and leave through kubeadm, in clusters whose Secrets were encrypted by hand.
+import { randomBytes } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { imageReference } from '../../src/artifacts/catalog.ts';
+import type { PlanReport } from '../../src/change/engine/plan.ts';
+import { interrupt } from '../support/interrupt.ts';
+import { awaitSettled } from './support/kubeadm.ts';
+import { useShape } from './support/owned-cluster.ts';
+import { OWNERS_SECRET } from './support/shapes.ts';
+import { VERSIONS } from './support/software.ts';
+
+const PREFIX = '10.154.0';
+const API_IMAGE = imageReference('kube-apiserver', VERSIONS[0]);
+const IMAGES = 'ctr -n k8s.io images';
+
+type Cluster = ReturnType<typeof useShape>;
+
+async function members({ run }: Cluster): Promise<readonly string[]> {
+  return [...new Set((await run('etcd', 'members')).match(/\bcp\d\b/g))].sort();
+}
+
+const nodes = async ({ kubectl }: Cluster, host = 'cp1') =>
+  (await kubectl("get nodes -o jsonpath='{.items[*].metadata.name}'", host)).split(' ');
+
+const secretOn = async ({ kubectl }: Cluster, host: string) =>
+  atob(await kubectl(`get secret ${OWNERS_SECRET.name} -o jsonpath='{.data.value}'`, host));
+
+/** Its API server cannot start, which shows only after its etcd member has joined. */
+const breakApiServer = ({ hosts }: Cluster, host: string) =>
+  hosts.run(
+    host,
+    `${IMAGES} tag ${API_IMAGE} saved:api; ${IMAGES} tag --force ${imageReference('pause', VERSIONS[0])} ${API_IMAGE}`,
+  );
+
+const repairApiServer = ({ hosts }: Cluster, host: string) =>
+  hosts.run(host, `${IMAGES} tag --force saved:api ${API_IMAGE}; systemctl restart containerd`);
+
+async function expectNoTrace({ hosts, kubectl }: Cluster, host: string): Promise<void> {
+  const files =
+    "find /etc/kubernetes /run/quorate-kubeadm* /var/lib/etcd /data -type f ! -name '.*' 2>/dev/null || true";
+  expect(await hosts.run(host, `${files}; pgrep -lx 'etcd|kubelet' || true`)).toBe('');
+  const descriptions = await kubectl("-n kube-system get secrets -o jsonpath='{..description}'");
+  expect(descriptions.split(' ').map(atob).join()).not.toContain('quorate');
+}
+
+async function importsEncryption(cluster: Cluster, ...refusedCommand: readonly string[]): Promise<void> {
+  const before = await cluster.processes();
+  const { stderr } = await cluster.attempt(...refusedCommand, '--yes');
+  expect(stderr).toContain('--encryption-provider-config is /etc/kubernetes/enc/secrets.yaml; kubeadm would drop it');
+  expect(stderr).toContain('quorate import kubeadm');
+  await cluster.run('import', 'kubeadm', '--yes');
+  expect(await cluster.kubectl('-n kube-system get configmap kubeadm-config -o yaml')).toContain('encryption-provider');
+  expect(await cluster.processes()).toEqual(before);
+}
+
+describe('D: a single machine with its own data directory', () => {
+  const cluster = useShape('D', 'man', PREFIX);
+  const { hosts, kubectl } = cluster;
+
+  it('refuses joins until a flag that was added by hand is imported', async () => {
+    await Promise.all([hosts.add('cp2', 'cp3'), hosts.asOwner('cp1', ['encrypt'], randomBytes(32).toString('base64'))]);
+    await awaitSettled(hosts);
+    await kubectl(`create secret generic ${OWNERS_SECRET.name} --from-literal value=${OWNERS_SECRET.value}`);
+    expect((await cluster.adopt('--yes')).exitCode).toBe(0);
+    cluster.edit((document) => {
+      document.setIn(['spec', 'controlPlaneEndpoint'], `${PREFIX}.10:8443`);
+      for (const name of ['cp2', 'cp3']) {
+        const ssh = { host: hosts.address(name), user: 'root', keyPath: hosts.ssh.keyPath };
+        document.addIn(['spec', 'machines'], document.createNode({ name, role: 'control-plane', ssh }));
+      }
+    });
+    await importsEncryption(cluster, 'up');
+  });
+
+  it('goes back to one member when the third control plane fails', async () => {
+    await breakApiServer(cluster, 'cp3');
+    const writer = cluster.write();
+    const { stderr } = await cluster.attempt('up', '--yes');
+    expect((await writer.stop()).lost).toEqual([]);
+    expect(stderr).toContain('code: JOIN_FAILED');
+    expect(stderr).toContain('the join of cp2 was undone too');
+    expect([await members(cluster), await nodes(cluster)]).toEqual([['cp1'], ['cp1']]);
+    for (const host of ['cp2', 'cp3']) await expectNoTrace(cluster, host);
+  });
+
+  it('joins the same hosts afterwards, although the operator is killed at two members', async () => {
+    await repairApiServer(cluster, 'cp3');
+    const writer = cluster.write();
+    const place = { phase: 'kubeadm-join-control-planes', steps: 3 };
+    expect((await interrupt(['up', '--yes', '-f', cluster.file], place, 'SIGKILL', cluster.env)).signal).toBe(
+      'SIGKILL',
+    );
+    await cluster.run('up', '--yes');
+    expect((await writer.stop()).lost).toEqual([]);
+    expect(await members(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
+    expect(await secretOn(cluster, 'cp3')).toBe(OWNERS_SECRET.value);
+    expect(await hosts.run('cp3', 'apt-mark showhold; ls /data/etcd')).toBe('kubeadm\nkubectl\nkubelet\nmember\n');
+    expect(await kubectl("get nodes -o jsonpath='{..taints}'")).toBe('');
+    expect(await cluster.run('import', 'kubeadm')).toContain('kubeadm would write what runs');
+    expect((JSON.parse(await cluster.run('plan', '-o', 'json')) as PlanReport).changes).toBe(0);
+  });
+});
+
+describe("C: three control planes behind the owner's load balancer", () => {
+  const cluster = useShape('C', 'man', PREFIX);
+  const { hosts } = cluster;
+  const balancer = () => hosts.run('cp1', 'sha256sum /etc/haproxy/haproxy.cfg /etc/keepalived/*');
+
+  it('refuses to replace a machine until the encryption is imported', async () => {
+    expect((await cluster.adopt('--yes')).exitCode).toBe(0);
+    await importsEncryption(cluster, 'machine', 'replace', 'cp3');
+  });
+
+  it('replaces a control plane whose host was installed again', async () => {
+    const before = await balancer();
+    await hosts.add('cp3');
+    const writer = cluster.write();
+    expect((await cluster.attempt('up', '--yes')).stderr).toContain('quorate machine replace cp3');
+    const { exitCode, stderr } = await cluster.attempt('machine', 'replace', 'cp3', '--yes');
+    expect(exitCode).toBe(0);
+    expect(stderr).toContain(`needs ${PREFIX}.13:6443 as a backend`);
+    expect(stderr).not.toContain('no connection to');
+    expect((await writer.stop()).lost).toEqual([]);
+    expect(await members(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
+    expect([await secretOn(cluster, 'cp3'), await balancer()]).toEqual([OWNERS_SECRET.value, before]);
+  });
+
+  it('removes a worker only when it is named, and joins it again', async () => {
+    await cluster.run('reset', 'w1', '--yes');
+    expect(await nodes(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
+    await expectNoTrace(cluster, 'w1');
+    await cluster.run('up', '--yes');
+    expect(await nodes(cluster)).toContain('w1');
+  });
+});
