@@ -22,6 +22,8 @@ export function adopt(ctx: Context, spec: ClusterSpec, options: ChangeOptions): 
   return changeCluster(ctx, spec, { ...options, verb: 'adopt' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet);
+    if (observed.kube === undefined)
+      ctx.emit('warning', { text: 'the API cannot be read, so the cluster record is left to the next quorate up' });
     // An existing record can hold an unfinished upgrade.
     const phases = [...ADOPTION_PHASES, ...(observed.kube && !observed.kube.record ? [recordCluster] : [])];
     const { report } = await apply({ fleet, observed }, { phases, ignoresApi: observed.kube === undefined });

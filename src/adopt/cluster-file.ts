@@ -35,13 +35,16 @@ function apiPort(survey: Survey): number {
   return [...ports][0] ?? DEFAULTS.port;
 }
 
+const authorityOf = (url: string | undefined) => url?.replace(/^https:\/\/|\/$/g, '');
+
 /** Undefined if the cluster has none. Throws ADOPTION_DECLINED for IPv6. */
 export function endpointOf(survey: Survey): { readonly host: string; readonly port: number } | undefined {
   const { api, machines } = survey;
   // Without kubeadm-config, the address that joins and kubelets use counts, unless it is a control plane's own.
   const used = [
     api?.publishedEndpoint,
-    ...machines.map(({ facts }) => facts?.layout.node?.server?.replace(/^https:\/\/|\/$/g, '')),
+    ...machines.map(({ facts }) => authorityOf(facts?.endpoint?.servers['/etc/kubernetes/admin.conf'])),
+    ...machines.map(({ facts }) => authorityOf(facts?.layout.node?.server)),
   ];
   const isShared = (text: string | undefined) =>
     text && !machines.some(({ address }) => address === splitEndpoint(text).host);

@@ -78,7 +78,7 @@ function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
     yield note(
       'machines-omitted',
       `not in the cluster file, and left alone: ${namesOf(unlisted)}`,
-      'write it again: quorate adopt --force',
+      'add them to spec.machines, or write the file again, without your edits: quorate adopt --force',
     );
 }
 

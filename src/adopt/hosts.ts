@@ -15,7 +15,7 @@ import type { MachineSpec } from '../spec/types.ts';
 export type SshSpec = NonNullable<MachineSpec['ssh']>;
 
 /** One --host: `[NAME=][USER@]HOST[:PORT]`. */
-export interface HostChoice extends Partial<Pick<SshSpec, 'user' | 'port'>> {
+export interface HostChoice extends Partial<Pick<SshSpec, 'user' | 'port' | 'keyPath'>> {
   /** A node's name, or an address in the cluster. */
   readonly name?: string;
   readonly host: string;
@@ -23,9 +23,10 @@ export interface HostChoice extends Partial<Pick<SshSpec, 'user' | 'port'>> {
 
 export interface AccessOptions extends Required<DriverOptions> {
   readonly user?: string;
-  readonly port?: number;
   readonly keyPath?: string;
   readonly hosts: readonly HostChoice[];
+  /** The machines of an existing cluster file, whose SSH settings are tried first. */
+  readonly listed?: readonly MachineSpec[];
   /** For tests. */
   readonly readFacts?: typeof readMachineFacts;
   readonly sshSettings?: typeof sshSettingsOf;
@@ -59,10 +60,10 @@ export async function reachHost(
   name: string,
   choice: HostChoice,
 ): Promise<ReachedHost> {
-  const { host, port = access.port ?? DEFAULTS.sshPort } = choice;
+  const { host, port = DEFAULTS.sshPort } = choice;
   const configured = () => (access.sshSettings ?? sshSettingsOf)(ctx, host);
   const user = choice.user ?? access.user ?? (await configured()).user ?? DEFAULTS.sshUser;
-  const ssh = { host, user, port, keyPath: access.keyPath };
+  const ssh = { host, user, port, keyPath: access.keyPath ?? choice.keyPath };
   const machine = { name, address: host, role: 'worker', labels: {}, taints: [], driver: 'ssh', ssh } as const;
   const remote = access.drivers('ssh').machine(demoSpec(), machine);
   try {
@@ -91,17 +92,24 @@ export async function findHost(
   const chosen = access.hosts.find((choice) => choice.name === name || addresses.includes(choice.name ?? ''));
   const reached = chosen === undefined ? known.find(({ facts }) => isHostOf(wanted, facts)) : undefined;
   if (reached !== undefined) return reached;
-  const hosts = chosen === undefined ? [...(await aliasesOf(ctx, access, name)), ...addresses] : [];
   const failures: ReachedHost[] = [];
-  for (const choice of chosen === undefined
-    ? (hosts.length > 0 ? hosts : [name]).map((host) => ({ host }))
-    : [chosen]) {
+  for (const choice of chosen === undefined ? await waysTo(ctx, access, wanted) : [chosen]) {
     const host = await reachHost(ctx, access, name, choice);
     if (isHostOf(wanted, host.facts)) return host;
     failures.push(host.facts === undefined ? host : { ssh: host.ssh, error: otherHost(name, choice, host.facts) });
   }
   // A host that responds says more than an address that does not.
   return failures.find(({ error }) => error?.code !== 'MACHINE_UNREACHABLE') ?? (failures[0] as ReachedHost);
+}
+
+async function waysTo(
+  ctx: Context,
+  access: AccessOptions,
+  { name, addresses }: WantedHost,
+): Promise<readonly HostChoice[]> {
+  const { ssh } = access.listed?.find(({ address }) => addresses.includes(address)) ?? {};
+  const hosts = [...(await aliasesOf(ctx, access, name)), ...addresses].filter((host) => host !== ssh?.host);
+  return [...(ssh ? [{ ...ssh, user: access.user ?? ssh.user }] : []), ...hosts.map((host) => ({ host }))];
 }
 
 async function aliasesOf(ctx: Context, access: AccessOptions, name: string): Promise<readonly string[]> {

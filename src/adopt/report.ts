@@ -33,6 +33,7 @@ const KUBEADM_FAULTS = [
   'stray-manifest',
   'kubeadm-differs',
   'kubeadm-refuses',
+  'kubeadm-unchecked',
 ];
 
 /** What, its command, and the findings that stop it. */

@@ -124,7 +124,9 @@ describe('a control plane and a worker', () => {
     expect((await c.adopt('--yes')).exitCode).toBe(0);
     const text = readFileSync(c.file, 'utf8');
     c.edit((document) => document.deleteIn(['spec', 'machines', 1]));
-    expect(JSON.parse(await c.run('plan', '-o', 'json')).notes).toMatchObject([{ id: 'nodes-omitted' }]);
+    expect(JSON.parse(await c.run('plan', '-o', 'json')).notes).toContainEqual(
+      expect.objectContaining({ id: 'not-in-file' }),
+    );
     writeFileSync(c.file, text);
     await c.hosts.run('w1', 'ip route add blackhole $(ip route show default | cut -d " " -f 3)/32');
     expect((await c.attempt('release', '--yes')).exitCode).toBe(FAMILIES.incomplete);
@@ -141,6 +143,18 @@ describe('a control plane and a worker', () => {
     );
     await c.kubectl('-n kube-system delete configmap kubeadm-config');
     await become('I');
+    // The kubelet restarts the API server for the copy, some seconds later.
+    const isReady = () => c.kubectl('get --raw /readyz').then(Boolean);
+    await until(
+      'the API server has stopped',
+      () =>
+        isReady().then(
+          () => undefined,
+          () => true,
+        ),
+      { deadlineMs: 30_000 },
+    ).catch(() => {});
+    await until('the API server is ready', isReady);
     await c.adopt('--dry-run');
     const result = await c.adopt('--dry-run', '-o', 'json');
     expect(idsOf(result)).toEqual(

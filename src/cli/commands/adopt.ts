@@ -1,17 +1,19 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { lstat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { adopt } from '../../adopt/adopt.ts';
 import { adoptedFileText } from '../../adopt/cluster-file.ts';
 import { type HostChoice, parseHostChoice } from '../../adopt/hosts.ts';
+import { kubeadmFindings } from '../../adopt/kubeadm-findings.ts';
 import { adoptionReport } from '../../adopt/report.ts';
 import { type Survey, type SurveyOptions, survey } from '../../adopt/survey.ts';
 import { bareHost } from '../../cluster/kube/get.ts';
 import { replaceUserFile } from '../../core/atomic-file.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
-import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { requireWritable } from '../../core/writable.ts';
+import type { MachineDriver } from '../../machines/machine.ts';
 import { createSshDriver } from '../../machines/ssh/driver.ts';
 import { MAX_CLUSTER_NAME } from '../../spec/defaults.ts';
 import { loadSpec, parseSpec } from '../../spec/load.ts';
@@ -88,11 +90,14 @@ export async function run(session: Session, { options: flags }: Invocation<Flags
   const { ctx } = session;
   const { out: file, dryRun, name, level } = flags;
   if (!dryRun) await requireWritable('--out', file);
-  const found = await inspect(session, flags);
+  const existing = await readExisting(file);
+  const driver = createSshDriver();
+  const found = await inspect(session, flags, driver, existing?.spec);
   const content = adoptedFileText(found, { name, level, schema: SCHEMA_FILE });
-  const kept = flags.force ? undefined : await existingSpec(found, flags);
+  const kept = flags.force || existing === undefined ? undefined : keptSpec(found, existing.spec, flags);
   const spec = kept ?? { ...parseSpec(content, file).spec, file: resolve(file) };
-  const report = escapeControlCharacters(adoptionReport(found, spec));
+  const more = await kubeadmFindings(ctx, found, spec, { drivers: () => driver });
+  const report = escapeControlCharacters(adoptionReport(found, spec, more));
   const isBlocked = report.findings.some(({ severity }) => severity === 'blocker');
   if (dryRun || isBlocked) {
     const printed = dryRun && kept === undefined ? content : undefined;
@@ -123,16 +128,16 @@ export async function run(session: Session, { options: flags }: Invocation<Flags
   };
 }
 
-async function inspect(session: Session, flags: Flags): Promise<Survey> {
+async function inspect(session: Session, flags: Flags, driver: MachineDriver, former?: ClusterSpec): Promise<Survey> {
   const { ctx } = session;
   const { sshUser: user, sshKey, host: hosts = [] } = flags;
   // The file is read from any directory.
   const keyPath = sshKey === undefined || sshKey.startsWith('~') ? sshKey : resolve(sshKey);
-  const driver = createSshDriver();
+  const listed = former && identityOf(former) && former.machines;
   const kubeconfig = await userKubeconfig(session, flags);
   const [condition, start] = ['the cluster and its machines are inspected', Date.now()];
   ctx.emit('condition.changed', { condition, state: 'running', elapsedMs: 0 });
-  const found = await survey(ctx, { user, keyPath, hosts, kubeconfig, drivers: () => driver });
+  const found = await survey(ctx, { user, keyPath, hosts, listed, kubeconfig, drivers: () => driver });
   ctx.emit('condition.changed', { condition, state: 'ok', elapsedMs: Date.now() - start });
   return found;
 }
@@ -161,18 +166,18 @@ async function userKubeconfig({ ctx, io, options }: Session, flags: Flags): Prom
   return { connect: client.connect, host: /^(localhost|127\.|\[::1)/.test(url.hostname) ? undefined : bareHost(url) };
 }
 
-/** The file at --out, with the user's edits. Throws FILE_EXISTS if it is another cluster's, or contradicts a flag. */
-async function existingSpec(
+/** Undefined if there is no file. Without `spec` if it is not a valid cluster file. */
+async function readExisting(file: string): Promise<{ readonly spec?: ClusterSpec } | undefined> {
+  if ((await lstat(file).catch(() => undefined)) === undefined) return undefined;
+  return loadSpec(file).catch(() => ({}));
+}
+
+/** The existing file, with the user's edits. Throws FILE_EXISTS if it is another cluster's, or contradicts a flag. */
+function keptSpec(
   found: Survey,
+  spec: ClusterSpec | undefined,
   { out: file, name, level, dryRun }: Flags,
-): Promise<ClusterSpec | undefined> {
-  const isMissing = (error: NodeJS.ErrnoException) => error.code === 'ENOENT';
-  if (await readFile(file).then(() => false, isMissing)) return undefined;
-  const { spec, problem } = await loadSpec(file).then(
-    (loaded) => ({ spec: loaded.spec, problem: undefined }),
-    (error: unknown) =>
-      hasCode(error, 'ABORTED') ? Promise.reject(error) : { spec: undefined, problem: messageOf(error) },
-  );
+): ClusterSpec | undefined {
   const isSame = spec !== undefined && identityOf(spec)?.id === found.id;
   const agrees =
     isSame &&
@@ -181,7 +186,7 @@ async function existingSpec(
   if (agrees) return spec;
   if (dryRun) return undefined;
   const why =
-    problem !== undefined
+    spec === undefined
       ? 'is not a valid cluster file'
       : isSame
         ? 'has another name or level'

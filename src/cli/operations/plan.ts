@@ -5,11 +5,10 @@ import { explainPlan, type PlanReport, planReport } from '../../change/engine/pl
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
 import { UP_PHASES } from '../../change/phases/index.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { adoptedNotes } from '../../cluster/health/adopted-notes.ts';
 import { type Note, unsetPodRestrictions } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
-import { findByName } from '../../core/per-object.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
 import { QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -29,19 +28,12 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
   await ensureReleaseKnown(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: QUICK_DISK_TEST_MS });
   const { fleet, observed } = await openCluster(ctx, spec, options, inspections);
+  if (observed.kubeError) ctx.emit('warning', { text: `the plan is incomplete: ${observed.kubeError.message}` });
   const planned = planOf(spec, observed, UP_PHASES);
   await runPrechecks(ctx, { fleet, observed }, UP_PHASES, planned, options);
   const report = planReport(spec, observed, await explainPlan(ctx, fleet, planned));
-  const notes = isOurs(spec, 'kubelet') ? unsetPodRestrictions(spec) : omittedNodes(spec, observed);
+  const notes = [...(isOurs(spec, 'kubelet') ? unsetPodRestrictions(spec) : []), ...adoptedNotes(spec, observed)];
   return { ...report, checks: machineProblems({ spec, observed }), notes };
-}
-
-function omittedNodes(spec: ClusterSpec, { kube }: Observed): readonly Note[] {
-  const names = (kube?.nodes ?? []).flatMap(({ name }) => (findByName(spec.machines, name) ? [] : [name]));
-  if (names.length === 0) return [];
-  const text = `not in cluster.yaml, and left alone: ${names.join(', ')}`;
-  const fix = 'add them to spec.machines; quorate reset NAME removes a machine that is listed there';
-  return [{ id: 'nodes-omitted', text, fix, more: 'docs/guides/adopt.md' }];
 }
 
 /** Also the result of `quorate up --dry-run`. */

@@ -11,7 +11,6 @@ export interface Note {
     | 'pods-not-limited'
     | 'api-unavailable'
     | 'next-boot'
-    | 'nodes-omitted'
     | 'not-highly-available'
     | 'not-in-file'
     | 'stray-manifest'

@@ -99,6 +99,11 @@ describe('access over SSH', () => {
     expect(spec.machines[1]?.ssh).toEqual({ host: 'w1.example.com', user: 'admin', port: 2222 });
   });
 
+  it('tries the settings of an existing file first', async () => {
+    const first = await inspect(away, { hosts: [{ name: 'w1', host: 'w1.example.com', user: 'admin' }] });
+    expect((await inspect(away, { listed: first.spec.machines })).text).toBe(first.text);
+  });
+
   it('refuses a --host that fits no machine', async () => {
     await expect(inspect(ONE, { hosts: [{ name: 'w9', host: '10.0.0.99' }] })).rejects.toThrow('--host w9');
     expect(['-oProxyCommand=x', 'a b', 'host:0', 'w1='].map(parseHostChoice)).toEqual([
