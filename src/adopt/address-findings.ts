@@ -1,7 +1,10 @@
 // Clients that reach the API at one control plane's own address, and lose it with that machine. Pure.
+
 import { clientsOf, isDns } from '../assess/model/clients.ts';
 import { indexCluster, keyOf } from '../assess/model/cluster.ts';
 import { configMap, hostsIn, isLoopback } from '../assess/model/layout.ts';
+import { hasLevel } from '../spec/owners.ts';
+import type { ClusterSpec } from '../spec/types.ts';
 import { endpointOf, planesOf } from './cluster-file.ts';
 import { type Finding, fault, some } from './findings.ts';
 import type { Survey } from './survey.ts';
@@ -29,7 +32,14 @@ function balancesOnEachNode({ machines, api }: Survey): boolean {
   return servers.length > 0 ? servers.every(isLoopback) : isLoopback(proxy ?? '');
 }
 
-export function* addressFindings(survey: Survey): Iterable<Finding> {
+/** quorate moves clients only at level manage. */
+export function* addressFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+  const first = hasLevel(spec, 'manage') ? '' : 'set spec.adopted.level to manage; then ';
+  for (const finding of endpointFindings(survey))
+    yield finding.next.endsWith('quorate up') ? { ...finding, next: `${first}${finding.next}` } : finding;
+}
+
+function* endpointFindings(survey: Survey): Iterable<Finding> {
   const endpoint = endpointOf(survey);
   const single = endpoint && planeAt(survey, endpoint);
   const hasEndpoint = endpoint !== undefined && single === undefined;

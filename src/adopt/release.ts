@@ -5,6 +5,7 @@ import { createToolbox } from '../change/engine/toolbox.ts';
 import { deleteProgress } from '../change/machine/reboot-progress.ts';
 import { releaseMachine, stopTimers } from '../change/machine/release-machine.ts';
 import { type DriverOptions, type OpenCluster, openFleet } from '../change/open-cluster.ts';
+import { etcdctl, queryAnyMember } from '../cluster/etcd/etcdctl.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { observe } from '../cluster/observe/observe.ts';
@@ -16,9 +17,9 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { healBeforeLeaving } from '../drills/heal.ts';
 import { RECORD_NAME } from '../node/cluster-record.ts';
-import { SCRIPTS_DIR } from '../node/paths.ts';
+import { sharedFilesPrefix } from '../node/components/machine-files.ts';
 import { identityOf } from '../spec/owners.ts';
-import { type ClusterSpec, loadBalancers } from '../spec/types.ts';
+import { type ClusterSpec, etcdMachines, loadBalancers } from '../spec/types.ts';
 
 export interface ReleaseOptions extends DriverOptions {
   /** Gets the marked machines, and throws to decline. Not called when nothing is left. */
@@ -54,8 +55,11 @@ export function release(ctx: Context, spec: ClusterSpec, options: ReleaseOptions
     const skipped = seen.flatMap(({ name, error }) => (error ? [{ name, reason: firstLine(error.message) }] : []));
     const isOwnApi = await servesThisCluster(ctx, cluster);
     const base = { cluster: spec.name, loadBalancers: loadBalancers(spec).map(({ name }) => name) };
-    if (marked.length === 0 && !(isOwnApi && cluster.observed.kube?.record))
-      return { ...base, released: [], kept: [], skipped };
+    const { kube } = cluster.observed;
+    if (marked.length === 0 && !(isOwnApi && kube?.record)) {
+      const api = kube === undefined ? [{ name: 'the API', reason: 'it cannot be read' }] : [];
+      return { ...base, released: [], kept: [], skipped: [...skipped, ...api] };
+    }
     await options.confirm(marked);
     return alone(cluster, async (own) => {
       const result = await removeAll(own, cluster, marked, isOwnApi);
@@ -100,7 +104,7 @@ async function removeAll(
   await mapLimit(marked, PARALLEL, (name) => stopTimers(ctx, fleet, name, 'check'));
   await healBeforeLeaving(ctx, fleet);
   await mapLimit(marked, PARALLEL, (name) => stopTimers(ctx, fleet, name, 'stop'));
-  const skipped = isOwnApi ? await removeStored(ctx, cluster, marked) : [];
+  const skipped = isOwnApi ? await removeStored(ctx, cluster) : [];
   const kept = await mapLimit(marked, PARALLEL, async (machine) =>
     (await releaseMachine(ctx, fleet, machine)).map((what) => ({ machine, what })),
   );
@@ -108,17 +112,17 @@ async function removeAll(
 }
 
 /** What quorate keeps in the API and in etcd. A cluster that is down does not stop the release of its hosts. */
-async function removeStored(
-  ctx: Context,
-  { fleet, observed }: OpenCluster,
-  marked: readonly string[],
-): Promise<ReleaseReport['skipped']> {
-  const script = `${SCRIPTS_DIR}/share-files`;
-  const holder = fleet.controlPlanes.find(
-    ({ name }) => marked.includes(name) && observed.machines[name]?.facts?.files[script],
-  );
+async function removeStored(ctx: Context, { fleet, observed }: OpenCluster): Promise<ReleaseReport['skipped']> {
+  const prefix = sharedFilesPrefix(fleet.spec);
+  // Without quorate's tools, etcdctl is still in a member's image.
+  const members = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.layout.member);
   const removals: Readonly<Record<string, () => Promise<unknown>>> = {
-    "the machines' encrypted files below /quorate/files/ in etcd": async () => holder?.exec(ctx, [script, 'forget']),
+    [`the machines' encrypted files below ${prefix} in etcd`]: () =>
+      queryAnyMember(
+        ctx,
+        members.map(({ name }) => fleet.machine(name)),
+        (member) => member.exec(ctx, etcdctl('del', '--prefix', prefix)),
+      ),
     'the record of an unfinished reboot': async () => deleteProgress(await connectKube(ctx, fleet)),
     [`the ConfigMap kube-system/${RECORD_NAME}`]: async () => {
       const kube = await connectKube(ctx, fleet);

@@ -94,14 +94,21 @@ async function attempt(ctx: Context, read: () => Promise<ApiView>): Promise<{ ap
   }
 }
 
-/** The hosts of --host without a name. Without the API also those with a name, or else the kubeconfig's server. */
-function reachSeeds(ctx: Context, options: SurveyOptions, needsWayIn: boolean): Promise<readonly ReachedHost[]> {
+/** The hosts of --host without a name. Without the API also those with a name, and else the kubeconfig's server. */
+async function reachSeeds(ctx: Context, options: SurveyOptions, needsWayIn: boolean): Promise<readonly ReachedHost[]> {
   const chosen = options.hosts.filter(({ name }) => needsWayIn || name === undefined);
-  const server = options.kubeconfig?.host;
-  const choices = chosen.length === 0 && needsWayIn && server !== undefined ? [{ host: server }] : chosen;
-  return mapLimit(choices, HOSTS_AT_ONCE, (choice: HostChoice) =>
+  const seeds = await mapLimit(chosen, HOSTS_AT_ONCE, (choice) =>
     reachHost(ctx, options, choice.name ?? choice.host, choice),
   );
+  const host = options.kubeconfig?.host;
+  if (!needsWayIn || host === undefined || seeds.some(({ facts }) => facts?.layout.apiServer)) return seeds;
+  const { ssh } = options.listed?.find(({ address }) => address === host) ?? {};
+  const server = await reachHost(ctx, options, host, ssh ?? { host });
+  // The server can be a virtual IP, which must not become a machine's SSH address.
+  const address = addressOf(server.facts, []);
+  if (server.facts === undefined || address === undefined || address === host) return [...seeds, server];
+  const own = await findHost(ctx, options, { name: server.facts.layout.node?.name ?? host, addresses: [address] }, []);
+  return [...seeds, own.facts ? own : server];
 }
 
 export type ControlPlaneHost = ReachedHost & Required<Pick<ReachedHost, 'facts' | 'remote'>>;
@@ -120,7 +127,9 @@ function firstControlPlane(hosts: readonly ReachedHost[], kubeconfigProblem?: st
     const code = error.code as QuorateError['code'];
     throw new QuorateError(code, `${before}${error.message}`, { hint: `${error.hint}; or ${hint}` });
   }
-  if (hosts.length === 0) throw declined(`${before}no node is a control plane`);
+  if (hosts.length === 0 && kubeconfigProblem !== undefined)
+    throw new QuorateError('API_UNREACHABLE', `the kubeconfig does not work: ${kubeconfigProblem}`, { hint });
+  if (hosts.length === 0) throw declined('no node is a control plane');
   const names = reached.map(({ ssh }) => ssh.host).join(', ');
   throw declined(`${before}there is no static pod of kube-apiserver on ${names}`, `${hint}; or see: quorate assess`);
 }

@@ -4,6 +4,7 @@ import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
+import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, thisHost } from './host/index.ts';
 import { isLocal, warning } from './host/types.ts';
@@ -12,6 +13,8 @@ import { reachableMachines } from './machines/types.ts';
 
 export interface DoctorReport {
   readonly cluster: string;
+  /** Absent for a cluster that quorate builds. */
+  readonly adopted?: true;
   /** failed: `quorate up` would fail. ok: every check that applies was made. */
   readonly verdict: 'ok' | 'warning' | 'failed';
   /** Machines that answer, and whose ports, firewalls and kernel modules are unknown. */
@@ -43,7 +46,13 @@ export async function doctor(ctx: Context, spec: ClusterSpec, options: DoctorOpt
   }
   const { checks: ofMachines, uninspected } = await checkMachines(ctx, spec, options);
   const all = [...checks, ...ofMachines];
-  return { cluster: spec.name, verdict: verdictOf(all), checks: all, uninspected };
+  return {
+    cluster: spec.name,
+    ...(isOurs(spec, 'host') ? {} : { adopted: true }),
+    verdict: verdictOf(all),
+    checks: all,
+    uninspected,
+  };
 }
 
 async function checkMachines(

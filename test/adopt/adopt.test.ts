@@ -75,7 +75,11 @@ describe('a single machine with etcd in /data/etcd', () => {
   });
 
   it('is left as it was by a release', async () => {
+    const etcdctl = '/proc/$(pgrep -x etcd)/root/usr/local/bin/etcdctl --cacert ca.crt --cert peer.crt --key peer.key';
+    const keys = () => c.hosts.run('cp1', `cd /etc/kubernetes/pki/etcd; ${etcdctl} get --prefix --keys-only /quorate/`);
+    expect(await keys()).toContain('cp1');
     await c.run('release', '--yes');
+    expect(await keys()).toBe('');
     expect(changedLines(before, await state())).toEqual([]);
     expect(await c.processes()).toEqual(processes);
     expect(await c.run('release', '--yes')).toContain('no reachable machine has anything of quorate');
@@ -190,6 +194,6 @@ describe('a conversion that was begun by hand', () => {
     await c.kubectl('delete node cp2');
     const result = await c.adopt('--yes', '-o', 'json');
     expect([result.exitCode, idsOf(result)]).toEqual([0, expect.arrayContaining(['member-without-node'])]);
-    expect(await c.run('etcd', 'member', 'list')).toContain(`${PREFIX}.12`);
+    expect(await c.run('etcd', 'members', '-o', 'json')).toContain(`${PREFIX}.12`);
   });
 });

@@ -27,7 +27,7 @@ export async function run(session: Session): Promise<Result> {
 
 /** One line for each check with its evidence, then the fix. A single command installs all missing packages. */
 export function renderDoctor(
-  { checks, cluster, verdict, uninspected }: DoctorReport,
+  { checks, cluster, verdict, uninspected, adopted }: DoctorReport,
   { style, glyphs }: Theme,
 ): string {
   const signs = {
@@ -45,7 +45,8 @@ export function renderDoctor(
   const number = (state: string) => checks.filter((check) => check.state === state).length;
   const open = checks.filter(({ unchecked }) => unchecked).length;
   const counts = `${number('ok')} ok, ${count(number('warning'), 'warning')}, ${number('failed')} failed, ${number('skipped') - open} skipped${open === 0 ? '' : `, ${open} not checked`}`;
-  const built = open === 0 ? 'can be built' : 'can be built as far as checked';
-  const verb = verdict === 'failed' ? 'cannot be built yet' : uninspected ? 'could not be checked' : built;
+  const goal = adopted ? 'operated' : 'built';
+  const built = `can be ${goal}${open === 0 ? '' : ' as far as checked'}`;
+  const verb = verdict === 'failed' ? `cannot be ${goal} yet` : uninspected ? 'could not be checked' : built;
   return [...lines, ...install, '', `cluster ${cluster} ${verb}: ${counts}`].join('\n');
 }

@@ -125,9 +125,12 @@ export const machineSystemCheck = eachHost(
   'every machine has a supported system',
   (seen, { spec }) => {
     const { machine, facts, inspection } = seen;
-    // These are the needs of quorate's own binaries and kube-proxy settings.
-    if (!isOurs(spec, 'kubelet')) return undefined;
     const missing = inspection?.missing ?? [];
+    // An adopted cluster brings its own binaries and kube-proxy settings.
+    if (!isOurs(spec, 'kubelet')) {
+      const fix = `install and upgrade the packages of ${machine.name} by hand`;
+      return missing.includes('apt-get') ? { state: 'warning', what: 'lacks apt-get', fix } : undefined;
+    }
     if (facts.arch !== '' && facts.arch !== goArch()) {
       const what = `is ${facts.arch} and this host is ${goArch()}; quorate installs binaries for this host's architecture`;
       return { state: unlessJoined(seen), what, fix: `run quorate on a host with ${facts.arch}` };

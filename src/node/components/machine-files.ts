@@ -24,6 +24,11 @@ export function machinesWithOwnFiles(spec: ClusterSpec): readonly MachineSpec[] 
   return isOurs(spec, 'control-plane') ? [] : [...machinesOf(spec, 'control-plane'), ...machinesOf(spec, 'etcd')];
 }
 
+/** The keys in etcd. */
+export function sharedFilesPrefix(spec: ClusterSpec): string {
+  return `/quorate/${spec.name}/files/`;
+}
+
 export const machineFiles: Component = {
   id: 'machine-files',
   part: 'backups',
@@ -59,7 +64,7 @@ function shareScript({ spec, machine }: NodeInput): string {
       .sort()
       .join(' '),
     COMPONENTS: components.join(' '),
-    KEY_PREFIX: `/quorate/${spec.name}/files/`,
+    KEY_PREFIX: sharedFilesPrefix(spec),
     ENTRY_SUFFIX: MACHINE_FILES_SUFFIX,
     SHARED_STAMP,
     LAYOUT_ENTRY,

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Written by quorate. Keeps this machine's files in etcd, encrypted as backups are, so that every backup has the files of
 # all control planes, also of those that are off. `put` stores them. `collect DIRECTORY` writes the files of all machines
-# there, and prints their names. `forget` deletes all from etcd.
+# there, and prints their names.
 set -u
 . lib/delete.sh
 . lib/find-etcd.sh
@@ -69,6 +69,5 @@ collect() {
 case ${1:-} in
   put) seal && put ;;
   collect) collect "$2" ;;
-  forget) ask del --prefix "$KEY_PREFIX" > /dev/null ;;
-  *) fail 'usage: share-files put|collect DIRECTORY|forget' ;;
+  *) fail 'usage: share-files put|collect DIRECTORY' ;;
 esac
