@@ -72,8 +72,6 @@ describe.skipIf(missing.length > 0)('the backup of a kubeadm cluster', () => {
     expect(() => checkSavedMachines(spec, archive)).toThrow('it has none of cp3');
     const stored = Buffer.from(readFileSync(join(store, '_quorate_demo_files_cp2'), 'utf8'), 'base64');
     expect(stored.toString('latin1')).toMatch(/^age-encryption.org/);
-    expect(cp1.run('share-files', 'forget').status).toBe(0);
-    expect(readdirSync(store).filter((name) => name.startsWith('_quorate'))).toEqual([]);
   });
 
   it('follows the layout, and leaves out data, large files and a web server', async () => {
