@@ -9,7 +9,7 @@ import type { ClusterSpec } from '../spec/types.ts';
 const CLUSTER_UNITS = ['containerd.service', 'kubelet.service', 'etcd.service'];
 
 /** The host's facts minus those of the foreign cluster, so that they are not attributed to this cluster. */
-export function withoutForeignFacts({ cluster: _cluster, ...facts }: MachineFacts): MachineFacts {
+export function withoutForeignFacts({ cluster: _cluster, endpoint: _endpoint, ...facts }: MachineFacts): MachineFacts {
   return {
     ...facts,
     files: {},

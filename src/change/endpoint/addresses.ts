@@ -5,8 +5,10 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { apiPortOf, flagOf } from '../../node/layout.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
+import { isJoining } from '../kubeadm/machines.ts';
 
 /** controlPlaneEndpoint of kubeadm-config, as host:port. It is changed last, so it names the endpoint being left. */
 export function recordedEndpoint({ kube, machines }: Observed): string | undefined {
@@ -36,8 +38,9 @@ export function seenMachines(observed: Observed, machines: readonly MachineSpec[
   });
 }
 
-export function isJoined({ kube }: Observed, { name }: MachineSpec): boolean {
-  return findByName(kube?.nodes, name) !== undefined;
+/** A join that is unfinished may still be undone, although its Node exists. */
+export function isJoined({ kube, machines }: Observed, { name }: MachineSpec): boolean {
+  return findByName(kube?.nodes, name) !== undefined && !isJoining(machines[name]?.facts);
 }
 
 /** Load balancers also send clients to the control planes that are leaving. */
@@ -66,6 +69,11 @@ export function oldAddresses(spec: ClusterSpec, observed: Observed): readonly st
 /** Where quorate's load balancer is configured to listen on any machine. */
 export function servedNow({ machines }: Observed): readonly string[] {
   return [...new Set(Object.values(machines).flatMap(({ facts }) => facts?.endpoint?.served ?? []))];
+}
+
+/** True if cluster.yaml calls the load balancer that quorate wrote the owner's, as after a release. */
+export function isBalancerHandedOver(spec: ClusterSpec, observed: Observed): boolean {
+  return !isOurs(spec, 'balancer') && servedNow(observed).some((address) => isCurrent(spec, address));
 }
 
 export type KubeconfigReader = 'kubelet' | 'kube-scheduler' | 'kube-controller-manager';

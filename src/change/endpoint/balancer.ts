@@ -17,7 +17,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { removeObsoleteFiles } from '../files/managed-files.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
-import { isCurrent, recordedEndpoint, type SeenMachine, seenMachines, servedNow } from './addresses.ts';
+import { isBalancerHandedOver, recordedEndpoint, type SeenMachine, seenMachines, servedNow } from './addresses.ts';
 
 /** keepalived's check needs socat. */
 const PACKAGES = ['haproxy', 'keepalived', 'socat'];
@@ -48,10 +48,10 @@ function packageSteps({ machine: { name }, facts }: SeenMachine): Step[] {
   ];
 }
 
-/** Removes quorate's load balancer where cluster.yaml has none. One that serves the endpoint has become the owner's. */
+/** Removes quorate's load balancer where cluster.yaml has none. */
 export function unusedBalancerSteps(spec: ClusterSpec, observed: Observed): Step[] {
   const hosts = balancerHosts(spec);
-  if (hosts.length === 0 && servedNow(observed).some((address) => isCurrent(spec, address))) return [];
+  if (isBalancerHandedOver(spec, observed)) return [];
   const others = spec.machines.filter((machine) => !hosts.includes(machine));
   return seenMachines(observed, others).flatMap((seen) => removalSteps(seen, SERIAL_LANE, 'not in cluster.yaml'));
 }

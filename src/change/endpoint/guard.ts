@@ -11,6 +11,7 @@ import {
   apiServerAddresses,
   type CoreClient,
   coreClients,
+  isBalancerHandedOver,
   isCurrent,
   isJoined,
   recordedEndpoint,
@@ -20,10 +21,10 @@ import {
 
 /** Throws IMMUTABLE_CHANGE, ENDPOINT_IN_USE or MACHINE_UNREACHABLE. */
 export function refuseEndpointChange(spec: ClusterSpec, observed: Observed): void {
-  if (observed.kube?.clusterConfiguration === undefined || !hasLevel(spec, 'manage')) return;
+  if (!hasLevel(spec, 'manage')) return;
   const recorded = recordedEndpoint(observed);
   // A file without an endpoint moves no client: each node may have a load balancer of its own.
-  if (!spec.endpoint.isDirect && !isCurrent(spec, recorded)) {
+  if (observed.kube?.clusterConfiguration !== undefined && !spec.endpoint.isDirect && !isCurrent(spec, recorded)) {
     if (recorded !== undefined) refuseUnlisted(spec, observed, recorded);
     refuseStartWithoutMachines(spec, observed);
   }
@@ -32,6 +33,7 @@ export function refuseEndpointChange(spec: ClusterSpec, observed: Observed): voi
 
 /** Addresses that quorate's load balancer will stop serving. At the endpoint, the owner's takes over. */
 export function endingAddresses(spec: ClusterSpec, observed: Observed): readonly string[] {
+  if (isBalancerHandedOver(spec, observed)) return [];
   const staying = servedAddresses(spec).map(({ authority }) => authority);
   return servedNow(observed).filter((address) => !staying.includes(address) && !isCurrent(spec, address));
 }

@@ -77,7 +77,7 @@ describe('the plan', () => {
   });
 
   it("removes quorate's load balancer only once it serves nothing that is wanted", async () => {
-    expect(await ids({ ...DONE, served: [VIP] }, ENDPOINT, EXTERNAL)).toEqual([]);
+    expect(await ids({ ...DONE, served: [VIP, OLD] }, ENDPOINT, EXTERNAL)).toEqual([]);
     expect(await ids({ served: [VIP], joined: ['cp1'] })).toEqual(
       expect.arrayContaining(['end', 'cp1/remove-balancer']),
     );
@@ -120,6 +120,11 @@ describe('the refusal', () => {
       'ConfigMap/kube-system/kube-proxy',
       'kubeadm-config',
     ]);
+  });
+
+  it('keeps an address that kubelets use while the API is down', async () => {
+    const { kube: _kube, ...down } = await observedAs(OURS);
+    expect(() => refuseEndpointChange(specWith(ENDPOINT), down)).toThrow(`${OLD} is still used by`);
   });
 
   it('does not start while a control plane is unreachable', async () => {
