@@ -58,7 +58,7 @@ export interface ServedAddress {
   readonly authority: string;
 }
 
-/** Where quorate's load balancer listens, the endpoint first. A previous name gets its port at the current virtual IP. */
+/** Where quorate's load balancer listens, the endpoint first. An old name gets its port at the current virtual IP. */
 export function servedAddresses({ endpoint, loadBalancer, previousEndpoints = [] }: ClusterSpec): ServedAddress[] {
   const current = loadBalancer.type === 'external' ? undefined : endpoint.vip;
   const previous = previousEndpoints

@@ -55,7 +55,7 @@ export function apiServerAddresses(observed: Observed, { name, address }: Machin
   return [...new Set(hosts.flatMap((host) => (host ? [`${host}:${apiPortOf(facts?.layout)}`] : [])))];
 }
 
-/** Addresses that clients should leave. One that quorate does not know, such as a local proxy, is the owner's choice. */
+/** Addresses that clients should leave. An unknown one, such as a local proxy, is the owner's choice. */
 export function oldAddresses(spec: ClusterSpec, observed: Observed): readonly string[] {
   if (spec.endpoint.isDirect) return [];
   const all = [

@@ -16,8 +16,8 @@ import { inUse } from './guard.ts';
 const ADD_ENDPOINT = 'give the cluster an endpoint (docs/guides/one-to-three.md), then run: quorate up';
 
 /**
- * The first steps of a machine's removal. Throws ENDPOINT_IN_USE while the cluster depends on its address or on its load
- * balancer. For an unreachable machine there is nothing left to protect.
+ * The first steps of a machine's removal. Throws ENDPOINT_IN_USE while the cluster depends on its address or its
+ * load balancer. For an unreachable machine there is nothing left to protect.
  */
 export function beforeRetiring(spec: ClusterSpec, observed: Observed, machine: MachineSpec, lane: string): Step[] {
   const [seen] = seenMachines(observed, [machine]);

@@ -62,7 +62,7 @@ async function ownKubeconfigs(
   );
 }
 
-/** Adds the clients of old addresses to the result of a run that moved clients, or while the file lists old endpoints. */
+/** Adds the clients of old addresses to the result, after a move and while the file lists previous endpoints. */
 export async function withEndpointClients(
   session: Session,
   spec: ClusterSpec,
