@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
 import type { EtcdReport } from '../../src/cluster/etcd-status.ts';
+import { quorate } from '../support/cli.ts';
 import { useShape } from './support/owned-cluster.ts';
 
 const [NAME, PREFIX] = ['lay', '10.151.0'];
@@ -39,7 +40,10 @@ describe("B: three control planes behind the owner's load balancer", () => {
   isAdoptedAndHealthy(cluster);
 
   it('is watched', async () => {
-    const { stdout } = await cluster.attempt('status', '--watch', '--timeout', '12s');
+    const { stdout } = await quorate(['status', '--watch', '-f', cluster.file], {
+      env: cluster.env,
+      under: ['timeout', '15'],
+    });
     expect(stdout).toContain('survives 1 more failure');
     expect(stdout).not.toMatch(/quorum lost|survives no failure/);
   });

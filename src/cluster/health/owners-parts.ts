@@ -95,6 +95,14 @@ function insteadOfRendering(spec: ClusterSpec, { machines }: Observed, situation
     const does = 'shows the CAs; replace them as in "Manual Rotation of CA Certificates" on kubernetes.io';
     return { does, command: 'quorate certs list' };
   }
+  const [, replaced] = /^quorate etcd member replace (\S+)/.exec(command) ?? [];
+  if (replaced !== undefined) {
+    const does = 'removes its member and its node, resets the machine with kubeadm, and joins it again';
+    return {
+      does: `${does}. If its disk is just not mounted, mount it instead`,
+      command: `quorate machine replace ${replaced}`,
+    };
+  }
   if (command !== 'quorate up' || (id !== 'etcd-silent' && id !== 'etcd-member-lost')) return undefined;
   const holders = etcdMachines(spec).flatMap(({ name }) => {
     const facts = machines[name]?.facts;

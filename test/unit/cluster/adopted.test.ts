@@ -183,6 +183,11 @@ describe('advice', () => {
     expect(commands(seen, 'manage')).toEqual(['quorate machine replace cp3']);
   });
 
+  it('replaces the machine of a member that has lost its data', () => {
+    const seen = withFacts(healthy, 'cp3', () => ({ hasEtcdData: false }));
+    expect(commands(seen, 'manage')).toEqual(['quorate machine replace cp3']);
+  });
+
   it('restores a cluster whose hosts are empty, and builds no new one', () => {
     const empty = spec.machines.map(({ name }) => [name, { name, state: 'running', facts: makeFacts() }]);
     const seen = { ...healthy, etcd: undefined, kube: undefined, machines: Object.fromEntries(empty) };

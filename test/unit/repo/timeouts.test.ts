@@ -92,7 +92,6 @@ describe('timeouts follow the time factor', () => {
       check(CODE, IN_SHELL, {
         'src/backup/scratch-cluster.ts': 'runScratchEtcdctl scales it',
         'src/cli/commands/': 'examples',
-        'src/cluster/etcd/etcdctl.ts': 'etcdctl() scales it',
         'src/doctor/host/networks.ts': 'the duration of a measurement',
         'src/drills/probes/etcd.ts': 'etcdctl() scales it',
         'src/node/addons/': "upstream's settings",

@@ -26,6 +26,7 @@ layout_sources() {
 }
 
 # discover_layout [ROOT]: sets $layout to records separated by tabs, which node/layout.ts describes.
+# shellcheck disable=SC2120 # only tests give a root
 discover_layout() { layout=$(layout_sources "${1-}" | awk -v root="${1-}" "$LAYOUT_AWK"); }
 
 # layout_records KIND: the fields of these records. KIND is value, component, flag, file, pod or stray.
@@ -33,9 +34,9 @@ layout_records() { printf '%s\n' "${layout-}" | sed -n "s/^layout	$1	//p"; }
 
 # layout_value KEY [DEFAULT]: such as node.name, manifests, ca, api.port, member.name, member.data or member.url.
 layout_value() (
-  layout=${layout-}
-  rest=${layout#*"layout	value	$1	"}
-  if [ "$rest" = "$layout" ]; then printf '%s\n' "${2-}"; else printf '%s\n' "${rest%%
+  all=${layout-}
+  rest=${all#*"layout	value	$1	"}
+  if [ "$rest" = "$all" ]; then printf '%s\n' "${2-}"; else printf '%s\n' "${rest%%
 *}"; fi
 )
 
