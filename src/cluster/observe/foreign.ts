@@ -73,7 +73,9 @@ export function refuseForeignCluster(spec: ClusterSpec, { machines }: Pick<Obser
   const names = new Set([...controlPlanes(spec), ...etcdMachines(spec)].map(({ name }) => name));
   const seen = [...names].map((name) => ({ name, facts: machines[name]?.facts }));
   const found = seen.flatMap(({ name, facts }) => (facts?.foreign ? [{ name, foreign: facts.foreign }] : []));
-  const hasOwn = seen.some(({ facts }) => facts?.hasEtcdData || facts?.cluster || facts?.layout.apiServer);
+  const isOwn = ({ facts }: ObservedMachine) =>
+    facts?.foreign === undefined && (facts?.cluster || facts?.adopted || facts?.hasEtcdData || facts?.layout.apiServer);
+  const hasOwn = Object.values(machines).some(isOwn);
   if (found.length === 0 || hasOwn) return;
   const lines = found.map(({ name, foreign }) => `  ${name}: ${describeForeign(foreign)}`);
   const kinds = found.flatMap(({ foreign }) => foreign.map(({ name }) => name));
