@@ -33,12 +33,12 @@ async function killedAt({ env, file }: Cluster, place: Place): Promise<void> {
 
 const planned = async ({ run }: Cluster) => (JSON.parse(await run('plan', '-o', 'json')) as PlanReport).changes;
 
-const serverOf = ({ hosts }: Cluster, host: string, file = 'kubelet.conf') =>
-  hosts.run(host, `sed -n 's|^ *server: https://||p' /etc/kubernetes/${file}`);
+const serverOf = async ({ hosts }: Cluster, host: string, file = 'kubelet.conf') =>
+  (await hosts.run(host, `sed -n 's|^ *server: https://||p' /etc/kubernetes/${file}`)).trim();
 
 async function dnsNodes({ kubectl }: Cluster, host = 'cp1'): Promise<Set<string>> {
   const nodes = await kubectl("-n kube-system get pods -l k8s-app=kube-dns -o jsonpath='{..nodeName}'", host);
-  return new Set(nodes.split(' '));
+  return new Set(nodes.trim().split(' '));
 }
 
 /** Cilium's DaemonSet with the first machine's address. Its pods are the pause image. */
@@ -105,7 +105,7 @@ describe('A: one control plane without an endpoint', () => {
     await cluster.run('reset', 'cp1', '--yes');
     await hosts.kill('cp1');
     writer?.mark('the first machine retired');
-    await until('the endpoint answers', async () => (await kubectl('get --raw /readyz', 'cp2')) === 'ok');
+    await until('the endpoint answers', async () => (await kubectl('get --raw /readyz', 'cp2')) === 'ok' || undefined);
     expect(await serverOf(cluster, 'cp2', 'admin.conf')).toBe(ENDPOINT);
     expect((await writer?.stop())?.lost).toEqual([]);
   });
