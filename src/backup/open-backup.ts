@@ -11,7 +11,7 @@ import { workDir } from '../core/paths.ts';
 import { createScratchDir } from '../core/scratch.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { type KeyFiles, readKeys } from './key-files.ts';
-import { etcdutlFor } from './programs.ts';
+import { etcdutlFor, isFromKubeadm } from './programs.ts';
 
 /** A backup of the store, or a file on this host. */
 export type FoundBackup =
@@ -40,10 +40,7 @@ export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Pr
   };
 }
 
-export interface OpenBackup extends Omit<OpenArchive, 'close'> {
-  /** The binary on this host that has read the snapshot. */
-  readonly etcdutl: { readonly path: string; readonly version: string };
-}
+export type OpenBackup = Omit<OpenArchive, 'close'>;
 
 /** The keys and sources for decrypting a backup. */
 export interface OpenBackupOptions extends KeyFiles {
@@ -52,8 +49,9 @@ export interface OpenBackupOptions extends KeyFiles {
 }
 
 /**
- * Runs `work` on the decrypted backup, then deletes the decrypted files. The backup must belong to `cluster`. Throws
- * openArchive's errors, ARTIFACT_UNAVAILABLE, and USAGE for a key file without a key.
+ * Runs `work` on the decrypted backup, then deletes the decrypted files. The backup must belong to the fleet's
+ * cluster, unless `isOfAnyCluster`. Throws openArchive's errors, ARTIFACT_UNAVAILABLE, and USAGE for a key file
+ * without a key.
  */
 export async function withOpenBackup<T>(
   ctx: Context,
@@ -61,22 +59,24 @@ export async function withOpenBackup<T>(
   found: FoundBackup,
   { bundle, ...keyFiles }: OpenBackupOptions,
   work: (backup: OpenBackup) => Promise<T>,
-  cluster: string = fleet.spec.name,
+  { isOfAnyCluster = false } = {},
 ): Promise<T> {
+  const cluster = (isOfAnyCluster ? found.label?.cluster : undefined) ?? fleet.spec.name;
   const scratch = await createScratchDir(workDir(), 'fetched');
   try {
     const path = 'path' in found ? found.path : await fetchArchive(ctx, fleet, found, scratch.path);
     const keys = await readKeys(ctx, cluster, keyFiles);
     const etcdutl = await etcdutlFor(ctx, fleet.spec, found.label, bundle);
+    // Any etcdutl can check a snapshot. For a kubeadm cluster, rehearsal and restore judge the version themselves.
+    const etcdVersion = isFromKubeadm(fleet.spec, found.label) ? undefined : etcdutl.version.replace(/^v/, '');
     const archive = await openArchive(ctx, path, {
       ...keys,
       etcdutl: etcdutl.path,
       workDir: workDir(),
-      // Any etcdutl can check a snapshot. For a kubeadm cluster, rehearsal and restore judge the version themselves.
-      expected: { cluster, etcdVersion: found.label?.machines ? undefined : etcdutl.version.replace(/^v/, '') },
+      expected: isOfAnyCluster ? {} : { cluster, etcdVersion },
     });
     try {
-      return await work({ ...archive, etcdutl });
+      return await work(archive);
     } finally {
       await archive.close();
     }

@@ -9,10 +9,32 @@ import type { BinaryArtifact } from '../artifacts/types.ts';
 import { type ArchiveLabel, type ArchiveMeta, minorVersionNumber } from '../backup-archive/format.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
+import { isOurs } from '../spec/owners.ts';
+import { nearestRelease } from '../spec/releases.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Paths of the binaries that a rehearsal runs. */
 export type BackupPrograms = Readonly<Record<'etcd' | 'etcdctl' | 'etcdutl' | 'kube-apiserver', string>>;
+
+export interface Etcdutl {
+  readonly path: string;
+  readonly version: string;
+}
+
+/** Before a backup without a label is decrypted, only cluster.yaml can tell. */
+export function isFromKubeadm(spec: ClusterSpec, label: ArchiveLabel | undefined): boolean {
+  return label === undefined ? !isOurs(spec, 'control-plane') : label.machines !== undefined;
+}
+
+/** For the snapshot of a kubeadm cluster. Throws ARTIFACT_UNAVAILABLE. */
+export async function nearestEtcdutl(
+  ctx: Context,
+  etcdVersion: string,
+  bundle: BundleOpener | undefined,
+): Promise<Etcdutl> {
+  const wanted = (await nearestEtcd(etcdVersion)).filter(({ name }) => name === 'etcdutl');
+  return { path: (await pullQuietly(ctx, wanted, bundle)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
+}
 
 /**
  * The only binary that opening a backup needs. The cluster's etcdutl is used if it is cached and matches the backup's
@@ -23,10 +45,13 @@ export async function etcdutlFor(
   spec: ClusterSpec,
   label: ArchiveLabel | undefined,
   bundle: BundleOpener | undefined,
-): Promise<{ readonly path: string; readonly version: string }> {
-  if (label?.machines !== undefined) {
-    const wanted = (await nearestEtcd(label.etcdVersion)).filter(({ name }) => name === 'etcdutl');
-    return { path: (await pullQuietly(ctx, wanted, bundle)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
+): Promise<Etcdutl> {
+  if (isFromKubeadm(spec, label)) {
+    return nearestEtcdutl(
+      ctx,
+      label?.etcdVersion ?? componentVersions(nearestRelease(spec.kubernetesVersion)).etcd,
+      bundle,
+    );
   }
   const etcdutlOf = (version: string): readonly BinaryArtifact[] =>
     withFips(rehearsalPrograms(version), spec.fips).filter(({ name }) => name === 'etcdutl');

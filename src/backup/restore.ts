@@ -75,7 +75,7 @@ export async function restoreBackup(
     const own = backup.machines === undefined ? await ownPlan(ctx, spec, backup, etcdToken) : undefined;
     return changeCluster(ctx, spec, { ...options, verb: 'restore' }, async ({ apply }) => {
       const observed = await observe(ctx, fleet, MACHINES_ONLY);
-      const { plan, notes } = own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, etcdToken));
+      const { plan, notes } = own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, etcdToken, keys.bundle));
       const { report, results } = await apply({ fleet, observed }, plan);
       const restoredRevision = newRevision(backup, results);
       return {
@@ -198,8 +198,6 @@ export async function writeArchivedSpec(
 ): Promise<WrittenSpec> {
   const fleet = openFleet(ctx, spec);
   const found = await findBackup(ctx, fleet, wanted);
-  // Without its file, only the backup knows the name of the cluster.
-  const cluster = found.label?.cluster ?? spec.name;
   const write = async ({ files, meta }: OpenBackup) => {
     try {
       await writeFile(path, files.get(CLUSTER_ENTRY) ?? '', { flag: 'wx' });
@@ -211,5 +209,6 @@ export async function writeArchivedSpec(
       });
     }
   };
-  return withOpenBackup(ctx, fleet, found, keys, write, cluster);
+  // Without its file, only the backup knows the name of the cluster.
+  return withOpenBackup(ctx, fleet, found, keys, write, { isOfAnyCluster: true });
 }

@@ -1,5 +1,6 @@
 // `quorate etcd snapshot save`: makes a backup on a control plane, and copies it to this host if asked.
 
+import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
@@ -12,6 +13,7 @@ import { QuorateError } from '../core/errors.ts';
 import type { Timeout } from '../core/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
+import { machinesWithOwnFiles } from '../node/components/machine-files.ts';
 import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
 import { fetchBackup } from './backups.ts';
 
@@ -52,6 +54,7 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
     return runBackupUnit(ctx, machine, options.deadlineMs);
   });
   const { archive = '', lastSuccess = '', sizeBytes = 0 } = state;
+  await warnOfAbsentMachines(ctx, spec, machine, archive);
   const { outputDir } = options;
   const copy = outputDir === undefined ? undefined : await fetchBackup(ctx, spec, archive, outputDir, options);
   return {
@@ -63,6 +66,16 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
     ...(copy === undefined ? {} : { path: copy.path }),
     durationMs: Date.now() - start,
   };
+}
+
+async function warnOfAbsentMachines(ctx: Context, spec: ClusterSpec, maker: Machine, archive: string): Promise<void> {
+  const wanted = machinesWithOwnFiles(spec).map(({ name }) => name);
+  if (wanted.length === 0) return;
+  const path = `${spec.etcd.snapshots.directory}/${withoutSuffix(archive)}${LABEL_SUFFIX}`;
+  const { machines = [] } = parseLabel(Buffer.from((await maker.readFile(ctx, path)) ?? '').toString(), path);
+  for (const name of wanted.filter((one) => !machines.includes(one))) {
+    ctx.emit('warning', { text: `the backup lacks the files of ${name}; while that machine runs, run: quorate up` });
+  }
 }
 
 function chooseMachine(fleet: Fleet, observed: Observed, wanted: string | undefined): Machine {

@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
 import type { RehearsalReport } from '../../src/backup/rehearse.ts';
 import type { CertificateList } from '../../src/certificates/survey.ts';
-import { LAUNCHER, quorate } from '../support/cli.ts';
+import { LAUNCHER, mustRun, quorate } from '../support/cli.ts';
 import { awaitSettled } from './support/kubeadm.ts';
 import { useShape } from './support/owned-cluster.ts';
 import { OWNERS_SECRET } from './support/shapes.ts';
@@ -81,7 +81,9 @@ describe('three control planes with encrypted Secrets and their own balancer', (
     expect.soft(states, JSON.stringify(conditions)).toMatchObject({ files: 'ok', 'api-counts': 'ok', secrets: 'ok' });
 
     rmSync(c.file);
-    expect((await quorate(['restore', archive, '--write-spec', c.file], { env: c.env })).exitCode).toBe(0);
+    rmSync(archive.replace(/tar\.age$/, 'json'));
+    const key = join(c.env.QUORATE_STATE_DIR, 'keys', `${NAME}.agekey`);
+    await mustRun(['restore', archive, '--identity', key, '--write-spec', c.file], { env: c.env });
     await replaceDisks(c, archive, planes);
     const first = execa(LAUNCHER, ['restore', archive, '--confirm', NAME, '-f', c.file, '-o', 'plain'], {
       env: c.env,

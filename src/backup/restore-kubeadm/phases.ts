@@ -135,7 +135,7 @@ async function startUnit(ctx: Context, remote: Machine, unit: string, verb = 'st
   await remote.exec(ctx, ['systemctl', verb, '--no-block', unit]);
 }
 
-export function startPhase({ meta, restored, ca, savedDir }: KubeadmSource): Phase {
+export function startPhase({ meta, restored, ca, hasEndpoint, savedDir }: KubeadmSource): Phase {
   const start = (saved: SavedMachine) => {
     const { components } = saved.layout;
     const units = Object.entries(components).flatMap(([name, { unit }]) => (name === 'etcd' ? [] : (unit ?? [])));
@@ -157,7 +157,7 @@ export function startPhase({ meta, restored, ca, savedDir }: KubeadmSource): Pha
       {
         id: 'endpoint',
         lane: SERIAL_LANE,
-        title: `wait until ${count(servers.length, 'API server')} and ${endpoint.url} answer`,
+        title: `wait until ${count(servers.length, 'API server')}${hasEndpoint ? ` and ${endpoint.url}` : ''} answer`,
         why: 'clients connect through this endpoint',
         run: async (ctx, { fleet }): Promise<Ready> => {
           const deadlineMs = API_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
@@ -166,10 +166,9 @@ export function startPhase({ meta, restored, ca, savedDir }: KubeadmSource): Pha
               const probe = await probeApiServer(ctx, fleet, { host, port }, ca);
               return probe.ready ? true : (probe.detail ?? 'no answer');
             });
-          await awaitReady(endpoint);
-          const apiReadyAtMs = Date.now();
-          for (const server of servers) await awaitReady(server);
-          return { apiReadyAtMs };
+          // The servers first: their faults would otherwise look like the load balancer's.
+          for (const server of [...servers, ...(hasEndpoint ? [endpoint] : [])]) await awaitReady(server);
+          return { apiReadyAtMs: Date.now() };
         },
       },
     ],

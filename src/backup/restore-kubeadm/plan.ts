@@ -1,4 +1,5 @@
 // The restore of a kubeadm cluster: the owner's files and data come back, and nothing is rendered.
+import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { minorVersionNumber } from '../../backup-archive/format.ts';
 import type { ChangePlan } from '../../change/change-cluster.ts';
 import { markMachines } from '../../change/phases/adopt-machines.ts';
@@ -10,7 +11,7 @@ import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { OpenBackup } from '../open-backup.ts';
-import { canRead } from '../programs.ts';
+import { canRead, type Etcdutl, nearestEtcdutl } from '../programs.ts';
 import { compareData } from '../restore/etcd.ts';
 import { resumeNodes } from '../restore/start.ts';
 import { requireFitHosts, requireOthersOff } from './hosts.ts';
@@ -25,10 +26,12 @@ export async function planKubeadmRestore(
   observed: Observed,
   backup: OpenBackup,
   etcdToken: string,
+  bundle: BundleOpener | undefined,
 ): Promise<{ readonly plan: ChangePlan; readonly notes: readonly string[] }> {
-  const { meta, snapshotPath, etcdutl } = backup;
+  const { meta, snapshotPath } = backup;
+  const etcdutl = await nearestEtcdutl(ctx, meta.etcdVersion, bundle);
   const targets = chooseTargets(fleet.spec, observed, backup);
-  const versions = versionWarnings(fleet.spec, backup);
+  const versions = versionWarnings(fleet.spec, backup, etcdutl);
   await requireFitHosts(ctx, fleet, observed, targets.restored);
   const others = await requireOthersOff(ctx, fleet, observed, targets, backup);
   const off = others.map((name) => `${name} is no member of the restored etcd: keep it off until it has been reset`);
@@ -56,12 +59,19 @@ export async function planKubeadmRestore(
     `replaced data and files, if there were any, are in ${[...places, savedDir].join(' and ')}`,
     ...targets.leftOut.map(({ machine }) => rejoinAdvice(fleet.spec, machine)),
     ...off,
+    ...(targets.hasEndpoint
+      ? []
+      : [`the backup is from before the endpoint ${fleet.spec.endpoint.url}; add it again: quorate up`]),
   ];
   return { plan: { phases, ignoresApi: true }, notes };
 }
 
 /** Throws ARCHIVE_VERSION for a snapshot that no etcdutl of quorate's can restore. */
-function versionWarnings({ kubernetesVersion }: ClusterSpec, { meta, etcdutl }: OpenBackup): readonly string[] {
+function versionWarnings(
+  { kubernetesVersion }: ClusterSpec,
+  { meta }: OpenBackup,
+  etcdutl: Etcdutl,
+): readonly string[] {
   if (!canRead(etcdutl.version, meta.etcdVersion)) {
     const text = `the backup is from etcd ${meta.etcdVersion}, and quorate's etcdutl ${etcdutl.version} cannot restore it`;
     throw new QuorateError('ARCHIVE_VERSION', text, {

@@ -1,11 +1,11 @@
 // Decides which machines of cluster.yaml a backup can restore.
-import { isIPv4 } from 'node:net';
+import { isIP, isIPv4 } from 'node:net';
 import { type SavedMachine, savedFile } from '../../backup-archive/machine-files.ts';
 import type { OpenArchive } from '../../backup-archive/open.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { machinesWithOwnFiles } from '../../node/components/machine-files.ts';
-import { hasCaHash } from '../../pki/inspect.ts';
+import { hasCaHash, parseCertificate, tryParseCertificate } from '../../pki/inspect.ts';
 import { identityOf } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { makerOf } from '../saved-machines.ts';
@@ -21,6 +21,8 @@ export interface Targets {
   readonly leftOut: readonly { readonly machine: MachineSpec; readonly why: string }[];
   /** The cluster's CA, as PEM. */
   readonly ca: string;
+  /** False if the endpoint of cluster.yaml is newer than the backup's certificates. */
+  readonly hasEndpoint: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -55,7 +57,16 @@ export function chooseTargets(spec: ClusterSpec, observed: Observed, backup: Bac
       saved.skipped.map((path) => `the backup lacks ${path} of ${saved.name}: it was too large`),
     ),
   ];
-  return { restored, leftOut, ca, warnings };
+  const served = savedFile(maker, maker.layout.apiServer?.certificateFile)?.content.toString();
+  const { host, isDirect } = spec.endpoint;
+  const hasEndpoint = isDirect === true || isValidFor(served, host);
+  return { restored, leftOut, ca, hasEndpoint, warnings };
+}
+
+function isValidFor(pem: string | undefined, host: string): boolean {
+  if (pem === undefined || tryParseCertificate(pem) === undefined) return true;
+  const certificate = parseCertificate(pem);
+  return (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
 }
 
 /** An unreachable machine may still serve, or return later with the old data. */

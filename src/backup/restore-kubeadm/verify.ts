@@ -31,7 +31,8 @@ export function verifyPhase(source: KubeadmSource): Phase {
     plan: (spec, observed, results = []) => {
       const nodes = [
         ...source.restored.flatMap(({ saved: { layout } }) => (layout.node?.kubeconfig ? layout.node.name : [])),
-        ...machinesOf(spec, 'worker').flatMap(({ name }) => {
+        // Workers use the endpoint.
+        ...(source.hasEndpoint ? machinesOf(spec, 'worker') : []).flatMap(({ name }) => {
           const { node, components } = observed.machines[name]?.facts?.layout ?? {};
           return node?.kubeconfig && components?.kubelet?.pid !== undefined ? node.name : [];
         }),

@@ -42,7 +42,11 @@ export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverO
         { fleet, observed },
         { phases: [recoveryPhase(members, source)], ignoresApi: true },
       );
-      for (const machine of members.lost) ctx.emit('warning', { text: rejoinAdvice(spec, machine) });
+      for (const machine of members.lost) {
+        const isOff = observed.machines[machine.name]?.facts === undefined;
+        const caution = isOff ? '; if it still has its etcd data, reset it before it returns to the network' : '';
+        ctx.emit('warning', { text: rejoinAdvice(spec, machine) + caution });
+      }
       return report;
     }
     const { report } = await apply(

@@ -9,7 +9,7 @@ import script from '../scripts/share-files.sh';
 
 export const SHARE_FILES_PATH = `${SCRIPTS_DIR}/share-files`;
 /** A copy of the recipients that the machine last encrypted its files to. */
-export const SHARED_STAMP = `${BACKUP_STATE_DIR}/shared-with`;
+export const SHARED_STAMP = `${BACKUP_STATE_DIR}/shared-with.txt`;
 /** After the machine's name, in a backup's directory `machines`. */
 export const MACHINE_FILES_SUFFIX = '.tar.gz.age';
 /** Entries beside a machine's files: the output of print_layout, and of describe_host. */

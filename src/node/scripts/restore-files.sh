@@ -41,7 +41,10 @@ while IFS= read -r entry; do
     parent) exists "$path" || { mkdir -- "$path"; copy_access "$from" "$path"; } ;;
     directory) exists "$path" || mkdir -- "$path"; copy_access "$from" "$path" ;;
     replace) is_same "$from" "$path" || put "$from" "$path" ;;
-    add) exists "$path" || put "$from" "$path" ;;
+    add)
+      # A link takes the place of an empty directory that a package has made.
+      [ ! -L "$from" ] || rmdir -- "$path" 2>/dev/null || true
+      exists "$path" || put "$from" "$path" ;;
     offer)
       if ! exists "$path"; then put "$from" "$path"; elif ! has_content "$from" "$path"; then put "$from" "$path.from-backup"; fi ;;
   esac
