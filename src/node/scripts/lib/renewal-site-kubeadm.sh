@@ -59,7 +59,8 @@ processes_of() {
 # before_replacing FILE [KEY]: keeps copies, and the CA bundle of a kubeconfig, which kubeadm cuts to one CA.
 before_replacing() {
   [ -f "$work/has-saved" ] || { delete_trees "$saved" && install -d -m 0700 "$saved" && : > "$work/has-saved"; } || return 1
-  cp -pL --parents -- "$@" "$saved" && sync -f "$saved" || return 1
+  for original; do mkdir -p "$saved${original%/*}" && cp -pL -- "$original" "$saved$original" || return 1; done
+  sync -f "$saved" || return 1
   [ "$(grep -c '^ *certificate-authority-data:' "$1")" = 1 ] || return 0
   bundle=$(sed -n 's/^ *certificate-authority-data: *//p' "$1")
   sed -i "s,^\\( *certificate-authority-data:\\).*,\\1 $bundle," "$work$1"
