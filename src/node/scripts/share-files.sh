@@ -9,6 +9,8 @@ set -u
 
 umask 077
 export LC_ALL=C
+# The backup sets it, and etcdctl refuses a variable beside its flag.
+unset ETCDCTL_DIAL_TIMEOUT
 
 fail() {
   printf '%s\n' "$*" >&2
@@ -16,11 +18,7 @@ fail() {
 }
 
 find_etcd
-ask() {
-  etcdctl --endpoints="$(printf %s "$etcd_endpoints" | tr ' ' ,)" ${etcd_cacert:+"--cacert=$etcd_cacert"} \
-    ${etcd_key:+"--cert=$etcd_cert" "--key=$etcd_key"} --dial-timeout=$((5 * TIME_FACTOR))s \
-    --command-timeout=$((20 * TIME_FACTOR))s "$@"
-}
+ask() { run_etcdctl --endpoints="$(printf %s "$etcd_endpoints" | tr ' ' ,)" --command-timeout=$((20 * TIME_FACTOR))s "$@"; }
 work=$(mktemp -d /run/quorate-files.XXXXXX) || exit 1
 trap 'delete_trees "$work"' EXIT
 trap 'exit 1' HUP INT TERM

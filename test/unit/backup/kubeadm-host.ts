@@ -15,6 +15,7 @@ export function adoptedSpec(options: Parameters<typeof makeSpec>[0] = {}, ca = '
 
 /** etcd's keys are files in `store`. With the file `full` there, it refuses writes. */
 const etcdctl = (store: string) => `#!/bin/sh
+case "$*" in *--dial-timeout*) ! env | grep ^ETCDCTL_ >&2 || exit 1 ;; esac
 while case $1 in --*) true ;; *) false ;; esac; do shift; done
 file=${store}/$(printf %s "$2" | tr / _)
 case "$1 $2" in
