@@ -9,7 +9,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import type { Layout } from '../../node/layout.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
-import { isOlder, kubeletSkew, parseVersion } from '../../spec/versions.ts';
+import { isOlder } from '../../spec/versions.ts';
 import { inWorkerLanes } from '../machine/worker-lanes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
@@ -79,12 +79,6 @@ export function refuseUpgrade(spec: ClusterSpec, observed: Observed): void {
         },
       );
     }
-    const [kubelet, server] = [parseVersion(version), parseVersion(to)];
-    const verdict = kubelet && server && isOlder(version, to) ? kubeletSkew(kubelet, server) : undefined;
-    if (verdict?.ok === false)
-      throw new QuorateError('VERSION_SKEW', `${name}: ${verdict.reason}`, {
-        hint: 'bring the kubelets to the running version first: quorate up',
-      });
   }
 }
 

@@ -188,11 +188,9 @@ describe('upgrades', () => {
     expect(ids(UPGRADE_PHASES, observe({ w1: { kubelet: 'v1.36.9' } }))).toBe('');
   });
 
-  it.each<[string, Readonly<Record<string, Host>>]>([
-    ['the control plane cp3 is unreachable', { cp3: { disk: 'unreachable' } }],
-    ['w1: kubelet v1.33.1 with API server v1.37.3', { w1: { kubelet: 'v1.33.1' } }],
-  ])('are refused: %s', (text, hosts) => {
-    expect(() => ids(UPGRADE_PHASES, observe(hosts), upgraded)).toThrow(text);
+  it('are refused while a control plane is unreachable', () => {
+    const observed = observe({ cp3: { disk: 'unreachable' } });
+    expect(() => ids(UPGRADE_PHASES, observed, upgraded)).toThrow('the control plane cp3 is unreachable');
   });
 
   it.each([
