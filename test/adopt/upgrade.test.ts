@@ -1,7 +1,8 @@
 // A minor upgrade through kubeadm and apt keeps everything that the owner has set.
 import { describe, expect, it } from 'vitest';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
-import { interrupt } from '../support/interrupt.ts';
+import { start } from '../support/cli.ts';
+import { until } from '../support/wait.ts';
 import { useShape } from './support/owned-cluster.ts';
 import { DOMAIN } from './support/shapes.ts';
 import { VERSIONS } from './support/software.ts';
@@ -34,11 +35,13 @@ describe('E: FQDNs, an endpoint in /etc/hosts, OIDC flags and patches', () => {
     const unit = `[Service]\nRestartSec=1\nExecStartPre=/bin/sh -c 'kubelet --version | grep ${OLD}'\n`;
     await hosts.run('w1', `mkdir -p $(dirname ${DROP_IN}); cat > ${DROP_IN}`, unit);
     const writer = cluster.write();
-    const place = { phase: 'kubeadm-upgrade-control-planes', steps: 2, commands: 2 };
     const args = ['upgrade', '--to', NEW, '--yes'];
-    const killed = await interrupt([...args, '-f', cluster.file], place, 'SIGKILL', cluster.env);
-    expect(killed.signal, killed.output.slice(-4000)).toBe('SIGKILL');
-    writer.mark('the only control plane');
+    const first = start([...args, '-f', cluster.file], cluster.env);
+    const kubeadm = "pgrep -f '[k]ubeadm upgrade apply' || true";
+    await until('kubeadm upgrades cp1', async () => first.exitCode ?? ((await hosts.run('cp1', kubeadm)) || undefined));
+    first.kill('SIGKILL');
+    const { signal, all } = await first;
+    expect(signal, all).toBe('SIGKILL');
     expect((await cluster.attempt(...args)).stderr).toContain(`w1${DOMAIN} was rolled back\n`);
     expect((await writer.stop()).lost).toEqual([]);
     expect(await kubelets()).toBe(`${NEW} ${OLD}`);

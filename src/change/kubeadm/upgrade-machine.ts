@@ -6,6 +6,7 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
+import { throwIfAborted } from '../../core/wait.ts';
 import type { Layout } from '../../node/layout.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { handOverLeadership } from '../machine/apply-change.ts';
@@ -15,7 +16,7 @@ import { cordonAndDrain, cordonOf } from '../machine/drain-node.ts';
 import { prepareEtcdVersion } from '../machine/etcd-version.ts';
 import { explainDrain } from '../machine/moving-pods.ts';
 import { requireUpgradedControlPlanes } from '../machine/roll-machine.ts';
-import type { Step } from '../step.ts';
+import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { STAGED_KUBEADM } from './apt.ts';
 import { STATIC_PODS } from './differences.ts';
@@ -36,10 +37,13 @@ import {
 /** quorate upgrades CoreDNS without touching the Corefile, and kubeadm's test Job needs a node that is not cordoned. */
 const IGNORED_CHECKS = [...TOLERATED_CHECKS, 'CreateJob', 'CoreDNSUnsupportedPlugins', 'CoreDNSMigration'];
 
-interface Upgrade {
-  readonly spec: ClusterSpec;
+interface Host {
   readonly machine: MachineSpec;
   readonly layout: Layout;
+}
+
+interface Upgrade extends Host {
+  readonly spec: ClusterSpec;
   readonly versions: Pick<FormerState, 'kubelet' | 'apiServer' | 'etcd'>;
   readonly title: string;
   readonly isDrained: boolean;
@@ -71,6 +75,28 @@ export function upgradeStep(
     explain: async (ctx, tools) => (isDrained ? explainDrain(ctx, tools, name) : []),
     run: (ctx, tools) => upgradeMachine(ctx, tools, { spec, machine, layout, versions, title, isDrained }),
   };
+}
+
+/** For a control plane whose upgrade was interrupted while no API server is ready. Throws ROLLED_BACK. */
+export function rescueStep(machine: MachineSpec, layout: Layout): Step {
+  const { name } = machine;
+  const run: Step['run'] = async (ctx, tools) => {
+    const host = tools.fleet.machine(name);
+    await awaitKubeadm(ctx, host);
+    const former = await readFormerState(ctx, host);
+    const cause = await tools.kube(ctx).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    if (cause === undefined || former === undefined) return;
+    throwIfAborted(ctx);
+    const lines = [messageOf(cause), ...(await lastWords(ctx, host)), `${name} was rolled back`];
+    await rollBack(ctx, tools, { machine, layout }, former);
+    await discardFormerState(ctx, host);
+    throw new QuorateError('ROLLED_BACK', lines.join('\n'), { cause, data: { machine: name } });
+  };
+  const title = 'wait for its API server and go on with the upgrade, or roll it back';
+  return { id: `${name}/resume`, lane: SERIAL_LANE, machine: name, title, why: 'its upgrade was interrupted', run };
 }
 
 async function upgradeMachine(ctx: Context, tools: Toolbox, upgrade: Upgrade): Promise<void> {
@@ -108,7 +134,7 @@ async function drain(ctx: Context, tools: Toolbox, { machine, title, isDrained }
   return isOwnersCordon;
 }
 
-function healthyAt({ machine, layout }: Upgrade, kubelet: string | undefined): HealthyState {
+function healthyAt({ machine, layout }: Host, kubelet: string | undefined): HealthyState {
   // kubeadm's manifests have no digest.
   const pods = STATIC_PODS.flatMap((pod) => (layout.staticPods[pod] === undefined ? [] : [[pod, '']]));
   return { machine: machine.name, kubelet, pods: pods.length === 0 ? undefined : Object.fromEntries(pods) };
@@ -161,7 +187,7 @@ export function upgradeArguments({ role }: MachineSpec, version: string, hasPatc
   return ['upgrade', ...verb, `--ignore-preflight-errors=${IGNORED_CHECKS.join(',')}`, ...patches];
 }
 
-async function rollBack(ctx: Context, tools: Toolbox, upgrade: Upgrade, former: FormerState): Promise<void> {
+async function rollBack(ctx: Context, tools: Toolbox, upgrade: Host, former: FormerState): Promise<void> {
   const { fleet } = tools;
   const host = fleet.machine(upgrade.machine.name);
   await awaitKubeadm(ctx, host);

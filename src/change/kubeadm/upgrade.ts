@@ -9,7 +9,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import type { Layout } from '../../node/layout.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
-import { isOlder } from '../../spec/versions.ts';
+import { isOlder, withVPrefix } from '../../spec/versions.ts';
 import { inWorkerLanes } from '../machine/worker-lanes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
@@ -23,7 +23,7 @@ import { apiVersionOf, isChangingVersion, isMember, isUpgrading } from './machin
 import { imageOf, initConfig, readNode, render } from './render.ts';
 import { missingImages, warnOfChecks } from './run-join.ts';
 import { upgradeAddons } from './upgrade-addons.ts';
-import { upgradeStep } from './upgrade-machine.ts';
+import { rescueStep, upgradeStep } from './upgrade-machine.ts';
 import { softwareObstacles, stageSoftware } from './upgrade-software.ts';
 
 const MACHINES_AT_ONCE = 16;
@@ -119,6 +119,31 @@ async function stage(ctx: Context, tools: Toolbox, { name, layout }: Outdated): 
     );
 }
 
+/** Only the hosts show an interrupted upgrade while no API server is ready. */
+const resumeWithoutApi: Phase = {
+  id: 'resume-upgrade',
+  title: 'Bring the API back',
+  needs: ['etcd', 'kube'],
+  plan: (spec, observed) =>
+    controlPlanes(spec).flatMap((machine) => {
+      const facts = observed.machines[machine.name]?.facts;
+      return observed.kube === undefined && facts && isUpgrading(facts) ? rescueStep(machine, facts.layout) : [];
+    }),
+};
+
+/** Without the API no machine seems outdated, and the upgrade would seem complete. Throws API_UNREACHABLE. */
+function refuseBlindUpgrade({ kubernetesVersion: to }: ClusterSpec, { kube, machines }: Observed): void {
+  const all = Object.values(machines).flatMap(({ facts }) => facts ?? []);
+  if (kube !== undefined || all.some(isUpgrading)) return;
+  const versions = all.map(
+    ({ layout }) => apiVersionOf(layout) ?? layout.programs.kubelet?.package?.version.split('-')[0],
+  );
+  if (!versions.some((version = to) => isOlder(withVPrefix(version), to))) return;
+  throw new QuorateError('API_UNREACHABLE', `machines cannot change to ${to}: no API server is ready`, {
+    hint: 'see what is needed: quorate recover; then run the same command again',
+  });
+}
+
 const stageUpgrade: Phase = {
   id: 'stage-upgrade',
   title: 'Fetch the new kubeadm and images',
@@ -143,6 +168,8 @@ const upgradeControlPlanes: Phase = {
   precheck: checkUpgrade,
   plan: (spec, observed) => {
     const to = spec.kubernetesVersion;
+    refuseBlindUpgrade(spec, observed);
+    if (observed.kube === undefined) return [];
     const machines = outdatedMachines(spec, observed, 'control-plane');
     const configured = (parse(observed.kube?.clusterConfiguration ?? '') as { kubernetesVersion?: string } | null)
       ?.kubernetesVersion;
@@ -197,6 +224,7 @@ const upgradeWorkers: Phase = {
     if (upgradeControlPlanes.plan(tools.fleet.spec, observed).length === 0) await checkUpgrade(ctx, tools, observed);
   },
   plan: (spec, observed) => {
+    refuseBlindUpgrade(spec, observed);
     const machines = outdatedMachines(spec, observed, 'worker');
     return inWorkerLanes(spec, machines, ({ name }, lane) =>
       machines.flatMap((machine) =>
@@ -206,4 +234,4 @@ const upgradeWorkers: Phase = {
   },
 };
 
-export const UPGRADE_PHASES: readonly Phase[] = [stageUpgrade, upgradeControlPlanes, upgradeWorkers];
+export const UPGRADE_PHASES: readonly Phase[] = [resumeWithoutApi, stageUpgrade, upgradeControlPlanes, upgradeWorkers];

@@ -180,6 +180,12 @@ describe('upgrades', () => {
     expect(ids(UPGRADE_PHASES, observed, upgraded)).toBe('cp3/stage cp1/upgrade cp3/upgrade addons w1/upgrade');
   });
 
+  it('do not seem complete while no API server is ready', () => {
+    const blind = (hosts = {}) => ids(UPGRADE_PHASES, { ...observe(hosts), kube: undefined }, upgraded);
+    expect(() => blind()).toThrow('no API server is ready');
+    expect(blind({ cp1: { mark: UPGRADING_PATH } })).toBe('cp1/resume');
+  });
+
   it('roll back only the machines that have changed', () => {
     expect(ids(UPGRADE_PHASES, observe({ cp2: { version: NEW } }, begun))).toBe('cp2/stage cp2/upgrade');
   });
