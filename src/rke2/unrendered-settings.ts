@@ -60,6 +60,16 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ timeFactor }) => timeFactor !== undefined,
   },
   {
+    setting: 'rollingUpdate',
+    instead: "concurrency in the Plans of RKE2's system-upgrade-controller",
+    isSet: ({ rollingUpdate }) => rollingUpdate !== undefined,
+  },
+  {
+    setting: 'powerOffCommand',
+    instead: 'your own command, followed by the taint node.kubernetes.io/out-of-service',
+    isSet: ({ powerOffCommand }) => powerOffCommand !== undefined,
+  },
+  {
     setting: 'etcd.snapshots.s3',
     instead: 'the etcd-s3 keys of config.yaml',
     isSet: ({ etcd }) => etcd.snapshots.s3 !== undefined,

@@ -16,6 +16,8 @@ const LOCK_SCRIPT = renderScript(lock);
 /** exit code of the script: another operator has the lock. */
 const TAKEN = 75;
 const BEAT_MS = 10_000;
+/** This command reboots all machines that hold its lock, so its heartbeats take the lock again. */
+export const REBOOT_VERB = 'machine reboot';
 
 interface Holder {
   /** Unique to the run. */
@@ -60,7 +62,7 @@ export async function withOperatorLock<T>(
   } finally {
     clearInterval(beat);
     // A late heartbeat would take the lock again.
-    await beating;
+    if (verb === REBOOT_VERB) await beating;
     await Promise.all(taken.map((name) => drop(ctx, fleet, name, holder)));
   }
 }
@@ -122,7 +124,9 @@ async function keep(
   await Promise.all(
     names.map(async (name) => {
       try {
-        const { exitCode } = await run(own, fleet, name, BEAT_MS, 'beat', holder.id, JSON.stringify(holder));
+        // A reboot clears the machine's lock. That is not a takeover: only another holder aborts the run.
+        const again = holder.verb === REBOOT_VERB ? [JSON.stringify(holder)] : [];
+        const { exitCode } = await run(own, fleet, name, BEAT_MS, 'beat', holder.id, ...again);
         if (exitCode === TAKEN)
           lost.abort(new QuorateError('LOCKED', `${name}: another operator has taken over the cluster`));
       } catch (error) {

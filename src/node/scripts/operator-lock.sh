@@ -2,6 +2,6 @@
 set -u
 . lib/lock.sh
 
-# A reboot clears the lock, so the next heartbeat takes it again.
-[ "$1" != beat ] || [ -e "$OPERATOR_LOCK_PATH" ] || { shift; set -- take "$@"; }
+# A heartbeat with a description takes the lock again after a reboot has cleared it.
+[ "$1" != beat ] || [ $# -lt 3 ] || [ -e "$OPERATOR_LOCK_PATH" ] || { shift; set -- take "$@"; }
 lock "$@"

@@ -47,8 +47,8 @@ if [ "$mode" = download ]; then
   apt --download-only "$@"
   printf '%s\n' "$changing"
 else
-  # In a session of its own, so that dpkg finishes even if quorate is killed.
+  # In a session of its own, so that dpkg finishes even if quorate is killed. --no-download breaks file: sources.
   APT_LISTCHANGES_FRONTEND=none APT_LISTBUGS_FRONTEND=none UCF_FORCE_CONFFOLD=1 setsid --fork --wait \
-    apt-get -q -y --no-download -o "DPkg::Lock::Timeout=$lock_seconds" -o DPkg::Options::=--force-confold "$@" \
+    apt-get -q -y -o "DPkg::Lock::Timeout=$lock_seconds" -o DPkg::Options::=--force-confold "$@" \
     < /dev/null > "$log" 2>&1 || { tail -n 15 "$log" >&2; exit 1; }
 fi

@@ -1,13 +1,14 @@
 // The scripts of `quorate machine reboot`, on directories of the test's own, with the real apt.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { upgradeScript } from '../../../src/change/machine/upgrade-packages.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from '../../../src/cluster/observe/next-boot.ts';
 import { renderScript } from '../../../src/node/script.ts';
+import operatorLock from '../../../src/node/scripts/operator-lock.sh';
 import { hasProgram } from '../../helpers/programs.ts';
 
 let root: string;
@@ -46,6 +47,14 @@ describe('the reason for a reboot', () => {
   });
 });
 
+it('the heartbeat of a reboot takes a cleared lock again, and yields to another holder', () => {
+  const script = renderScript(operatorLock).replaceAll('/run/quorate', root);
+  const lock = (...args: string[]) => spawnSync('sh', ['-c', script, 'lock', ...args]).status;
+  expect([lock('beat', 'up'), existsSync(join(root, 'operator.lock'))]).toEqual([0, false]);
+  expect([lock('beat', 'reboot', '{}'), lock('take', 'other', '{}')]).toEqual([0, 75]);
+  expect([lock('drop', 'reboot'), lock('take', 'other', '{}'), lock('beat', 'reboot', '{}')]).toEqual([0, 0, 75]);
+});
+
 describe.skipIf(!hasProgram('apt-get'))('apt (needs apt-get)', () => {
   const stanza = (name: string, version: string, more = '') =>
     `Package: ${name}\nVersion: ${version}\nArchitecture: all\nMaintainer: t\nDescription: t\n${more}`;
@@ -67,8 +76,8 @@ describe.skipIf(!hasProgram('apt-get'))('apt (needs apt-get)', () => {
     return { PATH: process.env.PATH, APT_CONFIG: write('apt.conf', config), DPKG_ADMINDIR: dirname(dpkg) };
   }
 
-  function download(env: NodeJS.ProcessEnv) {
-    const argv = ['-c', upgradeScript(join(root, 'run')), 'upgrade-packages', 'download'];
+  function upgrade(env: NodeJS.ProcessEnv, mode = 'download') {
+    const argv = ['-c', upgradeScript(join(root, 'run')), 'upgrade-packages', mode];
     const { status, stdout, stderr } = spawnSync('sh', argv, { env, input: '', encoding: 'utf8' });
     return { status, stderr, names: stdout.split('\n').filter(Boolean).sort() };
   }
@@ -81,7 +90,7 @@ describe.skipIf(!hasProgram('apt-get'))('apt (needs apt-get)', () => {
       agent: 'Depends: runc (>= 2)\n',
     };
     const env = system([...cluster, 'libssl3', 'linux-image', 'agent'], offered);
-    expect(download(env)).toEqual({ status: 0, stderr: '', names: ['libssl3', 'linux-image', 'linux-image-2'] });
+    expect(upgrade(env)).toEqual({ status: 0, stderr: '', names: ['libssl3', 'linux-image', 'linux-image-2'] });
     expect(existsSync(join(root, 'var/cache/apt/archives/libssl3_2_all.deb'))).toBe(true);
     expect(readFileSync(join(root, 'dpkg/status'), 'utf8')).not.toMatch(/hold|Version: 2/);
   });
@@ -91,13 +100,26 @@ describe.skipIf(!hasProgram('apt-get'))('apt (needs apt-get)', () => {
     const pin = (name: string, version: number) => `Package: ${name}\nPin: version ${version}\nPin-Priority: 1001\n\n`;
     write('etc/apt/preferences', pin('libssl3', 1));
     write('etc/apt/preferences.d/kubernetes', pin('kubelet', 2));
-    expect(download(env)).toMatchObject({ status: 0, names: ['tzdata'] });
+    expect(upgrade(env)).toMatchObject({ status: 0, names: ['tzdata'] });
+  });
+
+  it.each(['copy', 'file'])('gives dpkg only those packages from a %s: source, and no terminal', (method) => {
+    const env = system(['kubelet', 'libssl3'], { kubelet: '', libssl3: '' });
+    write('etc/apt/sources.list', `deb [trusted=yes] ${method}:${root}/repo ./\n`);
+    const dpkg = write('bin/dpkg', `#!/bin/sh\necho "$DEBIAN_FRONTEND $*" >> ${root}/calls\n`);
+    chmodSync(dpkg, 0o755);
+    write('etc/apt/apt.conf.d/dpkg', `Dir::Bin::dpkg "${dpkg}"; Dir::Log "${root}";\n`);
+    upgrade(env);
+    expect(upgrade(env, 'install')).toMatchObject({ status: 0, stderr: '' });
+    const calls = readFileSync(join(root, 'calls'), 'utf8');
+    expect(calls).toMatch(/^noninteractive --force-confold .*--unpack .*libssl3/m);
+    expect(calls).not.toContain('kubelet');
   });
 
   it('fails if the lists cannot be fetched, instead of finding nothing to upgrade', () => {
     const env = system(['libssl3'], {});
     rmSync(join(root, 'repo'), { recursive: true });
-    expect(download(env)).toMatchObject({ status: 100, stderr: expect.stringContaining('Failed to fetch') });
+    expect(upgrade(env)).toMatchObject({ status: 100, stderr: expect.stringContaining('Failed to fetch') });
   });
 
   it.each([

@@ -1,5 +1,6 @@
 import { Argument, Option } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
+import { REBOOT_VERB } from '../../../change/engine/operator-lock.ts';
 import { isOperatorHost } from '../../../change/machine/boot.ts';
 import type { RebootResult, RebootSettings } from '../../../change/machine/reboot-machine.ts';
 import { readProgress } from '../../../change/machine/reboot-progress.ts';
@@ -58,7 +59,7 @@ export function rebootMachines(
   request: RebootRequest,
   options: ChangeOptions,
 ): Promise<RebootReport> {
-  return changeCluster(ctx, spec, { ...options, verb: 'machine reboot' }, async ({ apply }) => {
+  return changeCluster(ctx, spec, { ...options, verb: REBOOT_VERB }, async ({ apply }) => {
     const cluster = await openCluster(ctx, spec, options);
     const { fleet } = cluster;
     for (const name of request.names) machineNamed(fleet, name);

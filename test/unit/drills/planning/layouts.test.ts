@@ -38,6 +38,17 @@ const expectsLoss = ({ expects, faults }: Scenario) =>
   expects.some(({ metric, atMost }) => metric.name === 'acknowledged' && metric.series === 'etcd-write-*' && !atMost) &&
   faults.every(({ fault }) => fault !== 'etcd-no-space');
 
+it('drills for applications say which switch or node the cluster lacks', () => {
+  const switchedOn = { ...MAIN, services: { addresses: ['10.88.0.200'] }, gateway: true };
+  const lacks = (spec: ClusterSpec) =>
+    ['service-announcer-power-off', 'gateway-replica-kill'].map((name) => lackOn(spec, name));
+  expect(lacks(MAIN)).toEqual(['needs spec.services.addresses in cluster.yaml', 'needs spec.gateway in cluster.yaml']);
+  expect(lacks(switchedOn)).toEqual([undefined, undefined]);
+  expect(lacks({ ...switchedOn, machines: MAIN.machines.slice(0, -1) })[0]).toBe(
+    'needs 2 workload nodes, the cluster has 1',
+  );
+});
+
 describe.each(LAYOUTS)('%s', (_name, spec) => {
   const offered = SCENARIOS.filter((scenario) => missingPrerequisite(scenario, spec) === undefined);
 
