@@ -72,11 +72,15 @@ export function refuseBrokenJoins(spec: ClusterSpec, observed: Observed): void {
   });
   const [first] = broken;
   if (first === undefined) return;
-  // machine replace joins its machine in the same run, which the other broken ones would refuse.
+  // machine replace joins its machine in the same run, which any other broken one would refuse.
+  const isReplacing = Object.values(observed.machines).some(({ state, facts }) => state === 'running' && !facts);
+  const resets = broken.map(({ name }) => `quorate reset ${name}; `).join('');
   const commands =
-    broken.length === 1 ? [`quorate machine replace ${first.name}`] : broken.map(({ name }) => `quorate reset ${name}`);
+    broken.length === 1 && !isReplacing
+      ? `quorate machine replace ${first.name}`
+      : `${resets}then run the same command again`;
   throw new QuorateError('KUBEADM_UNFIT', broken.map(({ name, why }) => `${name} ${why}`).join('\n'), {
-    hint: `delete its Kubernetes data and join it again: ${[...commands, ...(broken.length === 1 ? [] : ['quorate up'])].join('; ')}`,
+    hint: `delete its Kubernetes data, so that it can join again: ${commands}`,
   });
 }
 
