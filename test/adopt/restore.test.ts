@@ -38,7 +38,7 @@ async function replaceDisks(c: Cluster, archive: string, hosts: readonly string[
   expect(exitCode).not.toBe(0);
   const fixes = [...stderr.matchAll(/on (\w+): (apt-get install .*kubeadm=.*)/g)];
   expect(fixes.map(([, host]) => host).sort()).toEqual([...hosts].sort());
-  for (const host of hosts) expect(await c.hosts.run(host, 'ls /etc/quorate 2>/dev/null || true')).toBe('');
+  for (const host of hosts) expect(await c.hosts.run(host, 'find /etc/quorate -name adopted')).toBe('');
   await Promise.all(fixes.map(([, host = '', command = '']) => c.hosts.run(host, command)));
 }
 

@@ -56,12 +56,14 @@ export function lacksOf(
 ): readonly Lack[] {
   const { programs, users } = parseHostDescription(inspection);
   const minorOf = (version = '') => version.split('.').slice(0, 2).join('.');
-  const unfit = saved.programs.flatMap((wanted) => {
+  const differing = saved.programs.flatMap((wanted) => {
     const found = programs.find(({ name }) => name === wanted.name);
     if (found === undefined) return [{ wanted, what: `no ${wanted.path}` }];
     if (wanted.version === undefined || minorOf(found.version) === minorOf(wanted.version)) return [];
     return [{ wanted, what: `${wanted.name} is ${found.version ?? 'broken'}, not ${wanted.version}` }];
   });
+  // The cluster runs without kubectl, but the command for an empty host should bring it too.
+  const unfit = differing.every(({ wanted }) => wanted.name === 'kubectl') ? [] : differing;
   const packaged = unfit.filter(({ wanted }) => wanted.package !== undefined);
   const { node, components } = saved.layout;
   const isRenamed =

@@ -114,7 +114,7 @@ describe('an empty host', () => {
       'apt-get install -y --allow-downgrades --allow-change-held-packages kubelet=1.36.3-1.1 haproxy && apt-mark hold kubelet';
     expect(fixes(had, '')).toEqual([command]);
     expect(fixes(had, kubelet('1.37.0'))).toEqual([command]);
-    expect(fixes(kubelet('1.36.3'), kubelet('1.36.5'))).toEqual([]);
+    expect(fixes(kubelet('1.36.3') + line('kubectl', '/usr/bin/kubectl'), kubelet('1.36.5'))).toEqual([]);
     expect(fixes(line('kubeadm', '/usr/bin/kubeadm', '1.36.3', 'rpm', 'kubeadm', '1.36.3-150500.1.1'), '')).toEqual([
       'dnf install -y --disableexcludes=all kubeadm-1.36.3-150500.1.1',
     ]);

@@ -6,6 +6,7 @@ describe_program() (
   [ -f "$path" ] || exit 0
   case $1 in
     kubelet | etcd) version=$("$path" --version) ;;
+    kubectl) version=$("$path" version --client) ;;
     kubeadm) version=$("$path" version -o short) ;;
   esac
   version=$(printf '%s\n' "$version" | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)

@@ -84,6 +84,7 @@ describe_host() {
   if [ -n "$(layout_value node.root)" ]; then
     describe_program kubelet "$(layout_value node.program)"
     describe_program kubeadm
+    describe_program kubectl
     case $(layout_value runtime.socket) in
       *crio*) describe_program crio ;;
       *cri-dockerd*) describe_program cri-dockerd ;;
