@@ -90,7 +90,7 @@ describe('three control planes with encrypted Secrets and their own balancer', (
       reject: false,
     });
     for await (const line of first.iterable({ from: 'stderr' }))
-      if (line.includes('Compare the restored data')) first.kill('SIGKILL');
+      if (line.startsWith('Restore the etcd members: ok')) first.kill('SIGKILL');
     expect.soft((await first).signal, (await first).stderr).toBe('SIGKILL');
     const sinceMs = Date.now();
     await c.run('restore', archive, '--confirm', NAME);
