@@ -6,7 +6,7 @@ import { errorData, QuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Machine } from '../machines/machine.ts';
-import { sshSettingsOf } from '../machines/ssh/host-name.ts';
+import { sshSettingsOf } from '../machines/ssh/driver.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { demoSpec } from '../spec/init.ts';

@@ -6,7 +6,7 @@ import { Connection } from './connection.ts';
 import { sshMachine } from './ssh-machine.ts';
 import { socketPath, sshTarget } from './target.ts';
 
-export { hostNameOf } from './host-name.ts';
+export { hostNameOf, sshSettingsOf } from './host-name.ts';
 
 /** ssh processes in parallel, over all machines; each takes a few MB. */
 const MAX_PROCESSES = 32;

@@ -1,4 +1,4 @@
-// The checks of a file with spec.adopted. It describes a cluster that runs, so a weak design is a warning, not an error.
+// The checks of a file with spec.adopted. It describes a running cluster, so a weak design is only a warning.
 import { DEFAULTS } from '../defaults.ts';
 import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
 import { isMap, ownValue } from '../values.ts';
