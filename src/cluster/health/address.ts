@@ -1,8 +1,10 @@
 // Advice for a machine whose address has changed, shared by doctor, plan, up and recover.
+
 import { findByName } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import { differsIn } from '../../spec/local-differences.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
@@ -15,10 +17,20 @@ export function otherAddresses({ endpoint, networking }: ClusterSpec, facts: Mac
   return facts.addresses.filter((address) => address !== endpoint.vip && !isOfPods(address));
 }
 
+function isLastOfKind(spec: ClusterSpec, name: string): boolean {
+  return [controlPlanes(spec), etcdMachines(spec)].some((all) => all.length === 1 && all[0]?.name === name);
+}
+
+/** The backup of an adopted cluster has certificates and manifests for the old address. */
+const needsOldAddress = (spec: ClusterSpec, name: string): boolean => !isOurs(spec, 'pki') && isLastOfKind(spec, name);
+
 /** The command that rejoins a machine at its new address in cluster.yaml. */
 export function rejoinCommand(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation, 'command' | 'does'> {
-  const isLast = [controlPlanes(spec), etcdMachines(spec)].some((all) => all.length === 1 && all[0]?.name === name);
-  return isLast
+  if (needsOldAddress(spec, name)) {
+    const does = 'shows its interfaces; give the machine its old address again, in cluster.yaml too';
+    return { command: `quorate machine exec ${name} -- ip -brief address`, does };
+  }
+  return isLastOfKind(spec, name)
     ? {
         command: 'quorate restore latest',
         does: 'restores the newest backup at the new address; later writes are lost',
@@ -29,6 +41,7 @@ export function rejoinCommand(spec: ClusterSpec, { name }: MachineSpec): Pick<Si
 /** For a machine of the cluster that has lost the address in cluster.yaml. */
 export function addressFix(spec: ClusterSpec, machine: MachineSpec, [other = 'the new address']: string[]): string {
   const { name, address } = machine;
+  if (needsOldAddress(spec, name)) return `give ${name} the address ${address} again`;
   return `give ${name} the address ${address} again; or write ${other} into cluster.yaml, then: ${rejoinCommand(spec, machine).command}`;
 }
 

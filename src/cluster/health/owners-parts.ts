@@ -95,6 +95,10 @@ function insteadOfRendering(spec: ClusterSpec, { machines }: Observed, situation
     const does = 'shows the CAs; replace them as in "Manual Rotation of CA Certificates" on kubernetes.io';
     return { does, command: 'quorate certs list' };
   }
+  if (id === 'quorum-lost-for-good')
+    return { command, does: situation.does.replace('joins new members', 'prints how to join the others again') };
+  if (id === 'all-control-planes-lost')
+    return { command, does: situation.does.replace('new or old', 'which need their old names and addresses') };
   const [, replaced] = /^quorate etcd member replace (\S+)/.exec(command) ?? [];
   if (replaced !== undefined) {
     const does = 'removes its member and its node, resets the machine with kubeadm, and joins it again';

@@ -192,6 +192,7 @@ describe('advice', () => {
     const empty = spec.machines.map(({ name }) => [name, { name, state: 'running', facts: makeFacts() }]);
     const seen = { ...healthy, etcd: undefined, kube: undefined, machines: Object.fromEntries(empty) };
     expect(commands(seen)).toEqual(['quorate restore latest']);
+    expect(situationsOf(spec, seen)[0]?.does).toContain('old names and addresses');
   });
 
   it('of the security check needs neither up nor cluster.yaml', () => {
