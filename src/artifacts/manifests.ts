@@ -1,6 +1,6 @@
 // Upstream's manifests of add-ons: files of a project's source tree, joined into one YAML stream with a pinned sha256.
 import { createHash } from 'node:crypto';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
@@ -100,5 +100,5 @@ async function store(
   const path = join(staging, 'manifest.yaml');
   await mapDiskFullError(path, () => writeFile(path, text));
   await storeInCache(fileKey(artifact), path, { ...record, sha256 });
-  await rm(staging, { recursive: true, force: true });
+  await rmdir(staging);
 }

@@ -119,6 +119,19 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ monitoring }) => Object.values(monitoring).some(Boolean),
   },
   {
+    setting: 'services',
+    instead: "MetalLB's chart, or enable-servicelb",
+    isSet: ({ services }) => services !== undefined,
+  },
+  { setting: 'storage', instead: "local-path-provisioner's chart", isSet: ({ storage }) => storage !== undefined },
+  { setting: 'gateway', instead: 'ingress-controller: traefik', isSet: ({ gateway }) => gateway === true },
+  { setting: 'dns', instead: 'a HelmChartConfig for rke2-coredns', isSet: ({ dns }) => dns !== undefined },
+  {
+    setting: 'containerd',
+    instead: "a template of containerd's configuration, and a RuntimeClass",
+    isSet: ({ containerd }) => containerd !== undefined,
+  },
+  {
     setting: 'registries',
     instead: '/etc/rancher/rke2/registries.yaml',
     isSet: ({ registries }) => registries !== undefined,

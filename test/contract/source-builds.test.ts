@@ -21,7 +21,11 @@ const MODULES = '{{with .Module}}{{.Path}} {{.Version}}{{end}}';
 
 /** The builds of a release that compile programs of more than one project. */
 function jointBuilds(kubernetesVersion: string) {
-  const recipes = requiredArtifacts({ kubernetesVersion }).flatMap(binariesFor);
+  const recipes = requiredArtifacts({
+    kubernetesVersion,
+    services: { addresses: ['192.0.2.1'] },
+    storage: { local: true },
+  }).flatMap(binariesFor);
   return planBuilds(recipes).filter(({ projects }) => projects.some(({ builtWith }) => builtWith !== undefined));
 }
 

@@ -50,8 +50,11 @@ export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImag
   if (pinnedImages.length === 0 || !isNode(machine)) return [];
   const wanted = wantedImages(spec, machine).map(({ reference }) => reference);
   const repository = (reference: string) => reference.slice(0, reference.lastIndexOf(':'));
-  const own = allArtifacts(spec.kubernetesVersion).flatMap((one) => (isImage(one) ? [repository(one.reference)] : []));
-  const unused = pinnedImages.filter((image) => own.includes(repository(image)) && !wanted.includes(image));
+  const known = allArtifacts(spec.kubernetesVersion).flatMap((one) => (isImage(one) ? [one.reference] : []));
+  // Users pin other tags of general images such as busybox for their own workloads.
+  const isOwn = (image: string) =>
+    image.startsWith('docker.io/library/') ? known.includes(image) : known.map(repository).includes(repository(image));
+  const unused = pinnedImages.filter((image) => !wanted.includes(image) && isOwn(image));
   if (unused.length === 0) return [];
   return [
     {

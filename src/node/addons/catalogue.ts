@@ -6,7 +6,7 @@ import { podNetworkOf } from '../cni.ts';
 import { alertmanagerSecret } from '../monitoring/alertmanager.ts';
 import { monitoringObjects } from '../monitoring/index.ts';
 import { MONITORING_NAMESPACE } from '../monitoring/names.ts';
-import type { Addon, ObjectName } from './addon.ts';
+import type { Addon } from './addon.ts';
 import { awsObjects } from './aws/index.ts';
 import { bootstrapObjects } from './bootstrap.ts';
 import { DRILL_NAMESPACE, defaultDenyPolicy, deniesByDefault } from './cilium/default-deny.ts';
@@ -21,11 +21,6 @@ import { runtimeClasses } from './runtime-classes.ts';
 
 const ADMISSION = 'admissionregistration.k8s.io/v1';
 const CLUSTER_STEP = { id: 'cluster-objects', lane: 'cluster' };
-
-/** A budget that outlives the second replica would block every drain. */
-const budgetOf = (name: string) => (): readonly ObjectName[] => [
-  { kind: 'PodDisruptionBudget', metadata: { name, namespace: 'kube-system' } },
-];
 
 /** Nodes become Ready once the network runs, so it has its own lane. */
 export const networking: Addon = {
@@ -58,7 +53,6 @@ const dns: Addon = {
   images: ['coredns'],
   objects: corednsObjects,
   step: CLUSTER_STEP,
-  removable: budgetOf('coredns'),
 };
 
 const access: Addon = {
@@ -76,7 +70,6 @@ const metrics: Addon = {
   images: ['metrics-server'],
   objects: metricsServerObjects,
   step: { id: 'metrics-objects', lane: 'serving-certificates', after: 'certificates' },
-  removable: budgetOf('metrics-server'),
   kinds: [['apiregistration.k8s.io/v1', 'APIService']],
 };
 

@@ -89,8 +89,14 @@ function speakerPod(spec: ClusterSpec): object {
     taints.flatMap(({ key, effect }) => (effect === 'NoExecute' ? key : [])),
   );
   const args = [`--port=${METALLB_METRICS_PORT}`, '--log-level=info', ...(isAlone ? ['--ignore-exclude-lb'] : [])];
+  const env = [
+    // The endpoint, because a speaker can start before kube-proxy makes the Service reachable.
+    { name: 'KUBERNETES_SERVICE_HOST', value: spec.endpoint.host },
+    { name: 'KUBERNETES_SERVICE_PORT', value: String(spec.endpoint.port) },
+    ...http2KeepaliveEnv(),
+  ];
   return {
-    containers: [{ name: 'speaker', args, env: http2KeepaliveEnv(), ...PROMPT_PROBES }],
+    containers: [{ name: 'speaker', args, env, ...PROMPT_PROBES }],
     priorityClassName: 'system-node-critical',
     tolerations: isAlone
       ? [{ operator: 'Exists' }]

@@ -45,7 +45,7 @@ function* checkRanges(view: SpecView): Iterable<Finding> {
     if (range === undefined) {
       yield invalid(
         path,
-        `"${text}" is ${hasIPv6(text) ? `IPv6, ${IPV6_UNSUPPORTED}` : 'not a range of IPv4 addresses'}`,
+        `"${text}" is ${hasIPv6(text.split('-')[0] ?? '') ? `IPv6, ${IPV6_UNSUPPORTED}` : 'not a range of IPv4 addresses'}`,
         RANGE_FIX,
       );
     } else if (range.first > range.last) {

@@ -29,6 +29,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'artifacts/bundle/open.ts': 1,
   'artifacts/cache.ts': 2,
   'artifacts/download/apt.ts': 1,
+  'artifacts/download/conda.ts': 1,
   'artifacts/download/releases.ts': 1,
   'artifacts/oci.ts': 1,
   'cli/commands/kubectl.ts': 1,
