@@ -1,7 +1,7 @@
 // Writes a commented cluster.yaml, and checks it before it returns.
 import { QuorateError } from '../core/errors.ts';
 import { writeYaml } from '../core/yaml.ts';
-import { cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './cidr.ts';
+import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './cidr.ts';
 import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
 import { parseSpec } from './load.ts';
 import type { Problem } from './problem.ts';
@@ -34,6 +34,8 @@ export interface InitOptions {
 }
 
 const ZONES = ['a', 'b', 'c'];
+/** The first and last address for Services in the machines' /24. */
+const SERVICE_OFFSETS = [200, 249] as const;
 const EXAMPLE_SUBNET = '192.0.2.0/24';
 
 /** All addresses are written, so that removing a machine changes no other. Throws USAGE for an invalid cluster. */
@@ -127,11 +129,28 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
   # Prometheus and Alertmanager in the cluster, and a node exporter on every machine.
   monitoring:
     enabled: false
-${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
+${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: ${options.single === true}
   # ${countComment(options)}
   machines:
 ${machineLines(options, network).join('\n')}
+`;
+}
+
+/** Only the owner of real hosts knows which addresses are free, and which disks may hold volumes. */
+function applicationLines({ driver, single, workers = DEMO.workers }: InitOptions, network: Cidr): string {
+  const isOn = driver !== 'ssh' && (single === true || workers > 0);
+  const isFree = FIRST_MACHINE_OFFSET.worker + workers <= SERVICE_OFFSETS[0];
+  const range = SERVICE_OFFSETS.map((offset) => nthAddress(network, offset)).join('-');
+  return `  # For applications (docs/guides/storage-and-ingress.md).
+  # Free addresses of the machines' network, which MetalLB gives to Services of type LoadBalancer.
+  services:
+    addresses: ${isOn && isFree ? `[${range}]` : `[] # for example: [${range}]`}
+  # A default StorageClass. Its volumes are directories on one node, and do not move with their pod.
+  storage:
+    local: ${isOn}
+  # Two replicas of Traefik for Gateway API and Ingress, at one of those addresses.
+  gateway: false
 `;
 }
 

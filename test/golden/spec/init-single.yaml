@@ -34,6 +34,15 @@ spec:
   # Prometheus and Alertmanager in the cluster, and a node exporter on every machine.
   monitoring:
     enabled: false
+  # For applications (docs/guides/storage-and-ingress.md).
+  # Free addresses of the machines' network, which MetalLB gives to Services of type LoadBalancer.
+  services:
+    addresses: [10.87.0.200-10.87.0.249]
+  # A default StorageClass. Its volumes are directories on one node, and do not move with their pod.
+  storage:
+    local: true
+  # Two replicas of Traefik for Gateway API and Ingress, at one of those addresses.
+  gateway: false
   # Pods cannot take over their machine. A namespace can have a level of its own (docs/guides/hardening.md).
   security:
     podSecurity: { enforce: baseline }

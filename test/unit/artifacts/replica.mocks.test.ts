@@ -35,7 +35,8 @@ const runcKeys = vi.hoisted((): unknown[] => []);
 vi.mock('../../../src/artifacts/signatures/runc-keys.ts', () => ({ RUNC_KEYS: runcKeys }));
 
 const VERSION = 'v1.36.3';
-const SPEC = { ...demoSpec(), kubernetesVersion: VERSION };
+/** Manifests are pinned, so the replica cannot invent them: test/contract/manifests.test.ts has the real ones. */
+const SPEC = { ...demoSpec(), kubernetesVersion: VERSION, services: undefined, storage: undefined };
 const REQUIRED = requiredArtifacts(SPEC);
 const KUBECTL = `https://dl.k8s.io/release/${VERSION}/bin/linux/${goArch()}/kubectl`;
 const PAUSE = 'https://registry.k8s.io/v2/pause';

@@ -2,7 +2,7 @@
 import { mkdir, stat, utimes } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { execa } from 'execa';
-import { rehearsalPrograms, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
+import { type ArtifactRequirements, rehearsalPrograms, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { cacheDir } from '../../../src/core/paths.ts';
@@ -10,9 +10,11 @@ import { bakeNodeImage } from '../../../src/machines/local/index.ts';
 import { findImagePart } from '../../../src/machines/local/kept-images.ts';
 import type { NodeImage } from '../../../src/machines/local/node-image.ts';
 import { ensureBaseImage } from '../../../src/machines/local/rootfs.ts';
+import { demoSpec } from '../../../src/spec/init.ts';
 import { mustRun, ROOT, VERSION } from '../../support/cli.ts';
 import { RELEASE } from './system.ts';
 
+const PLAIN = { kubernetesVersion: VERSION };
 export const CLONE = '/root/quorate';
 const CACHE = '/var/cache/quorate';
 
@@ -22,8 +24,8 @@ async function copy(from: string, to: string, ...options: readonly string[]): Pr
 }
 
 /** Copies what a cluster and a rehearsal need to another cache. */
-export async function copyArtifacts(cache: string): Promise<void> {
-  const wanted = [...requiredArtifacts({ kubernetesVersion: VERSION }), ...rehearsalPrograms(VERSION)];
+export async function copyArtifacts(cache: string, needs: ArtifactRequirements = PLAIN): Promise<void> {
+  const wanted = [...requiredArtifacts(needs), ...rehearsalPrograms(VERSION)];
   for (const { path } of await pullArtifacts(silentContext(), wanted, {})) {
     const target = join(cache, relative(cacheDir(), path));
     for (const suffix of ['', '.json']) await copy(`${path}${suffix}`, `${target}${suffix}`);
@@ -35,9 +37,9 @@ export async function copyArtifacts(cache: string): Promise<void> {
   await mustRun(['artifacts', 'pull', ...new Set(names)], { env: { QUORATE_CACHE_DIR: cache } });
 }
 
-async function nodeImage(): Promise<NodeImage> {
+async function nodeImage(needs: ArtifactRequirements = PLAIN): Promise<NodeImage> {
   const ctx = silentContext();
-  return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts({ kubernetesVersion: VERSION })));
+  return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(needs)));
 }
 
 export const IMAGE_STORE = '/var/lib/containerd';
@@ -51,8 +53,9 @@ export async function addCloneAndCache(root: string): Promise<void> {
   await addClone(join(root, CLONE));
   const ctx = silentContext();
   const cache = join(root, CACHE);
-  await copyArtifacts(cache);
-  const image = await nodeImage();
+  const demo = demoSpec({ single: true });
+  await copyArtifacts(cache, demo);
+  const image = await nodeImage(demo);
   await copy(image.storeDir, join(cache, relative(cacheDir(), image.storeDir)), '--link');
   const parts = [['rootfs', await ensureBaseImage(ctx, RELEASE)] as const, ['layers', image.id] as const];
   for (const [part, id] of parts) await copy((await findImagePart(part, id)) ?? '', join(cache, part, id));

@@ -1,0 +1,97 @@
+// services, storage, gateway, dns and containerd in cluster.yaml.
+import { describe, expect, it } from 'vitest';
+import { clusterFileText } from '../../../src/spec/export.ts';
+import { demoSpec } from '../../../src/spec/init.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
+import type { Fields } from '../../../src/spec/values.ts';
+import { clusterWith, problemsOf } from '../../helpers/follow-fix.ts';
+
+const ENDPOINT = { controlPlaneEndpoint: '10.87.0.10:6443' };
+const fileOf = (fields: Fields) => clusterWith({ ...ENDPOINT, ...fields });
+const problems = (fields: Fields) =>
+  problemsOf(fileOf(fields))
+    .filter(({ path }) => /^spec\.(services|gateway|dns|containerd)/.test(path))
+    .map(({ kind, message }) => `${kind}: ${message}`)
+    .join('\n');
+
+describe('services.addresses', () => {
+  it('takes ranges, networks and addresses', () => {
+    expect(problems({ services: { addresses: ['10.87.0.200-10.87.0.209', '10.87.0.224/28', '10.87.0.99'] } })).toBe('');
+  });
+
+  it.each([
+    [['10.87.0.5-10.87.0.10'], 'invalid: range 10.87.0.5-10.87.0.10 overlaps the endpoint 10.87.0.10'],
+    [['10.87.0.11'], "overlaps cp1's address 10.87.0.11"],
+    [['10.87.0.1'], "overlaps this host's address"],
+    [['10.42.7.0/24'], 'overlaps the pod subnet'],
+    [['10.43.0.99'], 'overlaps the service subnet'],
+    [['127.0.0.5'], 'loopback'],
+    [['10.87.0.200-10.87.0.210', '10.87.0.208/29'], 'overlaps the range 10.87.0.200-10.87.0.210'],
+    [['10.87.0.210-10.87.0.200'], 'ends before it begins'],
+    [['10.87.0.200/28'], 'has host bits set'],
+    [['10.87.0.200-210'], 'not a range of IPv4 addresses'],
+    [['10.87.0.200-10.87.0.201-10.87.0.202'], 'not a range of IPv4 addresses'],
+    [['fd00::10-fd00::20'], 'IPv6'],
+    [['10.87.0.255'], 'never assigned'],
+    [['10.87.1.200/32'], "warning: range 10.87.1.200/32 is not inside the machines' network"],
+  ])('reports %j', (addresses, text) => {
+    expect(problems({ services: { addresses } })).toContain(text);
+  });
+});
+
+it('the gateway warns without addresses, and is refused with FIPS', () => {
+  expect(problems({ gateway: true })).toMatch(/^warning: .*node ports/);
+  expect(problems({ gateway: true, fips: true })).toMatch(/^invalid: .*FIPS/);
+});
+
+describe('dns.forward', () => {
+  it('takes zones, reverse zones, the root and ports', () => {
+    const servers = ['192.0.2.53', '192.0.2.54:5353'];
+    expect(
+      problems({ dns: { forward: { 'Corp.Example.com.': servers, '10.in-addr.arpa': servers, '.': servers } } }),
+    ).toBe('');
+  });
+
+  it.each([
+    [{ 'a b { }': ['192.0.2.53'] }, 'is not a DNS zone'],
+    [{ '*.corp': ['192.0.2.53'] }, 'is not a DNS zone'],
+    [{ 'svc.cluster.local': ['192.0.2.53'] }, 'is inside cluster.local'],
+    [{ corp: ['192.0.2.53'], 'CORP.': ['192.0.2.54'] }, 'is listed twice'],
+    [{ corp: [] }, 'has 0 servers'],
+    [{ corp: ['dns.example.com'] }, 'is not the IPv4 address'],
+    [{ corp: ['192.0.2.53:70000'] }, 'is not the IPv4 address'],
+    [{ corp: ['127.0.0.53'] }, 'would loop'],
+    [{ corp: ['10.43.0.10'] }, 'would loop'],
+  ])('refuses %j', (forward, text) => {
+    expect(problems({ dns: { forward } })).toMatch(new RegExp(`^invalid: .*${text}`));
+  });
+});
+
+it.each([
+  [{ runc: { binary: '/usr/bin/crun' } }, 'default runtime'],
+  [{ 'my.runtime': { binary: '/usr/bin/crun' } }, 'not a name for a RuntimeClass'],
+  [{ crun: {} }, 'no binary and no type'],
+  [{ crun: { binary: 'crun' } }, 'not an absolute path'],
+  [{ kata: { binary: '/usr/bin/kata', type: 'io.containerd.kata.v2' } }, 'also another type'],
+  [{ crun: { binary: '/usr/bin/crun', nodeSelector: { 'a b': 'c' } } }, 'is not a label'],
+  [{ crun: { binary: '/usr/bin/crun', nodeSelector: { gpu: 'yes' } } }, 'warning: no machine has the labels'],
+])('containerd.runtimes reports %j', (runtimes, text) => {
+  expect(problems({ containerd: { runtimes } })).toContain(text);
+});
+
+it('settings that are off change neither the specification nor the copy on control planes', () => {
+  const off = { services: { addresses: [] }, storage: { local: false }, gateway: false, dns: {}, containerd: {} };
+  const [plain, written] = [{}, off].map((fields) => parseSpec(JSON.stringify(fileOf(fields))).spec);
+  expect(written).toEqual(plain);
+  expect(written && clusterFileText(written)).not.toMatch(/^ {2}(services|storage|gateway|dns|containerd):/m);
+});
+
+it.each([
+  [{}, true],
+  [{ single: true }, true],
+  [{ workers: 0 }, false],
+  [{ driver: 'ssh' }, false],
+] as const)('init with %j switches on addresses and volumes: %s', (options, isOn) => {
+  const { services, storage, gateway } = demoSpec(options);
+  expect([services !== undefined, storage !== undefined, gateway]).toEqual([isOn, isOn, undefined]);
+});
