@@ -1,5 +1,5 @@
 import { projects } from '../../src/artifacts/build/index.ts';
-import { allArtifacts, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
+import { allArtifacts, HELM_VERSION, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
 import { ADDONS } from '../../src/node/addons/catalogue.ts';
 import { code, page, table } from './markdown.ts';
@@ -7,7 +7,7 @@ import { code, page, table } from './markdown.ts';
 export function renderArtifactsPage(): string {
   const versions = supportedKubernetesVersions();
   const forTests = testArtifacts().map(({ name }) => name);
-  const artifacts = allArtifacts(versions[0] ?? '').filter(({ name }) => !forTests.includes(name));
+  const artifacts = allArtifacts(versions[0] ?? '').filter(({ name }) => name !== 'helm' && !forTests.includes(name));
   const of = <K extends Artifact['kind']>(kind: K) =>
     artifacts.filter((artifact): artifact is Extract<Artifact, { kind: K }> => artifact.kind === kind);
   return page(
@@ -38,6 +38,7 @@ export function renderArtifactsPage(): string {
           [...images, ...manifests].join(', '),
         ]),
       ),
+      `Helm ${HELM_VERSION} runs on the operator's host, and is fetched only for the charts of [add-ons](../guides/addons.md).`,
       `Only quorate's own tests use ${forTests.map(code).join(', ')}.`,
       '## Builds from source',
       'quorate builds components from source if it cannot download them. These builds differ from the official ones:',

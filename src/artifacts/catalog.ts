@@ -8,6 +8,8 @@ export { type ComponentVersions, componentVersions, supportedKubernetesVersions 
 export const AGNHOST_VERSION = '2.66.1';
 /** The S3 server of the tests. */
 export const VERSITYGW_VERSION = 'v1.8.0';
+/** It runs only on the operator's host, so it does not follow the cluster's version. */
+export const HELM_VERSION = 'v4.3.3';
 /** CMVP certificate 5247. Every Go 1.26 ships this module; the module with the newer certificate needs Go 1.26.12. */
 const FIPS_MODULE: FipsModule = 'v1.0.0';
 
@@ -154,6 +156,11 @@ export function nodeExporter(kubernetesVersion: string): BinaryArtifact {
   return { kind: 'binary', name: 'node_exporter', version, installPath: '/usr/local/bin/node_exporter' };
 }
 
+/** For the charts of spec.addons. Machines do not get it. */
+export function helmArtifact(fips = false): BinaryArtifact {
+  return withFips(binaries(['helm'], HELM_VERSION), fips)[0] as BinaryArtifact;
+}
+
 /** For tests only: a workload, an S3 server, and Prometheus' checker of rules. */
 export function testArtifacts(): readonly Artifact[] {
   const versions = componentVersions(supportedKubernetesVersions()[0] ?? '');
@@ -181,6 +188,7 @@ export function allArtifacts(kubernetesVersion: string): readonly Artifact[] {
   return [
     ...requiredArtifacts(needs),
     ...OPTIONAL.flatMap((files) => (files.isWanted(needs) ? [] : addonArtifacts(kubernetesVersion, files))),
+    helmArtifact(),
     ...testArtifacts(),
   ];
 }

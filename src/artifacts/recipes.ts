@@ -8,6 +8,7 @@ import {
   allArtifacts,
   type ComponentVersions,
   componentVersions,
+  HELM_VERSION,
   rehearsalPrograms,
   supportedKubernetesVersions,
   VERSITYGW_VERSION,
@@ -74,6 +75,11 @@ export function binaryRecipes(kubernetesVersion: string, arch: string = goArch()
     ...addOns(versions, arch),
     ...podNetworks(versions),
     ...forApplications(versions, arch),
+    recipe('helm', projects.helm(HELM_VERSION), 'helm.sh/helm/v4/cmd/helm', {
+      url: `https://get.helm.sh/helm-${HELM_VERSION}-linux-${arch}.tar.gz`,
+      checksum: '.sha256sum',
+      entry: `linux-${arch}/helm`,
+    }),
     ...forTests(versions, arch),
   ];
 }

@@ -305,6 +305,16 @@ export const ERRORS = {
       'the API refuses new pods in kube-system, so a changed machine could not start its pods; nothing was changed',
     hint: 'run: quorate recover',
   },
+  ADDON_INVALID: {
+    family: 'config',
+    meaning: 'a file that an entry of spec.addons names is missing or invalid',
+    hint: 'correct the file, or its path in the entry: paths are relative to cluster.yaml',
+  },
+  ADDON_FAILED: {
+    family: 'kube',
+    meaning: 'an entry of spec.addons could not be applied or removed, or did not become ready',
+    hint: 'correct the entry or raise its timeout, then run: quorate up',
+  },
   KUBE_FAILED: { family: 'kube', meaning: 'the Kubernetes API refused a request', hint: 'read the reason above' },
   WAIT_TIMED_OUT: {
     family: 'kube',
@@ -323,7 +333,7 @@ export const ERRORS = {
   },
   ADDON_CONFLICT: {
     family: 'precondition',
-    meaning: 'an add-on would overwrite objects that quorate did not create',
+    meaning: 'an add-on would overwrite objects that quorate did not create, or remove the pod network',
     hint: 'switch the add-on off in cluster.yaml, or hand the objects over with the command in the error',
   },
   DELETE_REFUSED: {

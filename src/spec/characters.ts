@@ -5,6 +5,8 @@ import { formatValue } from './shape.ts';
 
 /** Warns of invisible characters in values that may have them, such as paths. */
 export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<Finding> {
+  // The warning quotes the value, and a chart's values may be passwords.
+  if (path[1] === 'addons' && path[3] === 'values') return;
   if (typeof value === 'string') {
     const hidden = hiddenCharacter(value);
     if (hidden) yield warning(path, `${formatValue(value)} has ${hidden.what}`, `${hidden.fix}, unless it is intended`);

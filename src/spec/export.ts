@@ -1,5 +1,6 @@
 import { writeYaml } from '../core/yaml.ts';
 import { applicationSettings } from './applications.ts';
+import { withoutValues } from './charts.ts';
 import type { ClusterSpec, MachineSpec } from './types.ts';
 
 const MIB = 2 ** 20;
@@ -52,6 +53,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       fips: spec.fips,
       registries: spec.registries,
       proxy: spec.proxy,
+      addons: spec.addons?.map(withoutValues),
       machines: spec.machines.map(machineOf),
     },
   });

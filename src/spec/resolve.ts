@@ -52,6 +52,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       fips: spec.fips || undefined,
       registries: spec.registries,
       proxy: spec.proxy,
+      addons: spec.addons,
       machineNetwork:
         hasLocal && network !== undefined
           ? { subnet: formatCidr(network), gateway: gatewayOf(network), prefixLength: network.prefixLength }

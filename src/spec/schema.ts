@@ -8,6 +8,7 @@ import { DUAL_STACK_PATTERN, IPV4_PATTERN } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
 import { adopted } from './schema/adopted.ts';
 import { applications } from './schema/applications.ts';
+import { addon } from './schema/charts.ts';
 import { cilium } from './schema/cilium.ts';
 import { cloud } from './schema/cloud.ts';
 import { components } from './schema/components.ts';
@@ -156,6 +157,12 @@ const spec = z.strictObject({
     http: 'http://proxy.example.com:3128',
     https: 'http://proxy.example.com:3128',
   }),
+  addons: fieldDocs(
+    z.array(addon).optional(),
+    'Helm charts and manifests that up applies in this order, each after the one before it is ready. An entry that is ' +
+      'taken out is removed from the cluster. See docs/guides/addons.md.',
+    [{ name: 'shop', chart: './charts/shop' }],
+  ),
   machines: fieldDocs(
     z.array(machine),
     'The machines. An odd number of control planes, at most 7; 3 survive the loss of any one.',

@@ -1,6 +1,8 @@
 // The cluster specification: cluster.yaml with all defaults, frozen.
+
 import { memoizeByObject } from '../core/per-object.ts';
 import type { ApplicationSettings } from './applications.ts';
+import type { AddonEntry } from './charts.ts';
 import type { ComponentSettings, ConfigFields, ExtraArgs } from './component-settings.ts';
 
 /** Only control planes and workers are Kubernetes nodes (isNode). */
@@ -234,6 +236,8 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly fips?: boolean;
   readonly registries?: RegistriesSpec;
   readonly proxy?: ProxySpec;
+  /** The user's charts and manifests, in order. */
+  readonly addons?: readonly AddonEntry[];
   readonly machines: readonly MachineSpec[];
   /** The /24 of local machines and their endpoint. */
   readonly machineNetwork?: { readonly subnet: string; readonly gateway: string; readonly prefixLength: number };

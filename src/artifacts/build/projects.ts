@@ -129,6 +129,7 @@ const SUMS: Readonly<Record<string, string>> = {
   'github.com/coredns/coredns@v1.13.1': 'h1:yhYvf/QVwHNjBK65RkC8d9VW91dP9XKem3BOon4eokg=',
   'github.com/flannel-io/flannel@v0.28.4': 'h1:6O4wGCrCTl0Gf5BBpxfOJgOstkxZhEx3ZXzcKRopH8Q=',
   'github.com/cilium/cilium@v1.20.5': 'h1:kqhMiKzzcSm6rScvoNW4E6Ev3qoXR9xsxiBhNGucNn4=',
+  'helm.sh/helm/v4@v4.3.3': 'h1:vg9PIJylWMmDbodbGctjtV+BOwRk+wzXLcJvRvCecGA=',
   'github.com/versity/versitygw@v1.8.0': 'h1:au+wI+aybno/STsQiSm35Uu6Q6iK5MWReQxgO6SEMFc=',
   'sigs.k8s.io/metrics-server@v0.9.0': 'h1:nlqqZ2H0Xfko8eJC/1qaNVVT17hu4rxndkOi22KTZ4w=',
   'go.universe.tf/metallb@v0.16.2': 'h1:RCSAGoZmqcvTg0e56+Okbwz8iTuQVX30JpKX5mYEPUM=',
@@ -249,6 +250,11 @@ export function alertmanager(version: string): SourceProject {
 export function nodeExporter(version: string): SourceProject {
   const module = goModule('github.com/prometheus/node_exporter', version);
   return goProject('node-exporter', [module], { flags: [prometheusVersionFlag(version)] });
+}
+
+export function helm(version: string): SourceProject {
+  const path = 'helm.sh/helm/v4';
+  return goProject('helm', [goModule(path, version)], { flags: [`-X ${path}/internal/version.version=${version}`] });
 }
 
 /** An S3 server over a directory, for tests. */

@@ -11,6 +11,7 @@ import { denyByDefault } from './deny-by-default.ts';
 import { finishChange } from './finish-change.ts';
 import { formCluster } from './form-cluster.ts';
 import { joinControlPlanes } from './join-control-planes.ts';
+import { applyAddons, prepareAddons } from './listed-addons.ts';
 import { prepareHost } from './prepare-host.ts';
 import { prepareMachines } from './prepare-machines.ts';
 import { recordCluster } from './record-cluster.ts';
@@ -79,4 +80,8 @@ export const PHASES: readonly Phase[] = [
 ];
 
 /** What `quorate up` does. */
-export const UP_PHASES = { phases: ours('host', wipeForeign), expected: withoutForeign, rest: PHASES } as const;
+export const UP_PHASES = {
+  phases: ours('host', wipeForeign),
+  expected: withoutForeign,
+  rest: [...ours('charts', prepareAddons), ...PHASES, ...ours('charts', applyAddons)],
+} as const;

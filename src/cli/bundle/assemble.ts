@@ -1,4 +1,5 @@
 // Assembles a bundle: artifacts, OS packages, quorate itself, and an SBOM that covers them all.
+
 import { type BundleFile, bundledSystems, QUORATE_PROGRAM, README, SBOM } from '../../artifacts/bundle/format.ts';
 import { renderSbom, type SbomComponent, sbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
@@ -12,6 +13,7 @@ import { hasCode, type QuorateError } from '../../core/errors.ts';
 import { hostSystem } from '../../machines/debian.ts';
 import { makeRepository } from '../../machines/package-repository.ts';
 import { VERSION } from '../version.ts';
+import type { BundledCharts } from './charts.ts';
 import { cliDistribution } from './own-files.ts';
 
 /** What `quorate artifacts bundle -o json` prints. */
@@ -41,6 +43,7 @@ interface MakeOptions {
   /** Default: the system of this host, if it has apt. */
   readonly systems?: readonly string[];
   readonly key?: Awaited<ReturnType<typeof readSigningKey>>;
+  readonly charts?: BundledCharts;
 }
 
 /** Writes the artifacts, OS packages and quorate itself. Throws the errors of writeBundle. */
@@ -49,11 +52,11 @@ export async function makeBundle(
   dir: string,
   kubernetesVersion: string,
   cached: readonly CachedArtifact[],
-  { systems, key }: MakeOptions = {},
+  { systems, key, charts }: MakeOptions = {},
 ): Promise<BundleReport> {
   const problems: string[] = [];
-  const files: BundleFile[] = cached.map(artifactFile);
-  const components: SbomComponent[] = await componentsOf(cached);
+  const files: BundleFile[] = [...cached.map(artifactFile), ...(charts?.files ?? [])];
+  const components: SbomComponent[] = [...(await componentsOf(cached)), ...(charts?.components ?? [])];
   for (const system of systems ?? (await hostSystem())) {
     try {
       const repository = await makeRepository(ctx, system);

@@ -8,6 +8,7 @@ import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
+import { listedAddonsRun } from '../charts/condition.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
 import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
@@ -361,6 +362,7 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   monitoringRunning,
   dnsSpread,
   servicesUsable,
+  listedAddonsRun,
   certificatesValid,
   backupsRecent,
 ];

@@ -1,4 +1,5 @@
 // Observes the whole cluster. Anything unreachable is reported as data, never thrown.
+
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
@@ -14,6 +15,7 @@ import { ADOPTED_PATH, API_SERVER_MANIFEST, FORMED_PATH, WRITTEN_DIR } from '../
 import { certificatePath } from '../../pki/names.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
+import { observeChartFiles, observeCharts } from '../charts/observe.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
 import { placeMembers } from '../etcd/placement.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
@@ -73,6 +75,7 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
     ...bucketFiles,
     ...(registryAccess === undefined ? {} : { registryAccess }),
     ...(alertmanagerConfig === undefined ? {} : { alertmanagerConfig }),
+    ...(fleet.spec.addons && { chartFiles: await observeChartFiles(ctx, fleet.spec) }),
     vipHolders: vipHolders(fleet, machines),
   };
   const { parts = ['etcd', 'kube'] } = options;
@@ -243,12 +246,12 @@ async function observeKube(
   ctx: Context,
   fleet: Fleet,
   machines: Observed['machines'],
-): Promise<Pick<Observed, 'kube' | 'kubeError'>> {
+): Promise<Pick<Observed, 'kube' | 'kubeError' | 'charts'>> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return {
-        kube: withMachineNames(fleet.spec, await readKube(await connectKube(ctx, fleet), fleet.spec), machines),
-      };
+      const client = await connectKube(ctx, fleet);
+      const [kube, charts] = await Promise.all([readKube(client, fleet.spec), observeCharts(ctx, client, fleet.spec)]);
+      return { kube: withMachineNames(fleet.spec, kube, machines), charts };
     } catch (error) {
       if (attempt >= KUBE_ATTEMPTS) return { kubeError: asData(error) };
       asData(error);

@@ -1,9 +1,11 @@
 // An observation of a cluster, as data. An unreachable machine is a value here, not an exception.
+
 import type { RegistryAccess } from '../../artifacts/download/registry-access.ts';
 import type { ErrorData } from '../../core/events.ts';
 import type { PowerState } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { MachineSpec } from '../../spec/types.ts';
+import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import type { ApiProbe } from '../kube/probe.ts';
 import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
@@ -60,6 +62,10 @@ export interface Observed {
   readonly endpoint?: ApiProbe;
   readonly apiServers: readonly ObservedApiServer[];
   readonly kube?: ObservedKube;
+  /** spec.addons in the cluster. Present together with `kube`. */
+  readonly charts?: InstalledCharts;
+  /** spec.addons on this host. */
+  readonly chartFiles?: ChartFiles;
   /** Why `kube` is absent although an API server is ready. */
   readonly kubeError?: ErrorData;
   /** Machines that hold the virtual IP. More than one is a fault. */

@@ -3,6 +3,7 @@ import { DEFAULTS } from '../defaults.ts';
 import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
 import { isMap, ownValue } from '../values.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
+import { checkAddonList } from './charts.ts';
 import { checkDrivers } from './machines.ts';
 import { checkDnsNames, checkNames } from './names.ts';
 import { checkPreviousEndpoints } from './previous-endpoints.ts';
@@ -29,6 +30,7 @@ const CHECKS: readonly Check[] = [
   checkZones,
   checkLoadBalancers,
   checkDrivers,
+  checkAddonList,
   checkHosts,
   checkRenderedSettings,
 ];

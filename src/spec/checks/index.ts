@@ -3,6 +3,7 @@ import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAdopted } from './adopted.ts';
 import { checkApplications } from './applications.ts';
+import { checkAddonList } from './charts.ts';
 import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
@@ -41,6 +42,7 @@ const CHECKS: readonly Check[] = [
   checkResources,
   checkRegistries,
   checkProxy,
+  checkAddonList,
   checkComponents,
   checkApplications,
 ];

@@ -13,6 +13,7 @@ const WITH_TOKEN: readonly string[] = ['ghcr.io', 'quay.io'];
 export const MIRRORS = ['first.mirror.test', 'second.mirror.test'] as const;
 export const HOSTS: readonly string[] = [
   'dl.k8s.io',
+  'get.helm.sh',
   'github.com',
   'registry.k8s.io',
   ...WITH_TOKEN,

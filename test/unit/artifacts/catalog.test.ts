@@ -187,8 +187,8 @@ describe('recipes', () => {
   it('downloads over https only, with a published checksum, for the right version', () => {
     for (const { name, version, release } of recipes) {
       if (!release) continue;
-      expect(release.url, name).toMatch(/^https:\/\/(dl\.k8s\.io|github\.com)\//);
-      expect(release.checksumUrl, name).toMatch(/^https:\/\/(dl\.k8s\.io|github\.com)\//);
+      expect(release.url, name).toMatch(/^https:\/\/(dl\.k8s\.io|github\.com|get\.helm\.sh)\//);
+      expect(release.checksumUrl, name).toMatch(/^https:\/\/(dl\.k8s\.io|github\.com|get\.helm\.sh)\//);
       expect(release.url, name).toContain(version);
     }
   });

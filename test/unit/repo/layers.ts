@@ -14,6 +14,7 @@ export const LAYERS = [
   'cluster',
   'backup-archive',
   'assess',
+  'charts',
   'change',
   'doctor',
   'security',
@@ -22,6 +23,7 @@ export const LAYERS = [
   'drills',
   'adopt',
   'lab',
+  'support',
   'dashboard',
   'cli',
 ] as const;

@@ -9,6 +9,7 @@ import { bytes, count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { HOST_SYSTEMS } from '../../../machines/debian.ts';
 import { type BundleReport, bundleReport, makeBundle } from '../../bundle/assemble.ts';
+import { pullCharts } from '../../bundle/charts.ts';
 import { bundleKeyOption } from '../../bundle/options.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts } from './shared.ts';
@@ -16,7 +17,7 @@ import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts } from './share
 export const command: CommandDefinition = {
   kind: 'Bundle',
   description:
-    "Writes one directory with everything for a cluster: binaries, images, OS packages, quorate with Node.js, checksums and an SBOM. Run it next to your cluster.yaml, on a host with network access and the same architecture. An interrupted command continues when you run it again. Packages come from this host's apt sources.",
+    "Writes one directory with everything for a cluster: binaries, images, the charts of add-ons, OS packages, quorate with Node.js, checksums and an SBOM. Run it next to your cluster.yaml, on a host with network access and the same architecture. An interrupted command continues when you run it again. Packages come from this host's apt sources.",
   examples: [
     ['quorate artifacts bundle /mnt/usb --for debian-12,ubuntu-24.04', 'for hosts with these operating systems'],
     ['quorate artifacts bundle /mnt/usb --kubernetes-version v1.37.3', 'for an upgrade'],
@@ -67,7 +68,8 @@ export async function run(session: Session, { args: [dir], options }: Invocation
   const key = options.signKey === undefined ? undefined : await readSigningKey(options.signKey);
   const { artifacts, kubernetesVersion, registries } = await selectArtifacts(session, { args: [[]], options });
   const cached = await pullArtifacts(session.ctx, withRehearsalPrograms(artifacts, kubernetesVersion), { registries });
-  const made = await makeBundle(session.ctx, dir, kubernetesVersion, cached, { systems: options.for, key });
+  const charts = await pullCharts(session.ctx, await session.spec());
+  const made = await makeBundle(session.ctx, dir, kubernetesVersion, cached, { systems: options.for, key, charts });
   return bundleResult(made, 'is complete');
 }
 

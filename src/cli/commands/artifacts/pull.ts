@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { makeBundle } from '../../bundle/assemble.ts';
+import { pullCharts } from '../../bundle/charts.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts, showArtifacts } from './shared.ts';
@@ -9,7 +10,7 @@ import { SELECTION_OPTIONS, type SelectionFlags, selectArtifacts, showArtifacts 
 export const command: CommandDefinition = {
   kind: 'ArtifactList',
   description:
-    "Gets each missing artifact from the first source that has it: a bundle if you name one, then upstream's registries and releases, checked by digest. What cannot be downloaded is built from Go modules. Without names it also gets kube-apiserver's binary, which rehearsals run. An interrupted pull continues where it stopped.",
+    "Gets each missing artifact from the first source that has it: a bundle if you name one, then upstream's registries and releases, checked by digest. What cannot be downloaded is built from Go modules. Without names it also gets kube-apiserver's binary, which rehearsals run, and the charts of add-ons. An interrupted pull continues where it stopped.",
   examples: [
     ['quorate artifacts pull', 'so that up, restore and rehearsal need no network'],
     ['quorate artifacts pull etcdutl', 'one artifact'],
@@ -45,8 +46,9 @@ export async function run(session: Session, call: Invocation<Flags, [string[]]>)
       replacesPacked: call.options.replacePacked,
     },
   );
+  const charts = isWhole ? await pullCharts(session.ctx, await session.spec(), bundle) : undefined;
   if (toBundle !== undefined) {
-    const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, cached);
+    const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, cached, { charts });
     for (const text of problems) session.ctx.emit('warning', { text });
   }
   return showArtifacts(selection);

@@ -6,6 +6,7 @@ import {
   ADDON_FILES,
   addonArtifacts,
   allArtifacts,
+  helmArtifact,
   requiredArtifacts,
   testArtifacts,
   withFips,
@@ -88,7 +89,12 @@ export async function selectArtifacts(
   return {
     kubernetesVersion,
     registries,
-    artifacts: [...required, ...withFips(added, fips), ...(flags.withTests ? testArtifacts() : [])],
+    artifacts: [
+      ...required,
+      ...withFips(added, fips),
+      ...(spec.addons?.some(({ chart }) => chart) ? [helmArtifact(fips)] : []),
+      ...(flags.withTests ? testArtifacts() : []),
+    ],
   };
 }
 

@@ -1,0 +1,120 @@
+// The parsed values and manifests of an entry.
+import { type EntryFile, readEntryFiles } from '../cluster/charts/files.ts';
+import { type AddonRecord, describeObject, packObjects } from '../cluster/charts/record.ts';
+import { messageOf, QuorateError } from '../core/errors.ts';
+import { fromBase64 } from '../core/text.ts';
+import { decodeText } from '../core/user-text.ts';
+import { writeYaml } from '../core/yaml.ts';
+import type { KubeObject } from '../node/object.ts';
+import { type AddonEntry, namespaceOf } from '../spec/charts.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+import { isMap } from '../spec/values.ts';
+import { keyOf, parseDocuments, parseObjects, refOf } from './objects.ts';
+
+export type Mask = (text: string) => string;
+
+export interface EntryContent {
+  readonly digest: string;
+  /** YAML for Helm, in order of precedence. */
+  readonly valueTexts: readonly string[];
+  /** Merged as Helm merges them. */
+  readonly values: Readonly<Record<string, unknown>>;
+  readonly objects: readonly KubeObject[];
+  /** For messages of Helm, the API and pods, which quote values. Any value may be a password. */
+  readonly mask: Mask;
+}
+
+/** The limit of a Secret, which keeps the applied objects. */
+const MAX_PACKED_BYTES = 2 ** 20;
+
+/** Throws ADDON_INVALID. */
+export async function readContent(spec: ClusterSpec, entry: AddonEntry): Promise<EntryContent> {
+  try {
+    const files = await readEntryFiles(spec, entry);
+    const layers = [...files.values.flatMap((file) => parsed(file, parseValues)), entry.values ?? {}];
+    const objects = files.manifests.flatMap((file) => parsed(file, parseObjects));
+    if (entry.manifests !== undefined) checkObjects(objects, namespaceOf(entry));
+    return {
+      digest: files.digest,
+      valueTexts: [...files.values.map(({ content }) => decodeText(content).text), writeYaml(entry.values ?? {})],
+      values: layers.reduce(merge, {}),
+      objects,
+      mask: maskOf([...stringsIn(layers), ...objects.flatMap(secretValuesOf)]),
+    };
+  } catch (error) {
+    throw invalidEntry(entry, messageOf(error));
+  }
+}
+
+export function invalidEntry(entry: AddonEntry, problem: string): QuorateError {
+  const read = `helm -n ${namespaceOf(entry)} get values ${entry.name}`;
+  const hint = entry.valuesOmitted
+    ? `replace valuesOmitted with values; an installed release has them: ${read}`
+    : undefined;
+  return new QuorateError('ADDON_INVALID', `add-on ${entry.name}: ${problem}`, { hint, data: { addon: entry.name } });
+}
+
+export function addonFailure({ name }: Pick<AddonRecord, 'name'>, text: string, hint?: string): QuorateError {
+  return new QuorateError('ADDON_FAILED', `add-on ${name} ${text}`, { hint, data: { addon: name } });
+}
+
+function parsed<T>({ path, content }: EntryFile, parse: (text: string) => readonly T[]): readonly T[] {
+  try {
+    return parse(decodeText(content).text);
+  } catch (error) {
+    throw new Error(`${path}: ${messageOf(error)}`);
+  }
+}
+
+function parseValues(text: string): readonly Readonly<Record<string, unknown>>[] {
+  return parseDocuments(text).map((document) => {
+    if (!isMap(document)) throw new Error('values must be a map');
+    // Helm would install the encrypted text as the value.
+    if (isMap(document.sops) && 'mac' in document.sops) throw new Error('it is encrypted with SOPS; decrypt it first');
+    return document;
+  });
+}
+
+function checkObjects(objects: readonly KubeObject[], namespace: string): void {
+  // An emptied file must not delete everything.
+  if (objects.length === 0) throw new Error('its manifests have no objects');
+  const keys = objects.map((object) => keyOf(refOf(object, namespace)));
+  const twice = objects.find((_object, index) => keys.indexOf(keys[index] ?? '') < index);
+  if (twice !== undefined) throw new Error(`its manifests have ${describeObject(refOf(twice))} twice`);
+  if (packObjects(objects).length > MAX_PACKED_BYTES)
+    throw new Error('its manifests have more than 1 MiB when compressed; split them into several entries');
+}
+
+function merge(base: Readonly<Record<string, unknown>>, layer: Readonly<Record<string, unknown>>) {
+  const changed = Object.entries(layer).map(([key, value]): [string, unknown] => {
+    const old = base[key];
+    return [key, isMap(old) && isMap(value) ? merge(old, value) : value];
+  });
+  return { ...base, ...Object.fromEntries(changed) };
+}
+
+export function stringsIn(value: unknown): readonly string[] {
+  if (typeof value === 'string') return [value];
+  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(stringsIn) : [];
+}
+
+/** The decoded values of a Secret; none for other objects. */
+export function secretValuesOf({ kind, data, stringData }: KubeObject): readonly string[] {
+  return kind === 'Secret' ? [...stringsIn(data).map(fromBase64), ...stringsIn(stringData)] : [];
+}
+
+/** Shorter values would mask ordinary words. */
+const SHORTEST_MASKED = 6;
+
+/** Not a Redactor: values can have tens of thousands of lines. */
+function maskOf(values: readonly string[]): Mask {
+  const forms = values
+    .filter(({ length }) => length >= SHORTEST_MASKED)
+    .flatMap((value) => [
+      ...value.split('\n').map((line) => line.trim()),
+      Buffer.from(value).toString('base64'),
+      JSON.stringify(value).slice(1, -1),
+    ]);
+  const longestFirst = forms.filter(({ length }) => length >= SHORTEST_MASKED).sort((a, b) => b.length - a.length);
+  return (text) => longestFirst.reduce((rest, form) => rest.replaceAll(form, '[redacted]'), text);
+}

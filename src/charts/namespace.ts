@@ -1,0 +1,20 @@
+import { type Api, type LiveObject, mergePatch, unlessMissing } from '../cluster/charts/api.ts';
+import type { AddonRecord } from '../cluster/charts/record.ts';
+import { type AddonEntry, namespaceOf } from '../spec/charts.ts';
+
+const ENFORCE = 'pod-security.kubernetes.io/enforce';
+
+/** Creates the namespace of an entry. Removes the Pod Security label only if it is still the one that quorate set. */
+export async function prepareNamespace(api: Api, entry: AddonEntry, before: AddonRecord | undefined): Promise<void> {
+  const name = namespaceOf(entry);
+  const path = `/api/v1/namespaces/${name}`;
+  const found = await unlessMissing(api<LiveObject>(`read namespace ${name}`, path));
+  if (found === undefined) {
+    const body = { apiVersion: 'v1', kind: 'Namespace', metadata: { name } };
+    await api(`create namespace ${name}`, '/api/v1/namespaces', { method: 'POST', body });
+  }
+  const present = found?.metadata.labels?.[ENFORCE];
+  const wanted = entry.podSecurity ?? (present === before?.podSecurity ? undefined : present);
+  if (wanted !== present)
+    await api(`label namespace ${name}`, path, mergePatch({ metadata: { labels: { [ENFORCE]: wanted ?? null } } }));
+}

@@ -1,0 +1,73 @@
+// Kubernetes objects in YAML: the user's manifests, and what Helm has rendered.
+import { LineCounter, parseAllDocuments, type ScalarTag } from 'yaml';
+import type { ObjectRef } from '../cluster/charts/record.ts';
+import type { KubeObject } from '../node/object.ts';
+
+/** Kubernetes and Helm read YAML 1.1, where `0644` is octal and `yes` is true. */
+const YAML_1_1: readonly ScalarTag[] = [
+  {
+    tag: 'tag:yaml.org,2002:bool',
+    default: true,
+    test: /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF)$/,
+    resolve: (text) => /^(?:y|yes|on)$/i.test(text),
+  },
+  { tag: 'tag:yaml.org,2002:int', default: true, test: /^[-+]?0[0-7]+$/, resolve: (text) => Number.parseInt(text, 8) },
+];
+
+/** The documents that are not empty. Throws an Error with the line, and never with its text. */
+export function parseDocuments(text: string): readonly unknown[] {
+  const lineCounter = new LineCounter();
+  const options = { merge: true, uniqueKeys: false, prettyErrors: false, logLevel: 'silent', lineCounter } as const;
+  return parseAllDocuments(text, { ...options, customTags: (tags) => [...YAML_1_1, ...tags] }).flatMap((document) => {
+    const [error] = document.errors;
+    const lineOf = (offset: number) => `line ${lineCounter.linePos(offset).line}`;
+    if (error)
+      throw new Error(`${lineOf(error.pos[0])} is not valid YAML (${error.code.toLowerCase().replaceAll('_', ' ')})`);
+    try {
+      const value: unknown = document.toJS({ maxAliasCount: 10_000 });
+      return value === null ? [] : [value];
+    } catch {
+      throw new Error(`the document at ${lineOf(document.range[0])} has an alias that cannot be resolved`);
+    }
+  });
+}
+
+/** Lists become their items. Throws an Error. */
+export function parseObjects(text: string): readonly KubeObject[] {
+  return parseDocuments(text).flatMap((document, index) => {
+    const { kind, items } = document as { kind?: unknown; items?: unknown };
+    const objects = String(kind).endsWith('List') && Array.isArray(items) ? items : [document];
+    return objects.map((object: Partial<KubeObject> | null) => {
+      const fields = { apiVersion: object?.apiVersion, kind: object?.kind, 'metadata.name': object?.metadata?.name };
+      const [missing] = Object.entries(fields).find(([, value]) => typeof value !== 'string' || value === '') ?? [];
+      if (missing !== undefined) throw new Error(`document ${index + 1} has no ${missing}`);
+      return object as KubeObject;
+    });
+  });
+}
+
+/** `fallback`: for an object that names no namespace. */
+export function refOf({ apiVersion, kind, metadata }: KubeObject, fallback?: string): ObjectRef {
+  return { apiVersion, kind, name: metadata.name, namespace: metadata.namespace || fallback };
+}
+
+function groupKind({ apiVersion, kind }: Pick<ObjectRef, 'apiVersion' | 'kind'>): string {
+  return `${apiVersion.includes('/') ? apiVersion.split('/')[0] : ''}/${kind}`;
+}
+
+/** The same for all versions of an API. */
+export function keyOf(ref: ObjectRef): string {
+  return `${groupKind(ref)}/${ref.namespace ?? ''}/${ref.name}`;
+}
+
+const DEFINITIONS = ['apiextensions.k8s.io/CustomResourceDefinition', '/Namespace'];
+
+/** Other objects need these first. */
+export function isDefinition(object: Pick<ObjectRef, 'apiVersion' | 'kind'>): boolean {
+  return DEFINITIONS.includes(groupKind(object));
+}
+
+/** quorate never deletes these, because data would go with them. */
+export function isKept(object: Pick<ObjectRef, 'apiVersion' | 'kind'>): boolean {
+  return isDefinition(object) || ['/PersistentVolumeClaim', '/PersistentVolume'].includes(groupKind(object));
+}

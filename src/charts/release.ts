@@ -1,0 +1,171 @@
+// Installs, upgrades and removes the release of a chart.
+import { WORKLOAD_KINDS } from '../cluster/charts/observe.ts';
+import { type AddonRecord, ENTRY_LABEL, type ObjectRef, writeRecord } from '../cluster/charts/record.ts';
+import {
+  historyOf,
+  isPending,
+  listRevisions,
+  type Revision,
+  readRelease,
+  rewriteRelease,
+} from '../cluster/charts/releases.ts';
+import { QuorateError } from '../core/errors.ts';
+import { scaled } from '../core/time-factor.ts';
+import { waitFor } from '../core/wait.ts';
+import { writeYaml } from '../core/yaml.ts';
+import { type AddonEntry, namespaceOf, timeoutOf, withRollbackTimeout } from '../spec/charts.ts';
+import { addonFailure, type EntryContent, readContent } from './content.ts';
+import { obtainChart } from './fetch.ts';
+import { type Helm, valueArguments, withHelm } from './helm.ts';
+import { disownClaims, markAsKept } from './keep.ts';
+import { prepareNamespace } from './namespace.ts';
+import { isKept, parseObjects, refOf } from './objects.ts';
+import { firstUnready } from './ready.ts';
+import { type AddonTools, appliedVersion, recordOf } from './run.ts';
+
+/** Fields that were changed with kubectl must not make an upgrade fail. */
+const APPLY = ['--server-side=true', '--force-conflicts'];
+const WAIT = ['--wait', '--wait-for-jobs'];
+/** Helm's timeout applies to each hook and each wait. */
+const TIMEOUTS_PER_COMMAND = 10;
+
+async function historyFor({ api }: AddonTools, { name, namespace }: AddonRecord): Promise<readonly Revision[]> {
+  return historyOf(await listRevisions(api, [name]), name, namespace);
+}
+
+/** Returns Helm's error. */
+async function helmOn(helm: Helm, record: AddonRecord, verb: string, args: readonly string[]) {
+  const timeoutMs = timeoutOf(record);
+  const common = [verb, record.name, `--namespace=${record.namespace}`, `--timeout=${scaled(timeoutMs)}ms`];
+  return (await helm.run([...common, ...args], Math.max(timeoutMs, 60_000) * TIMEOUTS_PER_COMMAND)).error;
+}
+
+export async function objectsOfRevision({ api }: AddonTools, revision: Revision): Promise<readonly ObjectRef[]> {
+  const { manifest = '' } = await readRelease(api, revision);
+  return parseObjects(manifest).map((object) => refOf(object, revision.namespace));
+}
+
+export function foreignRelease(entry: AddonEntry): QuorateError {
+  const text = `Helm release ${namespaceOf(entry)}/${entry.name} exists, and quorate did not install it`;
+  return new QuorateError('ADDON_CONFLICT', text, {
+    hint: 'rename the entry of spec.addons; or give it the values of that release, and add takeOver: true',
+    data: { addon: entry.name },
+  });
+}
+
+/** A failed upgrade is rolled back. A failed first install stays, for inspection. Throws ADDON_FAILED, ADDON_CONFLICT. */
+export async function applyChart(tools: AddonTools, entry: AddonEntry, before: AddonRecord | undefined): Promise<void> {
+  const { ctx, spec, api } = tools;
+  const content = await readContent(spec, entry);
+  const chart = await obtainChart(ctx, spec, entry, tools);
+  const record = recordOf(entry, before);
+  const [found] = await historyFor(tools, record);
+  if (found !== undefined && !found.isOurs && !entry.takeOver) throw foreignRelease(entry);
+  if (before?.unfinished === undefined) await awaitOtherHelm(tools, record);
+  await prepareNamespace(api, entry, before);
+  await withHelm(ctx, tools.helm, { kube: await tools.kube(), mask: content.mask }, async (helm) => {
+    await repair(tools, helm, record, before?.unfinished === content.digest);
+    const history = await historyFor(tools, record);
+    const good = history.find(({ status }) => status === 'deployed');
+    // Helm upgrades from the deployed revision, or else from the last one.
+    const base = good ?? history[0];
+    if (base !== undefined) await markAsKept(tools, await objectsOfRevision(tools, base));
+    await writeRecord(api, { ...record, unfinished: content.digest });
+    const error = await helmOn(helm, record, 'upgrade', [
+      ...[chart, '--install', '--reset-values', '--hide-notes', `--labels=${ENTRY_LABEL}=${entry.name}`],
+      ...[...APPLY, ...WAIT, ...(entry.takeOver ? ['--take-ownership'] : [])],
+      ...(await valueArguments(helm, content.valueTexts)),
+    ]);
+    const [latest] = await historyFor(tools, record);
+    if (latest === undefined || latest.revision === history[0]?.revision) {
+      await writeRecord(api, { ...record, unfinished: before?.unfinished });
+      throw addonFailure(entry, `was not changed: ${error ?? 'Helm made no revision'}`);
+    }
+    const objects = (await objectsOfRevision(tools, latest)).filter(({ kind }) => WORKLOAD_KINDS.includes(kind));
+    if (error !== undefined) throw await rollBack(tools, helm, { record, content, good, latest, objects, error });
+    const applied = { ...appliedVersion(entry, content.digest), revision: latest.revision };
+    await writeRecord(api, { ...record, applied, objects });
+  });
+}
+
+/** The operator lock does not stop a person's own Helm. After the timeout, that Helm counts as killed. */
+async function awaitOtherHelm(tools: AddonTools, record: AddonRecord): Promise<void> {
+  const isBusy = ([latest]: readonly Revision[]) =>
+    latest !== undefined && isPending(latest) && Date.now() - latest.createdMs < scaled(timeoutOf(record));
+  if (!isBusy(await historyFor(tools, record))) return;
+  const wait = { condition: `no other Helm changes release ${record.name}`, deadlineMs: 2 * timeoutOf(record) };
+  await waitFor(tools.ctx, { ...wait, intervalMs: 1_000 }, async () =>
+    isBusy(await historyFor(tools, record)) ? 'it is pending' : true,
+  );
+}
+
+/** Helm refuses to upgrade a pending release. */
+async function markAsFailed({ api }: AddonTools, revision: Revision): Promise<void> {
+  if (isPending(revision)) await rewriteRelease(api, revision, await readRelease(api, revision), 'failed');
+}
+
+/** Ends what a killed run began. `isContinued`: that run was applying the same version. */
+async function repair(tools: AddonTools, helm: Helm, record: AddonRecord, isContinued: boolean): Promise<void> {
+  const history = await historyFor(tools, record);
+  const [latest] = history;
+  if (latest === undefined) return;
+  if (latest.status === 'uninstalling') return uninstall(tools, helm, record, latest);
+  await markAsFailed(tools, latest);
+  const good = history.find(({ status }) => status === 'deployed');
+  if (isContinued || good === undefined || good === latest) return;
+  // An upgrade would leave behind the objects that only the unfinished revision has.
+  await markAsKept(tools, await objectsOfRevision(tools, latest));
+  const error = await helmOn(helm, record, 'rollback', [String(good.revision), ...APPLY]);
+  const text = `release ${record.name} was not rolled back before its upgrade: ${error}`;
+  if (error !== undefined) tools.ctx.emit('warning', { text });
+}
+
+interface Failure {
+  readonly record: AddonRecord;
+  readonly content: EntryContent;
+  readonly good: Revision | undefined;
+  readonly latest: Revision;
+  readonly objects: readonly ObjectRef[];
+  readonly error: string;
+}
+
+/** Returns the error to throw. Helm's own --rollback-on-failure would uninstall a first revision. */
+async function rollBack(tools: AddonTools, helm: Helm, failure: Failure): Promise<QuorateError> {
+  const { record, content, good, latest, objects, error } = failure;
+  // The rollback deletes the pods that show the reason.
+  const reason = await firstUnready(tools, objects, await tools.kube()).catch(() => undefined);
+  const why = `${error}${reason === undefined ? '' : `\n${content.mask(reason)}`}`;
+  const inspect = `inspect it: quorate kubectl -n ${record.namespace} get pods; then correct the entry, and run: quorate up`;
+  await markAsFailed(tools, latest);
+  if (good === undefined) return addonFailure(record, `failed, and its objects stay: ${why}`, inspect);
+  const again = await helmOn(helm, withRollbackTimeout(record), 'rollback', [String(good.revision), ...APPLY, ...WAIT]);
+  if (again !== undefined) return addonFailure(record, `failed: ${why}\nits rollback failed too: ${again}`, inspect);
+  const { applied } = record;
+  const revision = applied?.revision === good.revision ? latest.revision + 1 : undefined;
+  await writeRecord(tools.api, { ...record, applied: applied && { ...applied, revision } });
+  return addonFailure(record, `failed, and was rolled back to revision ${good.revision}: ${why}`);
+}
+
+/** Leaves a release alone that someone else has installed under the name since. Throws ADDON_FAILED. */
+export async function removeChart(tools: AddonTools, record: AddonRecord): Promise<void> {
+  const [latest] = await historyFor(tools, record);
+  if (latest === undefined || !latest.isOurs) return;
+  await withHelm(tools.ctx, tools.helm, { kube: await tools.kube() }, async (helm) => {
+    await writeRecord(tools.api, { ...record, unfinished: 'removal' });
+    await uninstall(tools, helm, record, latest);
+  });
+}
+
+/** Helm deletes what the last revision lists, so the objects to keep are taken out of it. */
+async function uninstall(tools: AddonTools, helm: Helm, record: AddonRecord, latest: Revision): Promise<void> {
+  const release = await readRelease(tools.api, latest);
+  const doomed = parseObjects(release.manifest ?? '').filter((object) => !isKept(object));
+  const manifest = doomed.map((object) => `---\n${writeYaml(object)}`).join('');
+  await rewriteRelease(tools.api, latest, { ...release, manifest });
+  await disownClaims(
+    tools,
+    doomed.map((object) => refOf(object, record.namespace)),
+  );
+  const error = await helmOn(helm, record, 'uninstall', ['--wait']);
+  if (error !== undefined) throw addonFailure(record, `was not removed: ${error}`, 'to try again, run: quorate up');
+}

@@ -1,0 +1,34 @@
+// What applying an entry needs, and what it writes into the entry's record.
+import { apiOf } from '../cluster/charts/api.ts';
+import { entryDigest } from '../cluster/charts/files.ts';
+import type { AddonRecord } from '../cluster/charts/record.ts';
+import type { KubeClient } from '../cluster/kube/client.ts';
+import type { Context } from '../core/context.ts';
+import { type AddonEntry, describeSource, namespaceOf } from '../spec/charts.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+import type { ChartSources } from './fetch.ts';
+import { type Resources, resourcesOf } from './resources.ts';
+
+export interface AddonTools extends Resources, ChartSources {
+  readonly ctx: Context;
+  readonly spec: ClusterSpec;
+  kube(): Promise<KubeClient>;
+}
+
+export function addonTools(base: Omit<AddonTools, keyof Resources>): AddonTools {
+  return { ...base, ...resourcesOf(apiOf(base.ctx, base.kube)) };
+}
+
+/** The record with the settings of the entry. A record that was handed over describes nothing any more. */
+export function recordOf(entry: AddonEntry, before: AddonRecord | undefined): AddonRecord {
+  const { name, chart, timeout, podSecurity, podNetwork } = entry;
+  const { applied, objects = [] } = before === undefined || before.handedOver ? {} : before;
+  return {
+    ...{ name, kind: chart === undefined ? 'manifests' : 'chart', namespace: namespaceOf(entry) },
+    ...{ installedAtMs: before?.installedAtMs ?? Date.now(), timeout, podSecurity, podNetwork, applied, objects },
+  };
+}
+
+export function appliedVersion(entry: AddonEntry, digest: string): NonNullable<AddonRecord['applied']> {
+  return { source: describeSource(entry), entry: entryDigest(entry), digest };
+}
