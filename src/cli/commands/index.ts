@@ -54,6 +54,11 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     hubble,
     runs,
     monitoring,
+    {
+      name: 'support-bundle',
+      summary: 'write an archive for a bug report, without secrets',
+      load: () => import('./support-bundle.ts'),
+    },
   ],
   'Use:': [
     {

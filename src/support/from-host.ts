@@ -1,0 +1,60 @@
+// What a support bundle takes from the operator's host.
+import { readFile } from 'node:fs/promises';
+import { findAllIdentities } from '../backup-archive/keys.ts';
+import { JOURNAL_SUFFIX, runsDir } from '../change/engine/journal.ts';
+import { listRuns } from '../change/engine/runs.ts';
+import { parseDocuments } from '../charts/objects.ts';
+import { entryPath, readEntryFiles } from '../cluster/charts/files.ts';
+import { readTextOrUndefined } from '../core/file.ts';
+import { expandHome } from '../core/paths.ts';
+import { proxyPasswords } from '../core/proxy.ts';
+import { decodeText } from '../core/user-text.ts';
+import { clusterFileText } from '../spec/export.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+import type { Collection } from './collection.ts';
+import { learnArguments, learnObjects } from './from-api.ts';
+
+const RUNS = 10;
+
+/** Not the user's own file: its comments and values can hold anything. */
+export async function collectFromHost(collection: Collection, spec: ClusterSpec): Promise<void> {
+  collection.add('cluster.yaml', clusterFileText(spec));
+  await collection.attempt('runs', async () => {
+    for (const { id } of await listRuns({ cluster: spec.name, limit: RUNS }))
+      collection.add(`runs/${id}${JOURNAL_SUFFIX}`, await readFile(`${runsDir()}/${id}${JOURNAL_SUFFIX}`, 'utf8'));
+  });
+}
+
+/** Files that this host lacks are skipped: the machines and the API have their copies. */
+export async function learnFromHost(collection: Collection, spec: ClusterSpec): Promise<void> {
+  const { secrets } = collection;
+  const { addons = [], registries, monitoring, etcd, machines, powerOffCommand = [] } = spec;
+  for (const password of proxyPasswords()) secrets.add(password);
+  learnArguments(secrets, powerOffCommand);
+  const files = [
+    ...[registries?.credentialsFile, etcd.snapshots.s3?.credentialsFile, monitoring.alertmanagerConfig],
+    ...machines.map(({ ssh }) => ssh?.keyPath),
+    ...addons.map(({ credentialsFile }) => credentialsFile && entryPath(spec, credentialsFile)),
+  ];
+  for (const path of new Set(files.filter((one) => one !== undefined))) {
+    await collection.attempt(`${path}, to search for its secrets`, async () =>
+      secrets.addSettings((await readTextOrUndefined(expandHome(path))) ?? ''),
+    );
+  }
+  await collection.attempt('the backup keys, to search for them', async () => {
+    for (const identity of await findAllIdentities(spec.name)) secrets.addSettings(identity);
+  });
+  for (const entry of addons) {
+    secrets.addTree(entry.values);
+    const { values = [], manifests = [] } = (await readEntryFiles(spec, entry).catch(() => undefined)) ?? {};
+    for (const file of [...values, ...manifests]) {
+      const { text } = decodeText(file.content);
+      try {
+        if (values.includes(file)) secrets.addTree(parseDocuments(text));
+        else learnObjects(secrets, parseDocuments(text));
+      } catch {
+        secrets.addSettings(text);
+      }
+    }
+  }
+}

@@ -1,0 +1,126 @@
+// What a support bundle takes from a machine.
+import { basename } from 'node:path';
+import type { V1Pod } from '@kubernetes/client-node';
+import { parseDocuments } from '../charts/objects.ts';
+import { describeExit } from '../core/command.ts';
+import type { Context } from '../core/context.ts';
+import { hasCode } from '../core/errors.ts';
+import { fromBase64 } from '../core/text.ts';
+import { STATIC_PODS } from '../machines/log.ts';
+import type { Machine } from '../machines/machine.ts';
+import type { MachineFacts } from '../node/facts.ts';
+import { EMPTY_LAYOUT, flagOf, type Layout } from '../node/layout.ts';
+import { renderScript } from '../node/script.ts';
+import type { Collection } from './collection.ts';
+import { learnPod, podSummary, SYSTEM_NAMESPACES } from './from-api.ts';
+import type { KnownSecrets } from './known-secrets.ts';
+import { isSecretName } from './patterns.ts';
+import collect from './scripts/collect.sh';
+import sections from './scripts/lib/sections.sh';
+import secretFiles from './scripts/secret-files.sh';
+
+/** Other containers may be applications. `prepare` is the init container of etcd. */
+const CONTAINERS = [
+  ...[...STATIC_PODS, 'prepare', 'kube-proxy', 'coredns', 'metrics-server', 'kube-vip'],
+  ...['kube-flannel', 'cilium-agent', 'cilium-operator', 'calico-node'],
+];
+const CONFIG_FILES = [
+  ...['/etc/containerd/config.toml', '/etc/haproxy/haproxy.cfg', '/etc/keepalived/keepalived.conf'],
+  ...['/etc/quorate/nftables/firewall.nft', '/etc/resolv.conf', '/etc/os-release'],
+];
+const FAILED = 'quorate could not read this:';
+const CONSTANTS = { NAMESPACES: SYSTEM_NAMESPACES.join(' '), CONTAINERS: CONTAINERS.join(' '), FAILED };
+const TIMEOUT_MS = 300_000;
+
+export interface MachineOptions {
+  readonly lines: number;
+  /** For tests: the directory that stands for the machine's disk. */
+  readonly root?: string;
+}
+
+/** Errors never quote the output, which can be a key. */
+async function readSections(
+  ctx: Context,
+  machine: Machine,
+  script: string,
+  args: readonly string[],
+): Promise<ReadonlyMap<string, Buffer>> {
+  const argv = ['sh', '-c', renderScript(script, CONSTANTS, { sections }), 'support', ...args];
+  const result = await machine
+    .exec(ctx, argv, { timeoutMs: TIMEOUT_MS, allowFailure: true })
+    .catch((error: unknown) => {
+      throw hasCode(error, 'COMMAND_TIMED_OUT') ? new Error('the machine did not finish in time') : error;
+    });
+  const lines = result.stdout.split('\n').map((line) => line.split('\t'));
+  const found = new Map(lines.map(([name = '', data = '']) => [fromBase64(name), Buffer.from(data, 'base64')]));
+  if (!found.delete('end')) throw new Error(`the output is incomplete: the script ${describeExit(result)}`);
+  return found;
+}
+
+/** Logs are taken only from a machine whose secrets are known. */
+export async function collectFromMachine(
+  ctx: Context,
+  collection: Collection,
+  machine: Machine,
+  facts: MachineFacts | undefined,
+  { lines, root = '' }: MachineOptions,
+): Promise<void> {
+  const directory = `machines/${machine.name}`;
+  const layout = facts?.layout ?? EMPTY_LAYOUT;
+  await collection.attempt(directory, async () => {
+    const named = layout.files.filter(({ kind }) => kind === 'file').map(({ path }) => path);
+    const files = await readSections(ctx, machine, secretFiles, [root, layout.pkiDir, layout.manifestsDir, ...named]);
+    for (const [path, content] of files) learnFile(collection.secrets, layout, path, content);
+    if (facts !== undefined) addFacts(collection, directory, facts);
+    for (const [name, pod] of staticPods(collection.secrets, layout, files))
+      collection.add(`${directory}/static-pods/${name}.yaml`, podSummary(pod));
+    const configs = [...CONFIG_FILES, layout.node?.configFile ?? '/var/lib/kubelet/config.yaml'];
+    for (const [name, content] of await readSections(ctx, machine, collect, [root, String(lines), ...configs])) {
+      const text = content.toString();
+      const failures = text.split('\n').filter((line) => line.startsWith(FAILED));
+      for (const line of failures) collection.miss(`${directory}/${name}`, line.slice(FAILED.length + 1));
+      collection.add(`${directory}/${name}`, text);
+    }
+  });
+}
+
+function learnFile(secrets: KnownSecrets, layout: Layout, path: string, content: Buffer): void {
+  const text = content.toString();
+  const tokenFile = flagOf(layout.components['kube-apiserver'], 'token-auth-file');
+  if (path.includes('/kubernetes.io~secret/') || isSecretName(basename(path)))
+    secrets.addValue(basename(path), content);
+  else secrets.addSettings(text);
+  if (path === tokenFile || path.endsWith('.csv'))
+    for (const line of text.split('\n')) secrets.add(line.split(',')[0] ?? '');
+}
+
+/** Learns from all static pods, and returns those of the control plane. */
+function staticPods(secrets: KnownSecrets, layout: Layout, files: ReadonlyMap<string, Buffer>): [string, V1Pod][] {
+  return Object.entries(layout.staticPods).flatMap(([name, path]): [string, V1Pod][] => {
+    try {
+      const [pod = {}] = parseDocuments(files.get(path)?.toString() ?? '') as V1Pod[];
+      learnPod(secrets, pod);
+      return STATIC_PODS.some((known) => known === name) ? [[name, pod]] : [];
+    } catch {
+      // The kubelet's log says what is wrong with it.
+      return [];
+    }
+  });
+}
+
+const FACTS: readonly (keyof MachineFacts)[] = [
+  ...(['hostname', 'os', 'kernel', 'arch', 'cpus', 'memoryBytes', 'disks', 'cgroup', 'addresses'] as const),
+  ...(['clockSkewMs', 'units', 'running', 'binaries', 'packages', 'images', 'sysctls', 'backends', 'layout'] as const),
+];
+
+function addFacts(collection: Collection, directory: string, facts: MachineFacts): void {
+  collection.add(`${directory}/facts.yaml`, Object.fromEntries(FACTS.map((name) => [name, facts[name]])));
+  const flags = Object.entries(facts.layout.components).flatMap(([component, { flags: all }]) =>
+    [...all].flatMap(([name, values]) => values.map((value) => ({ component, name, value }))),
+  );
+  for (const { name, value } of flags) if (isSecretName(name)) collection.secrets.add(value);
+  collection.add(
+    `${directory}/flags.txt`,
+    flags.map((one) => `${one.component} --${one.name}=${one.value}\n`).join(''),
+  );
+}
