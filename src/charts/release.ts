@@ -53,7 +53,7 @@ export function foreignRelease(entry: AddonEntry): QuorateError {
   });
 }
 
-/** A failed upgrade is rolled back. A failed first install stays, for inspection. Throws ADDON_FAILED, ADDON_CONFLICT. */
+/** A failed upgrade is rolled back. A failed first install stays. Throws ADDON_FAILED, ADDON_CONFLICT. */
 export async function applyChart(tools: AddonTools, entry: AddonEntry, before: AddonRecord | undefined): Promise<void> {
   const { ctx, spec, api } = tools;
   const content = await readContent(spec, entry);

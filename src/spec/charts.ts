@@ -30,6 +30,11 @@ export interface RemoteChart {
   readonly version: string;
 }
 
+/** A file without the field leaves add-ons alone: it may be older than the cluster's. `addons: []` removes them. */
+export function listsAddons({ addons }: { readonly addons?: readonly AddonEntry[] }): boolean {
+  return addons !== undefined;
+}
+
 export const OCI_SCHEME = 'oci://';
 
 /** Undefined for manifests, and for a chart on this host. */

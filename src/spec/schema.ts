@@ -160,7 +160,7 @@ const spec = z.strictObject({
   addons: fieldDocs(
     z.array(addon).optional(),
     'Helm charts and manifests that up applies in this order, each after the one before it is ready. An entry that is ' +
-      'taken out is removed from the cluster. See docs/guides/addons.md.',
+      'taken out is removed from the cluster, but a file without the field removes nothing. See docs/guides/addons.md.',
     [{ name: 'shop', chart: './charts/shop' }],
   ),
   machines: fieldDocs(

@@ -20,7 +20,7 @@ export function isHarmless(value: string): boolean {
   return value === '' || HARMLESS.test(value);
 }
 
-/** `password: x`, `"token":"x"`, `\"token\":\"x\"`, `--client-secret=x`. The value is looked ahead, so it is searched too. */
+/** `password: x`, `"token":"x"`, `\"token\":\"x\"`, `--client-secret=x`. The value is searched too. */
 const ASSIGNMENT = /(?<![\w.-])([\w.-]{3,80})\\*["']?[ \t]*[:=][ \t]*(?=(\\*"|'|))/g;
 /** keepalived and HAProxy separate with spaces. */
 const DIRECTIVE = /^[ \t]*(?:auth_pass|stats auth|user \S+ (?:insecure-)?password)[ \t]+(\S+)/dgm;

@@ -18,7 +18,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/wait.ts';
-import { type AddonEntry, describeSource, namespaceOf, timeoutOf } from '../../spec/charts.ts';
+import { type AddonEntry, describeSource, listsAddons, namespaceOf, timeoutOf } from '../../spec/charts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Phase, Step, StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -50,6 +50,7 @@ class ConfirmedRemovals extends Set<string> {}
 export const prepareAddons: Phase = {
   id: 'prepare-addons',
   title: 'Prepare the add-ons',
+  appliesTo: listsAddons,
   needs: ['kube'],
   plan: (spec, observed) => {
     const { removals, decisions } = workOf(spec, observed);
@@ -76,9 +77,10 @@ export const prepareAddons: Phase = {
 export const applyAddons: Phase = {
   id: 'apply-addons',
   title: 'Apply the add-ons',
+  appliesTo: listsAddons,
   needs: ['kube'],
   plan: (spec, observed, results) => {
-    if (results !== undefined && spec.addons?.length) refuseUnread(observed);
+    if (results !== undefined) refuseUnread(observed);
     const { removals, decisions } = workOf(spec, observed);
     // If the API was down when the plan was made, nobody has seen these removals.
     const isConfirmed = ({ record }: Removal) =>

@@ -1,4 +1,4 @@
-// Requests for objects of any kind, exactly as written. The library drops and renames fields of the kinds that it knows.
+// Requests for objects of any kind, exactly as written. The library drops and renames fields of known kinds.
 import http from 'node:http';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';

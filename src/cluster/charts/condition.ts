@@ -1,5 +1,5 @@
 import { count } from '../../core/terminal/format.ts';
-import type { AddonEntry } from '../../spec/charts.ts';
+import { type AddonEntry, listsAddons } from '../../spec/charts.ts';
 import { type Condition, expectNoProblems, failed, skipped } from '../health/condition.ts';
 import { type InstalledCharts, workloadsOf } from './observe.ts';
 import { historyOf } from './releases.ts';
@@ -9,6 +9,7 @@ export const listedAddonsRun: Condition = {
   id: 'listed-addons',
   title: 'the add-ons of cluster.yaml are installed and ready',
   isAboutPast: true,
+  appliesTo: listsAddons,
   check: ({ addons = [] }, { charts }) => {
     if (addons.length === 0) return skipped('cluster.yaml lists none');
     if (charts === undefined) return skipped('not checked');

@@ -1,4 +1,4 @@
-// The state of spec.addons on this host and in the cluster. A cluster without add-ons costs one request.
+// The state of spec.addons on this host and in the cluster.
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';

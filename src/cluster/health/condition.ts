@@ -21,6 +21,8 @@ export interface Condition {
   readonly needsKubeOnly?: boolean;
   /** True if the condition is about a past event. No run can fix it, so no run waits for it. */
   readonly isAboutPast?: boolean;
+  /** A cluster that it is false for does not list the condition. */
+  readonly appliesTo?: (spec: ClusterSpec) => boolean;
   check(spec: ClusterSpec, observed: Observed): ConditionResult;
 }
 
@@ -81,5 +83,7 @@ export function describeConditions(conditions: readonly CheckedCondition[]): str
 }
 
 export function evaluate(conditions: readonly Condition[], spec: ClusterSpec, observed: Observed): CheckedCondition[] {
-  return conditions.map(({ id, title, check }) => ({ id, title, ...check(spec, observed) }));
+  return conditions
+    .filter(({ appliesTo }) => appliesTo?.(spec) ?? true)
+    .map(({ id, title, check }) => ({ id, title, ...check(spec, observed) }));
 }

@@ -250,8 +250,11 @@ async function observeKube(
   for (let attempt = 1; ; attempt++) {
     try {
       const client = await connectKube(ctx, fleet);
-      const [kube, charts] = await Promise.all([readKube(client, fleet.spec), observeCharts(ctx, client, fleet.spec)]);
-      return { kube: withMachineNames(fleet.spec, kube, machines), charts };
+      const [kube, charts] = await Promise.all([
+        readKube(client, fleet.spec),
+        fleet.spec.addons && observeCharts(ctx, client, fleet.spec),
+      ]);
+      return { kube: withMachineNames(fleet.spec, kube, machines), ...(charts && { charts }) };
     } catch (error) {
       if (attempt >= KUBE_ATTEMPTS) return { kubeError: asData(error) };
       asData(error);

@@ -62,7 +62,7 @@ export interface Observed {
   readonly endpoint?: ApiProbe;
   readonly apiServers: readonly ObservedApiServer[];
   readonly kube?: ObservedKube;
-  /** spec.addons in the cluster. Present together with `kube`. */
+  /** spec.addons in the cluster. Present with `kube`, if cluster.yaml has the field. */
   readonly charts?: InstalledCharts;
   /** spec.addons on this host. */
   readonly chartFiles?: ChartFiles;

@@ -8,6 +8,7 @@ import { apiOf } from '../../../src/cluster/charts/api.ts';
 import { listedAddonsRun } from '../../../src/cluster/charts/condition.ts';
 import type { AddonRecord } from '../../../src/cluster/charts/record.ts';
 import type { Revision } from '../../../src/cluster/charts/releases.ts';
+import { evaluate } from '../../../src/cluster/health/condition.ts';
 import { EMPTY_OBSERVATION, type Observed } from '../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { type AddonEntry, withoutValues } from '../../../src/spec/charts.ts';
@@ -104,12 +105,18 @@ describe('the plan for an add-on', () => {
     expect(plan(null, {}, [])).toEqual([]);
   });
 
+  it('does not exist for a file without the field', () => {
+    const ids = UP_PHASES.rest.filter((phase) => phase.appliesTo?.(makeSpec())).map(({ id }) => id);
+    expect(ids.filter((id) => /^(prepare|apply)-addons$/.test(id))).toEqual([]);
+    expect(evaluate([listedAddonsRun], makeSpec(), observed({}))).toEqual([]);
+  });
+
   it('is not taken for empty when the cluster cannot be read', () => {
     expect(() => applyAddons.plan(specWith({}), EMPTY_OBSERVATION, [])).toThrow('the add-ons cannot be read');
   });
 
   it('comes last in up, also on an adopted cluster, and is no part of recoveries', () => {
-    const adopted = makeSpec({ overrides: { adopted: { id: 'id', ca: 'ca', level: 'operate' } } });
+    const adopted = makeSpec({ overrides: { addons: [SHOP], adopted: { id: 'id', ca: 'ca', level: 'operate' } } });
     expect(UP_PHASES.rest.filter((phase) => phase.appliesTo?.(adopted)).at(-1)?.id).toBe(applyAddons.id);
     expect(PHASES.map(({ id }) => id)).not.toContain(applyAddons.id);
   });
