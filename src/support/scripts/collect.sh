@@ -13,7 +13,7 @@ journal() { run journalctl --no-pager --quiet --output=short-iso-precise --lines
 {
   show uname -a
   show cat /proc/uptime /proc/loadavg /proc/meminfo
-  show df -hPTl -x tmpfs -x overlay
+  show df -hPTl -x tmpfs
   show ip -brief address
   show ip route
   show ss -ltnu
@@ -22,10 +22,11 @@ journal() { run journalctl --no-pager --quiet --output=short-iso-precise --lines
 } | section system.txt
 
 journal --dmesg | section journal/kernel.log
-for unit in kubelet containerd crio etcd haproxy nginx keepalived flannel-cni; do
+for unit in kubelet containerd crio etcd haproxy nginx keepalived; do
   journal --unit="$unit.service" | section "journal/$unit.log"
 done
-journal --unit='quorate-*' | section journal/quorate.log
+# A pattern alone is an error where nothing matches it.
+journal --unit='quorate-*' --unit=flannel-cni.service | section journal/quorate.log
 
 for namespace in $NAMESPACES; do
   for container in $CONTAINERS; do
