@@ -232,7 +232,7 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
         `etcd member ${name} (${address}) votes, but is not a node; it stays until you remove it`,
         remove,
       );
-    else if (member.status === undefined)
+    else if (member.error !== undefined)
       yield fault('member-down', `etcd member ${name} does not respond`, 'quorate recover');
   }
 }

@@ -19,7 +19,7 @@ import { isSubdomain } from '../spec/syntax.ts';
 import type { Role } from '../spec/types.ts';
 import { type ApiNode, type ApiView, declined, readApi } from './api.ts';
 import { type AccessOptions, findHost, type HostChoice, type ReachedHost, reachHost } from './hosts.ts';
-import { readApiThrough, readIdFromDisk, resolveNames } from './through-host.ts';
+import { readApiThrough, readIdFromDisk, readMembersByHttp, resolveNames } from './through-host.ts';
 
 export interface SurveyedMachine extends ReachedHost {
   readonly name: string;
@@ -274,6 +274,6 @@ async function readMembers(ctx: Context, machines: readonly SurveyedMachine[]): 
   } catch (error) {
     throwIfAborted(ctx);
     ctx.emit('note', { text: `cannot list the etcd members: ${firstLine(messageOf(error))}` });
-    return undefined;
+    return readMembersByHttp(ctx, machines);
   }
 }

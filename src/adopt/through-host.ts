@@ -1,7 +1,9 @@
 // Reads through a control plane what the user's kubeconfig cannot show.
+import { toHex } from '../cluster/etcd/etcdctl.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
+import { parseJson } from '../core/text.ts';
 import { createFleet } from '../machines/fleet.ts';
 import { caHashesOf } from '../node/joined.ts';
 import { apiPortOf } from '../node/layout.ts';
@@ -77,4 +79,38 @@ export async function resolveNames(
     if (addresses.size > 0) resolved[name] = [...addresses];
   }
   return resolved;
+}
+
+interface GatewayMember {
+  readonly ID: string;
+  readonly name?: string;
+  readonly peerURLs?: readonly string[];
+  readonly isLearner?: boolean;
+}
+
+/** A host whose etcd is a service may have no etcdctl before the adoption. The members' health stays unknown. */
+export async function readMembersByHttp(
+  ctx: Context,
+  machines: readonly SurveyedMachine[],
+): Promise<Survey['members']> {
+  for (const { facts, remote } of machines) {
+    const { localUrl, caFile, client } = facts?.layout.member ?? {};
+    if (remote === undefined || localUrl === undefined) continue;
+    const tls = [
+      ...(caFile ? ['--cacert', caFile] : []),
+      ...(client ? ['--cert', client.certificate, '--key', client.key] : []),
+    ];
+    const argv = ['curl', '-fsS', '--noproxy', '*', ...tls, '-d', '{}', `${localUrl}/v3/cluster/member/list`];
+    const { stdout } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: 15_000 });
+    const { members } = (parseJson(stdout) ?? {}) as { members?: readonly GatewayMember[] };
+    if (members === undefined) continue;
+    return members.map(({ ID, name = '', peerURLs = [], isLearner = false }) => ({
+      id: toHex(ID),
+      name,
+      peerURLs,
+      clientURLs: [],
+      isLearner,
+    }));
+  }
+  return undefined;
 }

@@ -77,9 +77,10 @@ function machineAt(world: World, address: string): Machine {
     Endpoint: clientURLs[0],
     Status: { header: { member_id: ID }, leader: '1', version: '3.7.4' },
   }));
-  const exec = async (_ctx: unknown, argv: readonly string[]) => {
+  const exec = async (_ctx: unknown, argv: readonly string[], options?: { allowFailure?: boolean }) => {
     const ofEtcd = argv.includes('member') ? { members } : argv.includes('status') ? statuses : {};
     const [exitCode, stdout] = world.commands?.[argv[0] ?? ''] ?? [0, JSON.stringify(ofEtcd)];
+    if (exitCode !== 0 && !options?.allowFailure) throw new QuorateError('COMMAND_FAILED', stdout);
     return { exitCode, stdout, stderr: '' };
   };
   return { name: address, address, exec } as unknown as Machine;
@@ -109,7 +110,7 @@ export async function inspect(world: World, options: Partial<SurveyOptions> & Fi
     const text = adoptedFileText(found, options);
     const { spec } = parseSpec(text);
     const report = adoptionReport(found, spec);
-    return { text, spec, report, ids: report.findings.map(({ id }) => id), requests: api.requests };
+    return { found, text, spec, report, ids: report.findings.map(({ id }) => id), requests: api.requests };
   } finally {
     await api.close();
   }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseHostChoice } from '../../../src/adopt/hosts.ts';
+import { comparisonFindings } from '../../../src/adopt/kubeadm-findings.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { kubeadmControlPlane, kubeadmEtcdHost, kubeadmWorker, kubesprayControlPlane } from '../../support/layouts.ts';
@@ -195,6 +196,26 @@ describe('findings', () => {
       ['one-control-plane', 'other-tool'],
       'operate',
       'stacked',
+    ]);
+  });
+
+  it('include the members of a host without etcdctl', async () => {
+    const members = [11, 12].map((last) => ({ ID: `106522000${last}`, peerURLs: [`https://10.0.0.${last}:2380`] }));
+    const commands = { sh: [127, 'etcdctl is not installed'], curl: [0, JSON.stringify({ members })] } as const;
+    const { ids } = await inspect({ ...ONE, commands });
+    expect(ids).toEqual(['one-control-plane', 'even-members', 'member-without-node', 'no-endpoint']);
+    expect((await inspect({ ...ONE, commands: { ...commands, curl: [7, ''] } })).ids).toContain('etcd-unreadable');
+  });
+
+  it('name what kubeadm would drop, and repeat no obstacle', async () => {
+    const differences = [{ machines: ['cp1'], component: 'kube-apiserver', what: '--audit-log-path', running: '/a' }];
+    const obstacles = ['/etc/kubernetes/pki/ca.key is missing', 'kubeadm is not installed'].map((text) => ({
+      text,
+      hint: '',
+    }));
+    expect(comparisonFindings((await inspect(ONE)).found, { differences, obstacles, notes: [] })).toMatchObject([
+      { id: 'kubeadm-refuses', text: 'kubeadm is not installed' },
+      { id: 'kubeadm-differs', text: expect.stringContaining('--audit-log-path'), next: 'quorate import kubeadm' },
     ]);
   });
 
