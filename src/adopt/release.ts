@@ -1,10 +1,13 @@
 // Removes what quorate has added to an adopted cluster. The cluster keeps running.
+
 import { changeCluster } from '../change/change-cluster.ts';
 import { refuseOtherCluster } from '../change/engine/guard-adopted.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { deleteProgress } from '../change/machine/reboot-progress.ts';
 import { releaseMachine, stopTimers } from '../change/machine/release-machine.ts';
 import { type DriverOptions, type OpenCluster, openFleet } from '../change/open-cluster.ts';
+import { apiOf } from '../cluster/charts/api.ts';
+import { deleteRecord, readRecords } from '../cluster/charts/record.ts';
 import { etcdctl, queryAnyMember } from '../cluster/etcd/etcdctl.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
@@ -124,6 +127,11 @@ async function removeStored(ctx: Context, { fleet, observed }: OpenCluster): Pro
         (member) => member.exec(ctx, etcdctl('del', '--prefix', prefix)),
       ),
     'the record of an unfinished reboot': async () => deleteProgress(await connectKube(ctx, fleet)),
+    'the records of spec.addons': async () => {
+      const kube = await connectKube(ctx, fleet);
+      const api = apiOf(ctx, () => kube);
+      for (const { name } of await readRecords(api)) await deleteRecord(api, name);
+    },
     [`the ConfigMap kube-system/${RECORD_NAME}`]: async () => {
       const kube = await connectKube(ctx, fleet);
       const core = kube.api(kube.library.CoreV1Api);
