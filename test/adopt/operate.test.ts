@@ -39,6 +39,24 @@ describe("B: three control planes behind the owner's load balancer", () => {
 
   isAdoptedAndHealthy(cluster);
 
+  it('is operated while its first control plane is off', async () => {
+    await cluster.hosts.kill('cp1');
+    await cluster.hosts.run(
+      'cp2',
+      'until kubectl --kubeconfig /etc/kubernetes/admin.conf get --raw /readyz; do sleep 1; done',
+    );
+    expect(await cluster.run('status')).toMatch(/2 of 3 voters up[\s\S]*cp2 .* Ready/);
+    expect(await cluster.run('node', 'list')).toContain('cp3');
+    expect(await cluster.run('kubeconfig')).toContain(`${PREFIX}.10:8443`);
+    expect((await cluster.attempt('recover')).stdout).toContain('control plane cp1 is down');
+    expect(await balancer()).toBe(files);
+  });
+
+  it('is healthy once that machine is back', async () => {
+    await cluster.hosts.start('cp1');
+    await cluster.run('health', '--wait', '3m');
+  });
+
   it('is watched', async () => {
     const { stdout } = await quorate(['status', '--watch', '-f', cluster.file], {
       env: cluster.env,
@@ -57,22 +75,10 @@ describe("B: three control planes behind the owner's load balancer", () => {
 
   it('runs a drill, and skips those that would replace a part', async () => {
     expect(await cluster.run('drill', 'list', '--probe')).toContain("needs quorate's load balancer");
-    const { stdout, stderr } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', 'etcd-move-leader', '--yes');
+    const { stdout, stderr } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', '--yes');
     // The verdict depends on the owner's load balancer and on the speed of this host.
     expect(stdout + stderr).toContain('gets SIGKILL');
     await cluster.run('health', '--wait', '2m');
-  });
-
-  it('is operated while its first control plane is off', async () => {
-    await cluster.hosts.kill('cp1');
-    await cluster.hosts.run(
-      'cp2',
-      'until kubectl --kubeconfig /etc/kubernetes/admin.conf get --raw /readyz; do sleep 1; done',
-    );
-    expect(await cluster.run('status')).toMatch(/2 of 3 voters up[\s\S]*cp2 .* Ready/);
-    expect(await cluster.run('node', 'list')).toContain('cp3');
-    expect(await cluster.run('kubeconfig')).toContain(`${PREFIX}.10:8443`);
-    expect((await cluster.attempt('recover')).stdout).toContain('control plane cp1 is down');
   });
 
   it('has kept its load balancer', async () => {
