@@ -67,7 +67,7 @@ async function openBrowser(ctx: Context, url: string): Promise<void> {
   const path = join(scratch.path, 'dashboard.html');
   await writeFile(path, `<!doctype html><meta http-equiv="refresh" content="0; url=${url}">\n`, { mode: 0o600 });
   try {
-    await runCommand(ctx, ['xdg-open', path], { timeoutMs: 10_000 });
+    await runCommand(ctx, [process.platform === 'darwin' ? 'open' : 'xdg-open', path], { timeoutMs: 10_000 });
   } catch (error) {
     ctx.emit('warning', { text: `cannot open a browser: ${messageOf(error)}` });
   }

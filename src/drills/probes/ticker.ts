@@ -1,5 +1,6 @@
 // Sends the requests of each series at a fixed rate, regardless of responses, and records the cost.
 import { readFileSync } from 'node:fs';
+import { cpus } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
@@ -146,9 +147,9 @@ export function recordProbeOverhead(recorder: Recorder): RunningTask {
     const cpu = (used - before) / (t - last);
     last = t;
     const now = hostTicks();
-    const hostIdle = (now.idle - host.idle) / Math.max(now.all - host.all, 1);
+    const idle = now.all > host.all ? { hostIdle: (now.idle - host.idle) / (now.all - host.all) } : {};
     host = now;
-    recorder.write({ kind: 'cost', t, cpu, lagMs, rssBytes: process.memoryUsage.rss(), hostIdle });
+    recorder.write({ kind: 'cost', t, cpu, lagMs, rssBytes: rssBytes(), ...idle });
   }, COST_EVERY_MS);
   return {
     stop: async () => {
@@ -158,14 +159,40 @@ export function recordProbeOverhead(recorder: Recorder): RunningTask {
   };
 }
 
-/** proc(5), stat: user, nice, system, idle, iowait, irq, softirq, steal. A core that waits for a disk is idle. */
+/** Zero where the system does not tell. */
 function hostTicks(): { readonly idle: number; readonly all: number } {
-  const [line = ''] = readFileSync('/proc/stat', 'utf8').split('\n', 1);
-  const ticks = line.split(/ +/).slice(1, 9).map(Number);
-  return { idle: (ticks[3] ?? 0) + (ticks[4] ?? 0), all: ticks.reduce((sum, each) => sum + each, 0) };
+  // proc(5), stat: user, nice, system, idle, iowait, irq, softirq, steal. A core that waits for a disk is idle.
+  const ticks = fromProc('stat')?.slice(1, 9);
+  if (ticks !== undefined) return { idle: (ticks[3] ?? 0) + (ticks[4] ?? 0), all: sum(ticks) };
+  const times = cpus().map((cpu) => cpu.times);
+  return { idle: sum(times.map(({ idle }) => idle)), all: sum(times.flatMap((each) => Object.values(each))) };
 }
 
-/** proc(5), schedstat: nanoseconds on the CPU come first. Read synchronously, because another thread has its own. */
+/** Without /proc, the CPU time of all threads. */
 function threadCpuMs(): number {
-  return Number(readFileSync('/proc/thread-self/schedstat', 'utf8').split(' ')[0]) / 1e6;
+  // proc(5), schedstat: nanoseconds on the CPU come first. Read synchronously, because another thread has its own.
+  const [nanoseconds = sum(Object.values(process.cpuUsage())) * 1000] = fromProc('thread-self/schedstat') ?? [];
+  return nanoseconds / 1e6;
+}
+
+function rssBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    // On Linux, Node.js reads it from /proc.
+    return process.resourceUsage().maxRSS * 1024;
+  }
+}
+
+/** The numbers in the first line of a file. Undefined without /proc. */
+function fromProc(file: string): readonly number[] | undefined {
+  try {
+    return readFileSync(`/proc/${file}`, 'utf8').split('\n', 1)[0]?.split(/ +/).map(Number);
+  } catch {
+    return undefined;
+  }
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, each) => total + each, 0);
 }

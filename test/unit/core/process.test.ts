@@ -1,7 +1,10 @@
 // Only real processes have a /proc: these tests start some of their own.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { afterEach, describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { isProcessAlive, isStillRunning, parseStat, processIdentity } from '../../../src/core/process.ts';
 import { eventually } from '../../helpers/eventually.ts';
 
@@ -57,5 +60,47 @@ describe('a process', () => {
   it('may have a name with brackets and spaces', () => {
     const fields = ['S', '77', ...Array.from({ length: 17 }, () => '0'), '4242', '0'];
     expect(parseStat(`12 (a) b) ${fields.join(' ')}`)).toEqual({ state: 'S', ppid: 77, startTicks: '4242' });
+  });
+});
+
+describe('without /proc', () => {
+  const withPs = { proc: '/nonexistent', ps: 'ps' };
+  const withNothing = { ...withPs, ps: '/nonexistent' };
+  beforeEach(() => {
+    const directory = mkdtempSync(join(tmpdir(), 'quorate-process-'));
+    vi.stubEnv('QUORATE_STATE_DIR', directory);
+    return () => {
+      vi.unstubAllEnvs();
+      rmSync(directory, { recursive: true });
+    };
+  });
+
+  it('ps tells a process from a later one with its pid, and from a zombie', async () => {
+    const pid = await startZombie();
+    const identity = await processIdentity(pid, withPs);
+    expect(await isProcessAlive(identity, withPs)).toBe(true);
+    expect(await isProcessAlive({ ...identity, startTicks: 'at1000000000' }, withPs)).toBe(false);
+    parent?.stdin?.end();
+    await eventually(async () => expect(await isProcessAlive(identity, withPs)).toBe(false));
+  });
+
+  it('a process is alive until its pid is gone, however it was identified', async () => {
+    const child = spawn('sleep', ['600']);
+    parent = child;
+    const all = [undefined, withPs, withNothing];
+    const identities = await Promise.all(all.map((sources) => processIdentity(child.pid ?? 0, sources)));
+    const verdicts = () => Promise.all(identities.flatMap((one) => all.map((sources) => isProcessAlive(one, sources))));
+    expect(new Set(await verdicts())).toEqual(new Set([true]));
+    child.kill();
+    await once(child, 'exit');
+    expect(new Set(await verdicts())).toEqual(new Set([false]));
+  });
+
+  it('two hosts of one name differ, so that neither takes the operator lock of the other for dead', async () => {
+    const hostId = async () => (await processIdentity(process.pid, withPs)).bootId;
+    const first = await hostId();
+    expect(await hostId()).toBe(first);
+    vi.stubEnv('QUORATE_STATE_DIR', join(process.env.QUORATE_STATE_DIR ?? '', 'other'));
+    expect(await hostId()).not.toBe(first);
   });
 });
