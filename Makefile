@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
-.PHONY: help setup setup-tests setup-aws up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-aws up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -56,7 +56,7 @@ test-adopt: ## clusters that kubeadm built: adopt, back up, grow to three, upgra
 test-assess: ## quorate assess against a real API server and scheduler, without a cluster
 test-contract: ## machine drivers, host errors, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13
-test-install: ## npm install from a packed file and from git
+test-install: ## install from an archive, the npm package and git
 test-manual: ## the commands of the first pages, typed into a terminal
 test-clusters: ## interrupted runs, hosts over SSH, external etcd
 test-look: ## a new cluster: status, workloads, ports, kubeadm's commands
@@ -95,6 +95,9 @@ docs: node_modules/.ready ## generate docs/reference and the JSON Schema
 
 lock: node_modules/.ready ## pin the digests of upstream's downloads, for all listed releases or those in ARGS (internet)
 	@node scripts/run-ts.mjs scripts/lock/main.ts $(ARGS)
+
+release: node_modules/.ready ## write archives for Linux and macOS, the npm package, checksums and SBOMs to dist/release
+	@node scripts/run-ts.mjs scripts/release/main.ts '$(or $(RELEASE_DIR),dist/release)' '$(NODE_FROM)' $(PLATFORMS)
 
 record-release: node_modules/.ready ## add the current commands and fields to the released interface
 	@node scripts/run-ts.mjs scripts/released/main.ts

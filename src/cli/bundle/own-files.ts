@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { type BundleFile, QUORATE_PROGRAM } from '../../artifacts/bundle/format.ts';
 import { purl, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { hostFile } from '../../artifacts/bundle/write.ts';
-import { nodeRuntime } from '../../artifacts/node-runtime.ts';
+import { type NodeRuntime, nodeRuntime } from '../../artifacts/node-runtime.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { readTextOrUndefined } from '../../core/file.ts';
@@ -21,7 +21,7 @@ const HERE = {
 /** Files shipped beside the built program, as package.json lists them for npm. */
 const BESIDE = ['quorate', 'package.json', 'LICENSE', 'README.md', 'schema/cluster.schema.json'];
 /** The first path where the launcher looks for Node.js. */
-const NODE_PATH = 'bin/node';
+export const NODE_PATH = 'bin/node';
 
 export interface CliDistribution {
   readonly files: readonly BundleFile[];
@@ -46,35 +46,31 @@ export async function cliDistribution(ctx: Context, from = HERE): Promise<CliDis
     ...[...BESIDE, ...docs.map((path) => `docs/${path}`)].map((path) => [path, join(from.root, path)] as const),
   ];
   const files = await Promise.all(sources.map(([path, source]) => hostFile(join(QUORATE_PROGRAM, path), source)));
-  const licences = (await readTextOrUndefined(join(from.built, 'THIRD-PARTY-LICENSES.txt'))) ?? '';
-  const own: SbomComponent = {
-    type: 'application',
-    name: 'quorate',
-    version: VERSION,
-    licence: 'Apache-2.0',
-    purl: purl('generic', 'quorate', VERSION),
-    path: QUORATE_PROGRAM,
-    parts: librariesIn(licences),
-  };
+  const own = await ownComponent(from.built, QUORATE_PROGRAM);
   try {
     const node = await nodeRuntime(ctx);
     const file = await hostFile(join(QUORATE_PROGRAM, NODE_PATH), node.path);
-    const component: SbomComponent = {
-      type: 'platform',
-      name: 'node',
-      version: node.version,
-      licence: 'MIT',
-      purl: purl('generic', 'node', node.version),
-      sha256: file.sha256,
-      path: file.path,
-      url: node.url,
-    };
-    return { files: [...files, file], components: [own, component] };
+    return { files: [...files, file], components: [own, nodeComponent(node, file)] };
   } catch (error) {
     throwIfAborted(ctx);
     const problem = `the bundle does not include Node.js; install it on the offline host: ${messageOf(error)}`;
     return { files, components: [own], problem };
   }
+}
+
+/** quorate and its libraries. `built`: the directory of the built program. */
+export async function ownComponent(built: string, path: string): Promise<SbomComponent> {
+  const licences = (await readTextOrUndefined(join(built, 'THIRD-PARTY-LICENSES.txt'))) ?? '';
+  const identity = { name: 'quorate', version: VERSION, purl: purl('generic', 'quorate', VERSION) };
+  return { type: 'application', ...identity, licence: 'Apache-2.0', path, parts: librariesIn(licences) };
+}
+
+export function nodeComponent(
+  { version, url }: Omit<NodeRuntime, 'path'>,
+  { sha256, path }: BundleFile,
+): SbomComponent {
+  const identity = { name: 'node', version, purl: purl('generic', 'node', version) };
+  return { type: 'platform', ...identity, licence: 'MIT', sha256, path, url };
 }
 
 /** Relative paths, sorted. Without hidden files, such as the stamp of a build. */
