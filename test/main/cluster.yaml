@@ -7,6 +7,8 @@ spec:
   controlPlaneEndpoint: 10.88.0.10:6443
   security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
   kubelet: { seccompDefault: true, podPidsLimit: 4096 }
+  services: { addresses: [10.88.0.200-10.88.0.249] }
+  storage: { local: true }
   machines:
     - { name: cp1, role: control-plane, zone: a, local: {} }
     - { name: cp2, role: control-plane, zone: b, local: {} }

@@ -65,6 +65,15 @@ describe('a cluster of three control planes and two workers', () => {
     expect(names).toContain(await answerAt('cp1'));
   });
 
+  it('serves it at the address of a LoadBalancer Service', async () => {
+    await kubectl(['expose', 'service', 'web', '--name=outside', '--type=LoadBalancer', '--target-port=8080']);
+    const answer = await until('the Service answers this host', async () => {
+      const ip = await kubectl(['get', 'service', 'outside', '-o', 'jsonpath={.status.loadBalancer.ingress[0].ip}']);
+      return ip === '' ? undefined : (await fetch(`http://${ip}/hostname`)).text();
+    });
+    expect((await workloadPods()).map(({ metadata }) => metadata.name)).toContain(answer);
+  });
+
   it('keeps every acknowledged write when the holder of the virtual IP loses its power', async () => {
     const [holder = ''] = (await json<Status>('status')).endpoint.vipHolders;
     const writer = await startWriting('power-cut');
