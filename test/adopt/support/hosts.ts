@@ -1,4 +1,4 @@
-// Hosts with an operating system, sshd and Debian's containerd. They are local machines, but no file of a cluster is ours.
+// Hosts with an operating system, sshd and Debian's containerd. No file of a cluster on them is quorate's.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -88,7 +88,7 @@ interface Item {
   };
 }
 
-/** Waits until every node and pod is ready. `sinceMs`: the hosts have booted then, so that older reports do not count. */
+/** Waits until every node and pod is ready. `sinceMs`: a boot, before which reports do not count. */
 export async function awaitSettled(hosts: Hosts, sinceMs = 0, host = 'cp1'): Promise<void> {
   const isReady = ({ status }: Item) =>
     status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') &&

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { parseDocument } from 'yaml';
+import { type Document, parseDocument } from 'yaml';
 import { type CliResult, mustRun, quorate } from '../../support/cli.ts';
 import { Hosts } from './hosts.ts';
 import { kubectlOn } from './kubeadm.ts';
@@ -33,8 +33,8 @@ const LIST_FILES = `{ find / -xdev ${PRUNE} -type f -printf '%p %m %u %g %s\\n' 
   find /etc /var/lib/kubelet/*.* -type f -exec sha256sum {} +; dpkg-query -W -f '\${Package} \${Version} \${Status}\\n'; } | sort`;
 
 /**
- * `name` is the cluster's, `prefix` the first three bytes of its /24. With QUORATE_TEST_KEEP=1 the hosts stay, switched
- * off, and the next run starts from the saved disks of the shape.
+ * `name` is the cluster's, `prefix` the first three bytes of its /24. With QUORATE_TEST_KEEP=1 the hosts stay,
+ * switched off, and the next run starts from the saved disks of the shape.
  */
 export function useShape(letter: string, name: string, prefix: string, options: ShapeOptions = {}) {
   const { version = VERSIONS[0] } = options;
@@ -74,12 +74,9 @@ export function useShape(letter: string, name: string, prefix: string, options: 
       expect(exitCode, stderr).toBe(0);
       return stdout;
     },
-    /** Edits cluster.yaml. */
-    edit: (change: (document: ReturnType<typeof parseDocument>) => void): void => {
-      const document = parseDocument(readFileSync(file, 'utf8'));
-      change(document);
-      writeFileSync(file, String(document));
-    },
+    edit: (change: (document: Document) => void): void => edit(file, change),
+    /** Makes empty hosts, and adds them to cluster.yaml. */
+    addControlPlanes: (...names: readonly string[]) => addControlPlanes(hosts, file, names),
     kubectl: (args: string, host = 'cp1', input = '') => kubectlOn(hosts, host, args, input),
     write: (): Writer => startWriter(readFileSync(kubeconfig, 'utf8')),
     /** A line for each file and package of every host. */
@@ -93,6 +90,21 @@ export function useShape(letter: string, name: string, prefix: string, options: 
       return Promise.all(hosts.present.map((host) => hosts.run(host, `pgrep -lx '${names}' || true`)));
     },
   };
+}
+
+function edit(file: string, change: (document: Document) => void): void {
+  const document = parseDocument(readFileSync(file, 'utf8'));
+  change(document);
+  writeFileSync(file, String(document));
+}
+
+async function addControlPlanes(hosts: Hosts, file: string, names: readonly string[]): Promise<void> {
+  await hosts.add(...names);
+  for (const name of names) {
+    const ssh = { host: hosts.address(name), user: 'root', keyPath: hosts.ssh.keyPath };
+    const machine = { name, role: 'control-plane', ssh };
+    edit(file, (document) => document.addIn(['spec', 'machines'], document.createNode(machine)));
+  }
 }
 
 /** Lines that only one side has, with - or +. */

@@ -1,6 +1,6 @@
 #!/bin/bash
 # shellcheck shell=bash
-# What the owner of a kubeadm cluster does by hand on a host. It uses nothing of quorate. Arguments: a function, and its own.
+# What the owner of a kubeadm cluster does by hand on a host. Arguments: a function, and its own.
 set -euo pipefail
 export KUBECONFIG=/etc/kubernetes/admin.conf DEBIAN_FRONTEND=noninteractive
 K8S=/etc/kubernetes

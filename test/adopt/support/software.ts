@@ -1,4 +1,4 @@
-// The packages and images of the hosts. The packages have the paths of those from pkgs.k8s.io, and the cache's programs.
+// The packages and images of the hosts. The packages have upstream's paths, and the cache's programs.
 import { linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
@@ -78,7 +78,7 @@ async function pack(directory: string, name: string, version: string, programs: 
   rmSync(tree, { recursive: true });
 }
 
-/** Fills `directory` with image archives, and with `tags`: each image's reference, and the one that kubeadm asks for. */
+/** Fills `directory` with image archives, and with `tags`: each image's reference, and kubeadm's. */
 export async function writeImages(directory: string, versions: readonly string[]): Promise<void> {
   mkdirSync(directory, { recursive: true });
   const tags: string[] = [];
