@@ -6,9 +6,18 @@ import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
+const DNS_SERVICE = 'kube-system/kube-dns';
 const DNS_DEADLINE_MS = 120_000;
+
+/** What a drain interrupts, given that keepDns runs first. Pure. */
+export function withDnsKept(details: readonly StepDetail[], { kube }: Observed): readonly StepDetail[] {
+  const isDns = (detail: StepDetail) => typeof detail === 'object' && 'interrupts' in detail && detail.interrupts === DNS_SERVICE;
+  return (kube?.dnsNodes.length ?? 0) < 2 ? details : details.filter((detail) => !isDns(detail));
+}
 
 /** Before a drain: cordons the node, and moves one DNS pod if no other node has one. */
 export async function keepDns(ctx: Context, tools: Toolbox, name: string): Promise<void> {

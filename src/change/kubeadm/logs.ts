@@ -9,7 +9,7 @@ const SCRIPT = `for pod in etcd kube-apiserver; do
   [ -z "$log" ] || tail -n 2 "$log" | cut -d ' ' -f 4- | sed "s/^/$pod: /"
   [ -n "$log" ] || journalctl -u kubelet -n 300 -o cat | grep "^E.*$pod-" | tail -n 1 | sed 's/^/kubelet: /'
 done
-systemctl is-active --quiet kubelet || journalctl -u kubelet -n 50 -o cat | grep '^[EF][0-9]' | tail -n 1 | sed 's/^/kubelet: /'`;
+systemctl is-active --quiet kubelet || journalctl -u kubelet -n 50 -o cat | grep 'command failed' | tail -n 1 | sed 's/^/kubelet: /'`;
 const MAX_LINE = 400;
 
 /** The last words of components that are down. Empty if the host does not respond. */

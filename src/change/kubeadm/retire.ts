@@ -14,7 +14,7 @@ import { releaseMachine } from '../machine/release-machine.ts';
 import { retireSteps } from '../machine/retire-steps.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { keepDns } from './drain.ts';
+import { keepDns, withDnsKept } from './drain.ts';
 import { readFiles, writeFiles } from './host.ts';
 import { isJoining, isMember } from './machines.ts';
 import { resetNode } from './reset-node.ts';
@@ -51,7 +51,7 @@ function adapted(spec: ClusterSpec, observed: Observed, machine: MachineSpec, st
   const { name } = machine;
   const layout = observed.machines[name]?.facts?.layout;
   if (step.id === `${name}/drain`)
-    return { ...step, run: (ctx, tools) => keepDns(ctx, tools, name).then(() => step.run(ctx, tools)) };
+    return { ...step, explain: async (ctx, tools) => withDnsKept((await step.explain?.(ctx, tools)) ?? [], observed), run: (ctx, tools) => keepDns(ctx, tools, name).then(() => step.run(ctx, tools)) };
   if (step.id === `${name}/stop-api` && layout && observed.endpoint?.ready)
     return { ...step, run: (ctx, tools) => keepEndpoint(ctx, tools, name, layout, () => step.run(ctx, tools)) };
   if (step.id === `${name}/node` && layout) {

@@ -20,7 +20,7 @@ import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { STAGED_KUBEADM } from './apt.ts';
 import { STATIC_PODS } from './differences.ts';
-import { keepDns } from './drain.ts';
+import { keepDns, withDnsKept } from './drain.ts';
 import { awaitKubeadm, PATCHES_DIR, readFiles, runKubeadm } from './host.ts';
 import { lastWords } from './logs.ts';
 import { apiVersionOf, isUpgrading } from './machines.ts';
@@ -72,7 +72,7 @@ export function upgradeStep(
     why: isUpgrading(facts) ? 'the last run was interrupted before the health check' : 'differs from cluster.yaml',
     disruption: machine.role === 'control-plane' ? { machine: name, kind: 'restart' } : undefined,
     replacesPods: true,
-    explain: async (ctx, tools) => (isDrained ? explainDrain(ctx, tools, name) : []),
+    explain: async (ctx, tools) => (isDrained ? withDnsKept(await explainDrain(ctx, tools, name), observed) : []),
     run: (ctx, tools) => upgradeMachine(ctx, tools, { spec, machine, layout, versions, title, isDrained }),
   };
 }
