@@ -1,11 +1,13 @@
 // Decides how API clients connect: directly, or over SSH if port 6443 is closed to this host, as from outside a VPC.
+import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
 import type { Context } from '../../core/context.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { apiServerPortOf } from '../../spec/owners.ts';
+import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type Address, probeTcp } from './connects.ts';
 import { openTunnel } from './tunnel.ts';
 
@@ -35,7 +37,7 @@ const knownOf = memoizeByObject<Fleet, Known>(() => ({ ways: new Map() }));
 
 /** Returns the address itself, or an SSH tunnel if only the cluster's machines can reach it. */
 export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Address): Promise<ApiRoute> {
-  if (!(await needsTunnel(ctx, fleet))) return { host, port };
+  if (!(await needsTunnel(ctx, fleet)) && !(await isInternalName(fleet, host))) return { host, port };
   const { ways } = knownOf(fleet);
   const key = `${host}:${port}`;
   const way = ways.get(key) ?? findWay(ctx, fleet, { host, port });
@@ -43,6 +45,15 @@ export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Add
   // The next caller tries again.
   way.catch(() => ways.delete(key));
   return way;
+}
+
+/** The endpoint of an adopted cluster is often a name that only its hosts have in /etc/hosts. */
+async function isInternalName({ spec }: Fleet, host: string): Promise<boolean> {
+  if (isOurs(spec, 'host') || isIP(host) !== 0) return false;
+  return lookup(host).then(
+    () => false,
+    () => true,
+  );
 }
 
 /** True if API servers respond on their own machines but are unreachable from this host. Never throws. */
