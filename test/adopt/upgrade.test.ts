@@ -49,7 +49,7 @@ describe('E: FQDNs, an endpoint in /etc/hosts, OIDC flags and patches', () => {
   });
 
   it("finishes, and keeps the owner's settings", async () => {
-    await hosts.run('w1', `rm ${DROP_IN}`);
+    await hosts.run('w1', `rm -f ${DROP_IN}`);
     await cluster.run('upgrade', '--to', NEW, '--yes');
     expect(await kubelets()).toBe(`${NEW} ${NEW}`);
     for (const host of ['cp1', 'w1']) expect(await packages(host)).toBe(`hold ${NEW.slice(1)}-1.1\n`);
