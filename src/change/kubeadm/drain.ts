@@ -2,11 +2,11 @@
 import { CORDON_MARK, cordonNode } from '../../cluster/kube/cordon.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import { readKubeState } from '../../cluster/kube/read.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
 import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -15,7 +15,8 @@ const DNS_DEADLINE_MS = 120_000;
 
 /** What a drain interrupts, given that keepDns runs first. Pure. */
 export function withDnsKept(details: readonly StepDetail[], { kube }: Observed): readonly StepDetail[] {
-  const isDns = (detail: StepDetail) => typeof detail === 'object' && 'interrupts' in detail && detail.interrupts === DNS_SERVICE;
+  const isDns = (detail: StepDetail) =>
+    typeof detail === 'object' && 'interrupts' in detail && detail.interrupts === DNS_SERVICE;
   return (kube?.dnsNodes.length ?? 0) < 2 ? details : details.filter((detail) => !isDns(detail));
 }
 

@@ -1,4 +1,6 @@
 // The stages of one machine's join. Each finds out what an interrupted run has done already.
+import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
+import { isMemberAt } from '../../cluster/etcd/members.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
 import { lacksNetwork } from '../../cluster/kube/without-network.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
@@ -43,7 +45,13 @@ export async function prepareHost(ctx: Context, tools: Toolbox, join: Join): Pro
 
 /** kubeadm adds a learner, and promotes it once it has caught up. */
 export async function joinEtcd(ctx: Context, tools: Toolbox, join: Join): Promise<void> {
-  const hasVote = async () => (await awaitHealthyEtcd(ctx, tools, join.machine)).own?.isLearner === false;
+  const hasVote = async () => {
+    // Observing the whole cluster would lengthen the time with two members.
+    const { members } = await readEtcd(ctx, [tools.fleet.machine(join.model.machine.name)]).catch(() =>
+      awaitHealthyEtcd(ctx, tools, join.machine),
+    );
+    return members.some((member) => isMemberAt(member, join.machine.address) && !member.isLearner);
+  };
   if (await hasVote()) return;
   await runJoin(ctx, tools, join, ['etcd-join']);
   if (!(await hasVote())) throw new QuorateError('ETCD_LEARNER_STUCK', 'kubeadm has not made it a voting etcd member');

@@ -51,7 +51,11 @@ function adapted(spec: ClusterSpec, observed: Observed, machine: MachineSpec, st
   const { name } = machine;
   const layout = observed.machines[name]?.facts?.layout;
   if (step.id === `${name}/drain`)
-    return { ...step, explain: async (ctx, tools) => withDnsKept((await step.explain?.(ctx, tools)) ?? [], observed), run: (ctx, tools) => keepDns(ctx, tools, name).then(() => step.run(ctx, tools)) };
+    return {
+      ...step,
+      explain: async (ctx, tools) => withDnsKept((await step.explain?.(ctx, tools)) ?? [], observed),
+      run: (ctx, tools) => keepDns(ctx, tools, name).then(() => step.run(ctx, tools)),
+    };
   if (step.id === `${name}/stop-api` && layout && observed.endpoint?.ready)
     return { ...step, run: (ctx, tools) => keepEndpoint(ctx, tools, name, layout, () => step.run(ctx, tools)) };
   if (step.id === `${name}/node` && layout) {

@@ -8,6 +8,7 @@ import type { Layout } from '../../node/layout.ts';
 import { KUBEADM_STATE_DIR, MANIFESTS_DIR, UPGRADING_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import restoreScript from '../../node/scripts/kubeadm/restore-node.sh';
+import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { installCommand, installWithApt } from './apt.ts';
 import { STATIC_PODS } from './differences.ts';
 import { KUBELET_CONFIG_PATH, KUBELET_DIR, runWithFiles, type TextFile, writeFiles } from './host.ts';
@@ -79,6 +80,18 @@ export async function restoreFormerState(
 }
 
 export async function discardFormerState(ctx: Context, host: Machine): Promise<void> {
+  // kubeadm leaves an unencrypted copy of etcd's data. Those from before this upgrade are the owner's.
+  const find = [
+    'find',
+    `${KUBERNETES_DIR}/tmp`,
+    '-maxdepth',
+    '1',
+    '-name',
+    'kubeadm-backup-etcd-*',
+    '-newer',
+    UPGRADING_PATH,
+  ];
+  const copies = (await host.exec(ctx, find, { allowFailure: true })).stdout.split('\n').filter(Boolean);
   await host.exec(ctx, ['rm', '-f', UPGRADING_PATH]);
-  await host.exec(ctx, deleteCommand(KUBEADM_STATE_DIR));
+  await host.exec(ctx, deleteCommand(KUBEADM_STATE_DIR, ...copies));
 }
