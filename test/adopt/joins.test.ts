@@ -13,6 +13,13 @@ const PREFIX = '10.154.0';
 const API_IMAGE = imageReference('kube-apiserver', VERSIONS[0]);
 const IMAGES = 'ctr -n k8s.io images';
 
+/** As kubeadm's manual has it for hosts without a package manager. */
+const TO_PLAIN_FILES = `ln /usr/bin/kube{adm,let,ctl} /usr/local/bin/
+  cp -r /usr/lib/systemd/system/kubelet.service* /etc/systemd/system/
+  sed -i s,/usr/bin/,/usr/local/bin/, /etc/systemd/system/kubelet.service{,.d/*}
+  dpkg --purge --force-hold kubeadm kubelet kubectl
+  systemctl reenable kubelet; systemctl restart kubelet`;
+
 type Cluster = ReturnType<typeof useShape>;
 
 async function members({ run }: Cluster): Promise<readonly string[]> {
@@ -53,11 +60,12 @@ async function importsEncryption(cluster: Cluster, ...refusedCommand: readonly s
   expect(await cluster.processes()).toEqual(before);
 }
 
-describe('D: a single machine with its own data directory', () => {
+describe('D: a single machine with plain files and its own data directory', () => {
   const cluster = useShape('D', 'man', PREFIX);
   const { hosts, kubectl } = cluster;
 
   it('refuses joins until a flag that was added by hand is imported', async () => {
+    await hosts.run('cp1', TO_PLAIN_FILES);
     await Promise.all([hosts.add('cp2', 'cp3'), hosts.asOwner('cp1', ['encrypt'], randomBytes(32).toString('base64'))]);
     await awaitSettled(hosts);
     await kubectl(`create secret generic ${OWNERS_SECRET.name} --from-literal value=${OWNERS_SECRET.value}`);
@@ -94,7 +102,7 @@ describe('D: a single machine with its own data directory', () => {
     expect((await writer.stop()).lost).toEqual([]);
     expect(await members(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
     expect(await secretOn(cluster, 'cp3')).toBe(OWNERS_SECRET.value);
-    expect(await hosts.run('cp3', 'apt-mark showhold; ls /data/etcd')).toBe('kubeadm\nkubectl\nkubelet\nmember\n');
+    expect(await hosts.run('cp3', 'command -v kubelet; ls /data/etcd')).toBe('/usr/local/bin/kubelet\nmember\n');
     expect(await kubectl("get nodes -o jsonpath='{..taints}'")).toBe('');
     expect(await cluster.run('import', 'kubeadm')).toContain('kubeadm would write what runs');
     expect((JSON.parse(await cluster.run('plan', '-o', 'json')) as PlanReport).changes).toBe(0);
@@ -120,6 +128,7 @@ describe("C: three control planes behind the owner's load balancer", () => {
     expect(exitCode).toBe(0);
     expect(stderr).toContain(`needs ${PREFIX}.13:6443 as a backend`);
     expect(stderr).not.toContain('no connection to');
+    expect(await hosts.run('cp3', 'apt-mark showhold')).toBe('kubeadm\nkubectl\nkubelet\n');
     expect((await writer.stop()).lost).toEqual([]);
     expect(await members(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
     expect([await secretOn(cluster, 'cp3'), await balancer()]).toEqual([OWNERS_SECRET.value, before]);
