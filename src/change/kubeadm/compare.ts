@@ -114,6 +114,8 @@ export async function readAddons(kube: KubeClient): Promise<{ readonly coreDns?:
 }
 
 export async function surveyCluster(ctx: Context, fleet: Fleet, observed: Observed, kube: KubeClient): Promise<Survey> {
+  if (observed.kube === undefined)
+    throw new QuorateError('API_UNREACHABLE', 'the nodes could not be listed, so nothing was compared with kubeadm');
   const [config, { coreDns, proxy }] = await Promise.all([readKubeadmConfig(kube), readAddons(kube)]);
   // A machine in the middle of an upgrade was compared before it began.
   const members = fleet.spec.machines.filter(isNode).flatMap(({ name }) => {

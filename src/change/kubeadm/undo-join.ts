@@ -2,7 +2,7 @@
 import { deleteNode } from '../../cluster/kube/cordon.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import { describeQuorum } from '../../cluster/quorum.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -19,7 +19,7 @@ export async function undoJoin(ctx: Context, tools: Toolbox, machine: MachineSpe
   const observed = await tools.observe(ctx);
   const { facts, member, node } = clusterView(tools.fleet.spec, observed).machine(name);
   if (facts !== undefined && !isJoining(facts)) return true;
-  if (observed.etcd === undefined && machine.role === 'control-plane')
+  if (observed.etcd === undefined && runsEtcd(tools.fleet.spec, machine))
     throw new QuorateError('ETCD_UNAVAILABLE', `etcd does not respond, so ${name} keeps its member and data`);
   if (node?.ready) await drainNode(ctx, await tools.kube(ctx), name, { deadlineMs: DRAIN_DEADLINE_MS, force: true });
   if (member !== undefined) await tools.checkQuorumGate(ctx, 'undo the join', { machine: name, kind: 'remove' });
