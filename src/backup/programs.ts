@@ -81,7 +81,7 @@ export async function programsToRehearse(
   return (await pullQuietly(ctx, withFips(rehearsalPrograms(version), spec.fips), bundle)) as BackupPrograms;
 }
 
-/** The owner of a kubeadm cluster chooses etcd's version. Of the nearest minor version, a cached release comes first. */
+/** The owner chooses etcd's version. Of the nearest minor version, a cached release comes first. */
 async function nearestEtcd(version: string): Promise<readonly BinaryArtifact[]> {
   const distance = (release: string) =>
     Math.abs(minorVersionNumber(componentVersions(release).etcd) - minorVersionNumber(version));

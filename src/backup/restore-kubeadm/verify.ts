@@ -1,4 +1,4 @@
-// Checks what a restore of a kubeadm cluster promises. Its health is not part of that: it may have been unhealthy before.
+// Checks what the restore of a kubeadm cluster promises. Not its health: it may have been unhealthy before.
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
