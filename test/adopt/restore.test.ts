@@ -106,7 +106,9 @@ describe('three control planes with encrypted Secrets and their own balancer', (
   it('regain their quorum when two are lost, with every write', async () => {
     await c.kubectl('create configmap after-the-backup');
     await c.hosts.kill('cp2', 'cp3');
-    await c.run('recover', 'quorum', '--survivor', 'cp1', '--lost', 'cp2,cp3', '--confirm', NAME);
+    const result = await c.attempt('recover', 'quorum', '--survivor', 'cp1', '--lost', 'cp2,cp3', '--confirm', NAME);
+    // 12: the lost machines were skipped.
+    expect(result).toMatchObject({ exitCode: 12, stdout: expect.stringContaining('has a quorum again') });
     expect(await c.kubectl('get configmap after-the-backup -o name')).toContain('after-the-backup');
     expect(await c.kubectl('get nodes -o name')).toBe('node/cp1\nnode/w1\n');
   });

@@ -41,5 +41,7 @@ export async function run(session: Session, { options }: Invocation<QuorumFlags>
       await session.confirmName(question, spec.name, given, planSummary(plan));
     },
   });
-  return changeResult(report);
+  if (isOurs(spec, 'host')) return changeResult(report);
+  const text = `etcd of ${spec.name} has a quorum again, without ${lost.join(', ')}; see what is left: quorate recover`;
+  return changeResult(report, (_report, { style, glyphs }) => `${style.green(glyphs.ok)} ${text}`);
 }
