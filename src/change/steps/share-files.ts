@@ -7,7 +7,8 @@ import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { machinesWithOwnFiles, SHARE_FILES_PATH, SHARED_STAMP } from '../../node/components/machine-files.ts';
 import { textFile } from '../../node/file.ts';
-import { RECIPIENTS_PATH } from '../../node/paths.ts';
+import { hasJoined } from '../../node/joined.ts';
+import { JOINING_PATH, RECIPIENTS_PATH } from '../../node/paths.ts';
 import { controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import type { Phase, Step } from '../step.ts';
 
@@ -20,7 +21,7 @@ export const shareMachineFiles: Phase = {
   plan: (spec, observed) => {
     const digestOf = (name: string, path: string) => observed.machines[name]?.facts?.files[path]?.sha256;
     const recipients = controlPlanes(spec).flatMap(({ name }) => digestOf(name, RECIPIENTS_PATH) ?? [])[0];
-    return reachable(machinesWithOwnFiles(spec), observed)
+    return joined(machinesWithOwnFiles(spec), observed)
       .filter(({ name }) => recipients === undefined || digestOf(name, SHARED_STAMP) !== recipients)
       .map(
         (machine): Step => ({
@@ -37,18 +38,22 @@ export const shareMachineFiles: Phase = {
 
 /** Brings the stored files up to date before a backup. Does nothing in a cluster that quorate built. */
 export async function refreshMachineFiles(ctx: Context, fleet: Fleet, observed: Observed): Promise<void> {
-  const machines = reachable(machinesWithOwnFiles(fleet.spec), observed);
+  const machines = joined(machinesWithOwnFiles(fleet.spec), observed);
   await Promise.all(machines.map((machine) => share(ctx, fleet, observed, machine)));
 }
 
-function reachable(machines: readonly MachineSpec[], observed: Observed): readonly MachineSpec[] {
-  return machines.filter(({ name }) => observed.machines[name]?.facts !== undefined);
+/** Those that are reachable and have finished their join. */
+function joined(machines: readonly MachineSpec[], observed: Observed): readonly MachineSpec[] {
+  return machines.filter(({ name }) => {
+    const facts = observed.machines[name]?.facts;
+    return facts !== undefined && hasJoined(facts) && facts.files[JOINING_PATH] === undefined;
+  });
 }
 
 async function share(ctx: Context, fleet: Fleet, observed: Observed, { name, role }: MachineSpec): Promise<void> {
   const machine = fleet.machine(name);
   try {
-    const [holder] = role === 'etcd' ? reachable(controlPlanes(fleet.spec), observed) : [];
+    const [holder] = role === 'etcd' ? joined(controlPlanes(fleet.spec), observed) : [];
     const recipients = holder && (await fleet.machine(holder.name).readFile(ctx, RECIPIENTS_PATH));
     if (recipients !== undefined) await machine.writeFiles(ctx, [textFile(RECIPIENTS_PATH, recipients)]);
     await machine.exec(ctx, [SHARE_FILES_PATH, 'put'], { timeoutMs: TIMEOUT_MS });
