@@ -36,7 +36,7 @@ async function fromPackedFile(directory: string): Promise<Installation> {
 
 /** Its PATH has every program of this host but Node.js, git and make. */
 async function fromArchive(directory: string): Promise<Installation> {
-  const settings = [`RELEASE_DIR=${join(directory, 'release')}`, `PLATFORMS=linux-${goArch()}`, 'NODE_FROM=npm'];
+  const settings = [`RELEASE_DIR=${join(directory, 'release')}`, `PLATFORMS=linux-${goArch()}`];
   await execa('make', ['release', ...settings], { cwd: ROOT });
   const script = `mkdir root bin && tar -xzf release/*.tar.gz --strip-components 1 -C root &&
     ln -s /usr/bin/* bin/ && ln -sf /usr/sbin/* "$PWD/root/quorate" bin/ && rm -f bin/node* bin/np[mx] bin/git bin/make`;
