@@ -11,6 +11,7 @@ import { VERSIONS } from './support/software.ts';
 
 const PREFIX = '10.154.0';
 const API_IMAGE = imageReference('kube-apiserver', VERSIONS[0]);
+const SAVED_IMAGE = 'localhost/saved:api';
 const IMAGES = 'ctr -n k8s.io images';
 
 /** As kubeadm's manual has it for hosts without a package manager. */
@@ -26,6 +27,11 @@ async function members({ run }: Cluster): Promise<readonly string[]> {
   return [...new Set((await run('etcd', 'members')).match(/\bcp\d\b/g))].sort();
 }
 
+function addMachine({ hosts, edit }: Cluster, name: string, role: string): void {
+  const ssh = { host: hosts.address(name), user: 'root', keyPath: hosts.ssh.keyPath };
+  edit((document) => document.addIn(['spec', 'machines'], document.createNode({ name, role, ssh })));
+}
+
 const nodes = async ({ kubectl }: Cluster, host = 'cp1') =>
   (await kubectl("get nodes -o jsonpath='{.items[*].metadata.name}'", host)).split(' ');
 
@@ -36,11 +42,14 @@ const secretOn = async ({ kubectl }: Cluster, host: string) =>
 const breakApiServer = ({ hosts }: Cluster, host: string) =>
   hosts.run(
     host,
-    `${IMAGES} tag ${API_IMAGE} saved:api; ${IMAGES} tag --force ${imageReference('pause', VERSIONS[0])} ${API_IMAGE}`,
+    `${IMAGES} tag ${API_IMAGE} ${SAVED_IMAGE}; ${IMAGES} tag --force ${imageReference('pause', VERSIONS[0])} ${API_IMAGE}`,
   );
 
 const repairApiServer = ({ hosts }: Cluster, host: string) =>
-  hosts.run(host, `${IMAGES} tag --force saved:api ${API_IMAGE}; systemctl restart containerd`);
+  hosts.run(
+    host,
+    `${IMAGES} tag --force ${SAVED_IMAGE} ${API_IMAGE}; ${IMAGES} rm ${SAVED_IMAGE}; systemctl restart containerd`,
+  );
 
 async function expectNoTrace({ hosts, kubectl }: Cluster, host: string): Promise<void> {
   const files =
@@ -70,13 +79,8 @@ describe('D: a single machine with plain files and its own data directory', () =
     await awaitSettled(hosts);
     await kubectl(`create secret generic ${OWNERS_SECRET.name} --from-literal value=${OWNERS_SECRET.value}`);
     expect((await cluster.adopt('--yes')).exitCode).toBe(0);
-    cluster.edit((document) => {
-      document.setIn(['spec', 'controlPlaneEndpoint'], `${PREFIX}.10:8443`);
-      for (const name of ['cp2', 'cp3']) {
-        const ssh = { host: hosts.address(name), user: 'root', keyPath: hosts.ssh.keyPath };
-        document.addIn(['spec', 'machines'], document.createNode({ name, role: 'control-plane', ssh }));
-      }
-    });
+    cluster.edit((document) => document.setIn(['spec', 'controlPlaneEndpoint'], `${PREFIX}.10:8443`));
+    for (const name of ['cp2', 'cp3']) addMachine(cluster, name, 'control-plane');
     await importsEncryption(cluster, 'up');
   });
 
@@ -107,6 +111,19 @@ describe('D: a single machine with plain files and its own data directory', () =
     expect(await cluster.run('import', 'kubeadm')).toContain('kubeadm would write what runs');
     expect((JSON.parse(await cluster.run('plan', '-o', 'json')) as PlanReport).changes).toBe(0);
   });
+
+  it('joins a worker, replaces it, and removes it', async () => {
+    const uid = () => kubectl("get node w1 -o jsonpath='{.metadata.uid}'");
+    await hosts.add('w1');
+    addMachine(cluster, 'w1', 'worker');
+    await cluster.run('up', '--yes');
+    const first = await uid();
+    await cluster.run('machine', 'replace', 'w1', '--yes');
+    expect(await uid()).not.toBe(first);
+    await cluster.run('reset', 'w1', '--yes');
+    expect(await nodes(cluster)).not.toContain('w1');
+    await expectNoTrace(cluster, 'w1');
+  });
 });
 
 describe("C: three control planes behind the owner's load balancer", () => {
@@ -132,13 +149,5 @@ describe("C: three control planes behind the owner's load balancer", () => {
     expect((await writer.stop()).lost).toEqual([]);
     expect(await members(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
     expect([await secretOn(cluster, 'cp3'), await balancer()]).toEqual([OWNERS_SECRET.value, before]);
-  });
-
-  it('removes a worker only when it is named, and joins it again', async () => {
-    await cluster.run('reset', 'w1', '--yes');
-    expect(await nodes(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
-    await expectNoTrace(cluster, 'w1');
-    await cluster.run('up', '--yes');
-    expect(await nodes(cluster)).toContain('w1');
   });
 });

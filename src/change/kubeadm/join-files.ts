@@ -7,7 +7,7 @@ import { shellQuote } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Layout } from '../../node/layout.ts';
-import { JOINING_PATH } from '../../node/paths.ts';
+import { JOINING_PATH, MANIFESTS_DIR } from '../../node/paths.ts';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Json } from './config.ts';
@@ -92,8 +92,11 @@ export async function planFiles(ctx: Context, fleet: Fleet, machine: MachineSpec
   return { files, directories: typed('Directory'), kept, hasPatches: [...wanted, ...present].some(isPatch) };
 }
 
-/** Lists what the host has, so that a failed join removes only what came with it. */
-const MARK_SCRIPT = `set -eu; mkdir -p ${KUBERNETES_DIR} "\${1%/*}"
+/**
+ * Lists what the host has, so that a failed join removes only what came with it. A kubelet that starts without the
+ * manifests' directory finds new files only every 20 s.
+ */
+const MARK_SCRIPT = `set -eu; mkdir -p ${MANIFESTS_DIR} "\${1%/*}"
 find ${KUBERNETES_DIR}/ ! -type d -printf 'had %p\\n' > "$1.new"; sync "$1.new"; mv "$1.new" "$1"`;
 
 export async function markJoining(ctx: Context, host: Machine): Promise<void> {
