@@ -2,7 +2,7 @@ name: release
 
 on:
   push:
-    tags: ['v*']
+    tags: ["v*"]
 
 permissions:
   contents: read
@@ -51,9 +51,9 @@ jobs:
         env:
           PLATFORM: ${{ matrix.platform }}
         run: |
-          tar -xzf quorate-*-"$PLATFORM".tar.gz
-          quorate-*-"$PLATFORM"/quorate version
-          quorate-*-"$PLATFORM"/quorate validate
+          tar -xzf quorate-*-"$PLATFORM".tar.gz --strip-components 1
+          ./quorate version
+          ./quorate validate
 
   publish:
     needs: start

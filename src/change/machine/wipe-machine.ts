@@ -26,6 +26,7 @@ const UNSAFE = 47;
  */
 export const OPERATOR_STATE_ENTRIES = [
   'keys',
+  'host-id',
   'clusters',
   'images',
   'runs',

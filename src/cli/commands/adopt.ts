@@ -111,9 +111,7 @@ export async function run(session: Session, { options: flags }: Invocation<Flags
   if (kept === undefined)
     await (flags.force ? replaceUserFile(file, content) : writeFile(file, content, { flag: 'wx' }));
   const fileLine = kept === undefined ? `wrote ${file}` : `kept ${file}, which describes this cluster`;
-  // With --yes, the report is part of the result.
-  const isShownFirst = !session.options.yes && session.options.output !== 'json';
-  if (isShownFirst) session.show((theme) => `${renderAdoption(report, theme)}\n\n${fileLine}\n`);
+  if (session.options.output !== 'json') session.show((theme) => `${renderAdoption(report, theme)}\n\n${fileLine}\n`);
   const change = await adopt(ctx, spec, {
     ...bundleFromFlags(flags),
     confirm: (plan) => session.confirm(`Adopt cluster ${spec.name}? Nothing restarts.`, planSummary(plan)),
@@ -121,10 +119,7 @@ export async function run(session: Session, { options: flags }: Invocation<Flags
   return {
     data: { ...change, ...report, endpoint: report.endpoint, adopted: true, file },
     exitCode: change.skipped.length === 0 ? 0 : FAMILIES.incomplete,
-    text: (theme) =>
-      [...(isShownFirst ? [] : [renderAdoption(report, theme), '', fileLine]), renderAdopted(change, file, theme)].join(
-        '\n',
-      ),
+    text: (theme) => renderAdopted(change, file, theme),
   };
 }
 

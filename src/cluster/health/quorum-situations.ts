@@ -1,6 +1,7 @@
 // Situations in which etcd has no leader, or more than one history.
 import { STAND_IN_DIR } from '../../node/paths.ts';
-import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { isOurs } from '../../spec/owners.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../etcd/split.ts';
 import type { Observed } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
@@ -55,11 +56,12 @@ export const lostQuorum: SituationRule = (spec, observed) => {
   if (spec.machines.every(({ name }) => observed.machines[name]?.state === 'stopped')) return [allOff(found)];
   // Machines that are off may hold the newest data.
   if (off.length > 0) return [someOff(names(off), found)];
-  if (holding.length + unresponsive.length === 0) return [totalLoss(found)];
+  if (holding.length + unresponsive.length === 0) return [totalLoss(spec, found)];
   // A member that has restarted responds to no client until it has a quorum.
   const [best] = [...answering, ...names(holding).filter((name) => runsEtcd(observed, name))];
   const lost = names(carriers).filter((name) => !names(holding).includes(name));
-  if (best !== undefined && holding.length < needed) return [permanentQuorumLoss(best, lost, found, unresponsive)];
+  if (best !== undefined && holding.length < needed)
+    return [permanentQuorumLoss(spec, best, lost, found, unresponsive)];
   if (holding.length < needed && unresponsive.length > 0) return [unreachable(names(unresponsive), found)];
   return [
     {
@@ -114,11 +116,13 @@ function allOff(found: readonly string[]): Situation {
 }
 
 function permanentQuorumLoss(
+  spec: ClusterSpec,
   survivor: string,
   lost: readonly string[],
   found: readonly string[],
   unresponsive: readonly MachineSpec[],
 ): Situation {
+  const members = isOurs(spec, 'etcd') ? 'joins new members' : 'says how to join new members';
   const wait =
     unresponsive.length === 0
       ? ''
@@ -127,18 +131,19 @@ function permanentQuorumLoss(
     id: 'quorum-lost-for-good',
     title: 'the quorum is lost, and the remaining members are not a majority',
     found,
-    does: `ONLY if ${lost.join(' and ')} will never come back with data: stops what is left of the lost members, makes the survivor a single-member cluster with every write on its disk, and joins new members.${wait}`,
+    does: `ONLY if ${lost.join(' and ')} will never come back with data: stops what is left of the lost members, makes the survivor a single-member cluster with every write on its disk, and ${members}.${wait}`,
     command: `quorate recover quorum --survivor ${survivor} --lost ${lost.join(',')}`,
   };
 }
 
 /** Only backups are left. */
-export function totalLoss(found: readonly string[]): Situation {
+export function totalLoss(spec: ClusterSpec, found: readonly string[]): Situation {
+  const which = isOurs(spec, 'pki') ? 'new or old' : 'with their old names and addresses';
   return {
     id: 'all-control-planes-lost',
     title: 'no machine has any etcd data left',
     found,
-    does: 'restores the newest backup on the machines of cluster.yaml, new or old; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead',
+    does: `restores the newest backup on the machines of cluster.yaml, ${which}; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead`,
     command: 'quorate restore latest',
   };
 }

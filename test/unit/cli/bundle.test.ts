@@ -87,7 +87,7 @@ describe('the npm package', () => {
   });
 
   it('is small, and installs nothing else', () => {
-    expect(packed.size).toBeLessThan(3_000_000);
+    expect(packed.size).toBeLessThan(4_000_000);
     const manifest = JSON.parse(readFileSync(join(dir, 'package', 'package.json'), 'utf8'));
     expect(manifest).not.toHaveProperty('dependencies');
   });

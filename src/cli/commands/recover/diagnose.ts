@@ -64,7 +64,7 @@ async function lostCluster(ctx: Context, fleet: Fleet): Promise<Situation> {
   const [newest] = archives;
   if (newest !== undefined) {
     const backups = `the bucket has ${count(archives.length, 'backup')}, the newest from ${newest.label.takenAt}`;
-    return totalLoss(['no machine is part of a cluster', backups]);
+    return totalLoss(fleet.spec, ['no machine is part of a cluster', backups]);
   }
   const unread = problems.find(({ place }) => place === BUCKET);
   if (unread === undefined) return noCluster(fleet.spec);

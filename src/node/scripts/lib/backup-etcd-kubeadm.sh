@@ -1,3 +1,4 @@
+# shellcheck disable=SC2034 # the script that includes this file reads them
 . lib/find-etcd.sh
 
 find_etcd

@@ -1,3 +1,4 @@
+# shellcheck disable=SC2154 # the script that includes this file sets them
 root=$stage/root
 
 # Prints the names of the archive's files, and adds the machines that they are from to the facts.
@@ -14,5 +15,6 @@ collect() {
 
 # Secrets in a snapshot can be read only with the keys that were in use when it was taken.
 keys_digest() {
+  # shellcheck disable=SC2002 # a missing file has the sum of an empty one
   cat "$(layout_value api.encryption /dev/null)" 2>/dev/null | sha256sum
 }

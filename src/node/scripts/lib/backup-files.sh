@@ -1,3 +1,4 @@
+# shellcheck disable=SC2154 # the script that includes this file sets them
 # Copies the machine's files to $stage/files, so that digests and archive cover the same content. Prints their names.
 collect() {
   mkdir "$stage/files"

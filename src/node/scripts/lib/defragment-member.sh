@@ -1,3 +1,4 @@
+# shellcheck disable=SC2034 # the script that includes this file reads them
 PATH=/usr/local/sbin:/usr/local/bin:$PATH
 pki=/etc/kubernetes/pki/etcd
 own=https://127.0.0.1:2379

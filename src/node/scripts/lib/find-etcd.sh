@@ -1,3 +1,4 @@
+# shellcheck disable=SC2034 # the script that includes this file reads them
 . lib/layout.sh
 
 # find_etcd: discovers the layout, and how this machine reaches etcd: through its own member, or as its API server does.

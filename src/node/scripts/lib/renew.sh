@@ -1,3 +1,4 @@
+# shellcheck disable=SC2154 # the script that includes this file sets them
 # Renews certificates with kubeadm. lib/renewal-site.sh says where they are, and how.
 . lib/certificates.sh
 . lib/delete.sh
