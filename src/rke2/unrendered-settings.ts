@@ -18,6 +18,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ networking }) => networking.cni === 'cilium',
   },
   {
+    setting: 'addons',
+    instead: 'HelmChart objects and manifests in /var/lib/rancher/rke2/server/manifests',
+    isSet: ({ addons }) => addons !== undefined,
+  },
+  {
     setting: 'apiServer',
     instead: 'kube-apiserver-arg and kube-apiserver-extra-mount (extraArgs are already in the rendered files)',
     isSet: ({ apiServer }) => hasMoreThanArgs(apiServer),

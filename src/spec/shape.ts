@@ -137,7 +137,9 @@ function moveFix(path: SpecPath, value: unknown, known: readonly string[]): stri
   if (fields.some((field) => known.includes(field)) && schemaAt(['spec', ...path.slice(-1)]) === undefined) {
     return `move its fields (${fields.join(', ')}) up into ${formatPath(path.slice(0, -1)) || 'the top of the file'}`;
   }
-  const places = findFieldPaths(String(path.at(-1)));
+  // A namespace or a label of the cluster is not that of one add-on or machine.
+  const fits = (place: string) => path[0] !== 'metadata' || !place.includes('[]');
+  const places = findFieldPaths(String(path.at(-1))).filter(fits);
   return places.length === 0 ? undefined : `move it to ${places.slice(0, 4).join(' or ')}`;
 }
 

@@ -33,7 +33,7 @@ describe('A: a cluster that quorate runs for a while', () => {
     writer?.mark('the upgrade, at the endpoint');
     const versions = await kubectl("get nodes -o jsonpath='{..kubeletVersion}'");
     expect(versions.split(' ')).toEqual(HOSTS.map(() => NEW));
-    expect(await onAll('apt-mark showhold | xargs')).toEqual(HOSTS.map(() => 'kubeadm kubectl kubelet'));
+    expect(await onAll('apt-mark showhold | xargs')).toEqual(HOSTS.map(() => 'kubeadm kubectl kubelet\n'));
     expect(await kubectl('-n kube-system get configmap coredns -o yaml')).toContain(OWNERS_ZONE);
   });
 

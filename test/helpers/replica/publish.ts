@@ -141,7 +141,8 @@ const MAY_BIND = { 'SCHILY.xattr.security.capability': '\x01\0\0\x02\0\x04'.padE
 
 async function publishImage(publisher: Publisher, artifact: ImageArtifact, { binary, nft = [] }: ReplicaContent) {
   const { name, reference, version } = artifact;
-  const base = `https://${reference.replace('/', '/v2/').replace(/:[^:]+$/, '')}`;
+  const served = reference.replace(/^docker\.io\//, 'registry-1.docker.io/');
+  const base = `https://${served.replace('/', '/v2/').replace(/:[^:]+$/, '')}`;
   const add = (kind: 'blobs' | 'manifests', mediaType: string, bytes: string | Buffer) => {
     publisher.put(`${base}/${kind}/${digestOf(bytes)}`, bytes);
     return { mediaType, digest: digestOf(bytes), size: Buffer.byteLength(bytes) };

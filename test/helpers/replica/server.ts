@@ -9,7 +9,7 @@ const ASSETS = 'release-assets.githubusercontent.com';
 const MANIFESTS = 'region-docker.pkg.dev';
 const LAYERS = 'layers.storage.test';
 const STORAGE: readonly string[] = [ASSETS, MANIFESTS, LAYERS];
-const WITH_TOKEN: readonly string[] = ['ghcr.io', 'quay.io'];
+const WITH_TOKEN: readonly string[] = ['ghcr.io', 'quay.io', 'registry-1.docker.io'];
 export const MIRRORS = ['first.mirror.test', 'second.mirror.test'] as const;
 export const HOSTS: readonly string[] = [
   'dl.k8s.io',

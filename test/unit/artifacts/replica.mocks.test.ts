@@ -48,7 +48,7 @@ const { routes, root, runcKey, put } = await publish(dir, {
   kubernetesVersion: VERSION,
   artifacts: [
     ...allArtifacts(VERSION),
-    ...[...INSIDE_IMAGES, 'prometheus', 'alertmanager'].map(
+    ...[...INSIDE_IMAGES, 'prometheus', 'alertmanager', 'traefik'].map(
       (name) => ({ kind: 'binary', name, version: '', installPath: '' }) as const,
     ),
   ],

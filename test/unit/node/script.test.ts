@@ -6,10 +6,17 @@ import { renderScript } from '../../../src/node/script.ts';
 
 const DIRECTORY = join(import.meta.dirname, '../../../src/node/scripts');
 const names = readdirSync(DIRECTORY).filter((name) => name.endsWith('.sh'));
+/** Some scripts choose among the library's files by the owner of a part. */
+const library = Object.fromEntries(
+  readdirSync(join(DIRECTORY, 'lib')).map((file) => [
+    file.replace(/\.sh$/, ''),
+    readFileSync(join(DIRECTORY, 'lib', file), 'utf8'),
+  ]),
+);
 
 describe('scripts for machines', () => {
   it.each(names)('%s is valid shell, and whole in one file', (name) => {
-    const text = renderScript(readFileSync(join(DIRECTORY, name), 'utf8'));
+    const text = renderScript(readFileSync(join(DIRECTORY, name), 'utf8'), {}, library);
     expect(text).not.toMatch(/^\. lib\//m);
     expect(spawnSync('sh', ['-n'], { input: text, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
   });

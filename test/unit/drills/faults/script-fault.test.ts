@@ -178,12 +178,13 @@ it('work on several machines waits for all of them, even if the first fails', as
 
 describe('the scripts of all scenarios', () => {
   const calls = SCENARIOS.flatMap(({ faults }) => faults);
+  const withoutScripts = ['power-cycle', 'certificate-expired', 'policy-change', 'gateway-kill', 'power-off-fence'];
   const kinds = new Map(calls.map((call) => [`${call.fault} ${JSON.stringify(call.options ?? {})}`, call]));
 
   it.each([...kinds.entries()])('%s is shell that parses, injected and healed', async (_name, call) => {
     const { tools, log, files } = recordingTools(spec);
     const fault = FAULTS.find(({ name }) => name === call.fault);
-    if (['power-cycle', 'certificate-expired', 'policy-change'].includes(call.fault)) return;
+    if (withoutScripts.includes(call.fault)) return;
     await fault?.prepare?.(silentContext(), tools, active(call.options));
     if (call.fault !== 'data-damage') await fault?.heal?.(silentContext(), tools, active(call.options));
     const scripts = [

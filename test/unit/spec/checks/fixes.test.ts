@@ -119,7 +119,7 @@ const NAMED: readonly (readonly [string, string])[] = [
   ['kubelet: { extraArgs: { max-pods: many } }', 'max-pods: many (its value does not fit the field maxPods)'],
   ['apiServer: { extraArgs: { event-ttl: [1h, 2h] } }', 'write: event-ttl: 2h; this leaves out 1h'],
   ['networking: { podSubnet: "10.1.0.0/16,10.2.0.0/16" }', 'this leaves out 10.2.0.0/16'],
-  ['addons: { metallb: true, ingress: nginx }', 'remove it with its fields (metallb, ingress)'],
+  ['plugins: { metallb: true, ingress: nginx }', 'remove it with its fields (metallb, ingress)'],
 ];
 
 describe('a fix', () => {
