@@ -16,16 +16,6 @@ const FIRST = `${PREFIX}.11:6443`;
 
 type Cluster = ReturnType<typeof useShape>;
 
-async function addControlPlanes(cluster: Cluster, ...names: readonly string[]): Promise<void> {
-  await cluster.hosts.add(...names);
-  cluster.edit((document) => {
-    for (const name of names) {
-      const ssh = { host: cluster.hosts.address(name), user: 'root', keyPath: cluster.hosts.ssh.keyPath };
-      document.addIn(['spec', 'machines'], document.createNode({ name, role: 'control-plane', ssh }));
-    }
-  });
-}
-
 async function killedAt({ env, file }: Cluster, place: Place): Promise<void> {
   const { signal, output } = await interrupt(['up', '--yes', '-f', file], place, 'SIGKILL', env);
   expect(signal, output.slice(-4000)).toBe('SIGKILL');
@@ -65,7 +55,7 @@ describe('A: one control plane without an endpoint', () => {
     const helm = { 'meta.helm.sh/release-name': 'cilium', 'meta.helm.sh/release-namespace': 'kube-system' };
     await kubectl('create -f -', 'cp1', likeCilium('cilium') + likeCilium('cilium-helm', helm));
     cluster.edit((document) => document.setIn(['spec', 'controlPlaneEndpoint'], ENDPOINT));
-    await addControlPlanes(cluster, 'cp2', 'cp3');
+    await cluster.addControlPlanes('cp2', 'cp3');
     await hosts.run('cp3', 'echo "listen ingress" >> /etc/haproxy/haproxy.cfg');
     const { stderr } = await cluster.attempt('up', '--yes');
     await hosts.run('cp3', "sed -i '$d' /etc/haproxy/haproxy.cfg");
@@ -102,7 +92,9 @@ describe('A: one control plane without an endpoint', () => {
   it('lets the first machine go once the pod network has moved', async () => {
     expect((await cluster.attempt('reset', 'cp1', '--yes')).stderr).toContain('code: ENDPOINT_IN_USE');
     await kubectl('-n kube-system delete daemonset cilium-helm');
+    await hosts.run('cp1', 'mkdir -p /etc/kubernetes/tmp/kubeadm-backup-etcd-1; cp -r /var/lib/etcd/member "$_"');
     await cluster.run('reset', 'cp1', '--yes');
+    expect(await hosts.run('cp1', "find /etc/kubernetes -name '*.wal'")).toBe('');
     await hosts.kill('cp1');
     writer?.mark('the first machine retired');
     await until('the endpoint answers', async () => (await kubectl('get --raw /readyz', 'cp2')) === 'ok' || undefined);
@@ -119,7 +111,7 @@ describe('F: half converted by hand', () => {
   it("is completed, and keeps the owner's load balancer", async () => {
     expect((await cluster.adopt('--yes')).exitCode).toBe(0);
     const [writer, before] = [cluster.write(), await balancer()];
-    await addControlPlanes(cluster, 'cp3');
+    await cluster.addControlPlanes('cp3');
     await cluster.run('up', '--yes');
     expect(await serverOf(cluster, 'w1')).toBe(ENDPOINT);
     const objects = await cluster.kubectl('get configmaps -A -l "!writer" -o yaml');

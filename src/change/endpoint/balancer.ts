@@ -8,6 +8,7 @@ import { installPackages } from '../../machines/packages.ts';
 import { pathsOf } from '../../node/catalogue.ts';
 import { haproxy } from '../../node/components/haproxy.ts';
 import { keepalived } from '../../node/components/keepalived.ts';
+import { HAPROXY_STATS_SOCKET } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import balancerObstacles from '../../node/scripts/balancer-obstacles.sh';
 import { isOurs } from '../../spec/owners.ts';
@@ -71,6 +72,8 @@ export function removalSteps({ machine: { name }, facts }: SeenMachine, lane: st
           const paths = [...pathsOf(component)].reverse();
           await removeObsoleteFiles(ctx, fleet.machine(name), { units: component.units ?? [], paths });
         }
+        // Later steps take the socket for a running HAProxy.
+        await fleet.machine(name).exec(ctx, ['rm', '-f', HAPROXY_STATS_SOCKET]);
       },
     },
   ];

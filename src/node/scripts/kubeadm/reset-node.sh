@@ -44,6 +44,8 @@ if [ -f "$JOINING_PATH" ]; then
   done
 else
   for name in etcd kube-apiserver kube-controller-manager kube-scheduler; do rm -f "$MANIFESTS_DIR/$name.yaml"; done
+  # What `kubeadm upgrade` keeps includes unencrypted copies of etcd's data.
+  delete_trees $k8s/tmp/kubeadm-* || exit 1
   # The owner's static pods may exist nowhere else.
   for path in "$MANIFESTS_DIR"/*; do
     [ ! -f "$path" ] || { mkdir -p $k8s/tmp/manifests && mv "$path" $k8s/tmp/manifests/; }
