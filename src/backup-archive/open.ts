@@ -109,11 +109,11 @@ async function openMachines(
   const machines: SavedMachine[] = [];
   const [from, to] = [join(directory, 'machine.age'), join(directory, 'machine.tar.gz')];
   for (const name of meta.machines ?? []) {
-    const sealed = files.get(`machines/${name}${MACHINE_FILES_SUFFIX}`);
-    if (sealed === undefined) throw damaged(`the archive lacks the files of ${name}`);
-    await writeFile(from, sealed);
+    const encrypted = files.get(`machines/${name}${MACHINE_FILES_SUFFIX}`);
+    if (encrypted === undefined) throw damaged(`the archive lacks the files of ${name}`);
+    await writeFile(from, encrypted);
     try {
-      const decryption = { from, to, identities, directory, sizeBytes: sealed.length, recipients: [] };
+      const decryption = { from, to, identities, directory, sizeBytes: encrypted.length, recipients: [] };
       await decryptArchive(ctx, CIPHERS.age, decryption);
     } catch (error) {
       if (!hasCode(error, 'ARCHIVE_LOCKED')) throw error;

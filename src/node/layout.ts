@@ -1,4 +1,4 @@
-// Where a machine's Kubernetes and etcd are, whoever installed them. scripts/lib/layout.sh discovers it.
+// Where a machine's Kubernetes and etcd are, in any cluster. scripts/lib/layout.sh discovers it.
 import { posix } from 'node:path';
 import { certificatePath } from '../pki/names.ts';
 import { API_SERVER_PORT } from '../spec/ports.ts';

@@ -81,7 +81,7 @@ export function removalSteps({ machine: { name }, facts }: SeenMachine, lane: st
 
 /** Virtual IPs that quorate's keepalived does not have yet. */
 export function newVirtualIps(spec: ClusterSpec, observed: Observed): readonly string[] {
-  // In a cluster that quorate built, the endpoint's address is the cluster's own, whoever serves it.
+  // In a cluster that quorate built, the endpoint's address is the cluster's own, with any load balancer.
   const known = [
     ...servedNow(observed),
     ...(isOurs(spec, 'host') ? [recordedEndpoint(observed) ?? spec.endpoint.authority] : []),

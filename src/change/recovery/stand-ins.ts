@@ -214,9 +214,9 @@ async function writeCertificates(
   tools: Toolbox,
   survivor: MachineSpec,
   standIns: readonly StandIn[],
-  authority: KeyPair,
+  etcdCa: KeyPair,
 ): Promise<void> {
-  const issue = await loadCa(authority);
+  const issue = await loadCa(etcdCa);
   const files = await Promise.all(
     standIns.map(async ({ member }) => {
       const { certificate, privateKey } = await issue(
@@ -235,7 +235,7 @@ async function writeCertificates(
       ];
     }),
   );
-  const ca = { path: `${STAND_IN_DIR}/ca.crt`, content: authority.certificate, mode: 0o644 };
+  const ca = { path: `${STAND_IN_DIR}/ca.crt`, content: etcdCa.certificate, mode: 0o644 };
   await tools.fleet.machine(survivor.name).writeFiles(ctx, [ca, ...files.flat()]);
 }
 

@@ -13,7 +13,7 @@ export interface Revision {
   readonly revision: number;
   /** deployed, failed, pending-upgrade, … */
   readonly status: string;
-  /** Helm copies labels to later revisions, whoever makes them. */
+  /** Helm copies labels to later revisions, also those of other tools. */
   readonly isOurs: boolean;
   readonly createdMs: number;
 }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Gives restored data to the owner of its directory. Arguments: etcd's data directory, and its WAL directory if it has one.
+# Gives restored data to the owner of its directory. Arguments: etcd's data directory, and any WAL directory.
 set -eu
 chown -R --reference="$1" -- "$1/member"
 [ -n "${2-}" ] && [ -d "$1/member/wal" ] || exit 0

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Applies what a reboot would apply of the restored files. Arguments: `ADDRESS NAME` for /etc/hosts, or the path of a file
-# that was added to /etc/modules-load.d or /etc/sysctl.d.
+# Applies what a reboot would apply of the restored files. Arguments: `ADDRESS NAME` for /etc/hosts, or the path of a
+# file that was added to /etc/modules-load.d or /etc/sysctl.d.
 set -u
 for item; do
   case $item in

@@ -23,11 +23,11 @@ finish() {
   exit
 }
 
-# Each line of CERTIFICATES has a name as kubeadm knows it, a path and the authority.
+# Each line of CERTIFICATES has a name as kubeadm knows it, a path and the CA.
 due='' urgent='' keyless=''
-while read -r name file authority; do
+while read -r name file issuer; do
   [ -f "$file" ] && expires_within "$file" "$days" || continue
-  if ! can_renew "$file" "$authority"; then keyless="$keyless $name"; continue; fi
+  if ! can_renew "$file" "$issuer"; then keyless="$keyless $name"; continue; fi
   due="$due $name"
   ! expires_within "$file" "$URGENT_BELOW_DAYS" || urgent=yes
 done <<EOT
@@ -39,7 +39,7 @@ if [ -z "$due" ]; then
   exit 0
 fi
 
-replaced=$(replaced_authority)
+replaced=$(replaced_ca)
 [ -z "$replaced" ] || finish postponed "$replaced is being replaced"
 
 id="renewal-$(cat /proc/sys/kernel/random/uuid)"
@@ -71,9 +71,9 @@ give_up() {
   finish failed "$1"
 }
 prepare_renewal || finish failed "cannot write below $kubernetes"
-while read -r name file authority; do
+while read -r name file issuer; do
   case " $due " in *" $name "*) ;; *) continue ;; esac
-  output=$(renew "$name" "$file" "$authority" 2>&1 </dev/null) ||
+  output=$(renew "$name" "$file" "$issuer" 2>&1 </dev/null) ||
     give_up "$name: $(echo "$output" | tail -n 1)"
   renewed="$renewed $name"
 done <<EOT

@@ -11,9 +11,9 @@ trap 'delete_trees "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 prepare_renewal || exit 1
 written=
-while read -r name file authority; do
+while read -r name file issuer; do
   case " $* " in *" $name "*) ;; *) continue ;; esac
-  output=$(renew "$name" "$file" "$authority" 2>&1 </dev/null) || {
+  output=$(renew "$name" "$file" "$issuer" 2>&1 </dev/null) || {
     roll_back
     echo "$name: $(echo "$output" | grep -v '^To see the stack' | tail -n 1)" >&2
     exit 1

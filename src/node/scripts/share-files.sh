@@ -33,13 +33,13 @@ seal() (
   # etcd accepts 1.5 MiB in a request, so the largest files are left out until the rest fits as base64.
   for kib in 1024 256 64; do
     pack_files "$work" $kib > "$work/files" || fail "the files of $MACHINE cannot be read"
-    [ "$(stat -c %s "$work/files")" -ge $((1100 * 1024)) ] || exec age -R "$RECIPIENTS_PATH" -o "$work/sealed" "$work/files"
+    [ "$(stat -c %s "$work/files")" -ge $((1100 * 1024)) ] || exec age -R "$RECIPIENTS_PATH" -o "$work/encrypted" "$work/files"
   done
   fail "the files of $MACHINE are too large for etcd; move what Kubernetes does not need out of /etc/kubernetes"
 )
 
 put() {
-  base64 -w0 < "$work/sealed" | ask put "$KEY_PREFIX$MACHINE" > /dev/null || return 1
+  base64 -w0 < "$work/encrypted" | ask put "$KEY_PREFIX$MACHINE" > /dev/null || return 1
   install -d -m 0700 "${SHARED_STAMP%/*}"
   cp "$RECIPIENTS_PATH" "$SHARED_STAMP"
 }
@@ -50,7 +50,7 @@ collect() {
   if seal; then is_fresh=yes; put || echo "the backups of other machines keep earlier files of $MACHINE" >&2; fi
   for name in $MACHINES; do
     if [ "$name" = "$MACHINE" ] && [ -n "$is_fresh" ]; then
-      cp "$work/sealed" "$1/$name$ENTRY_SUFFIX" || exit 1
+      cp "$work/encrypted" "$1/$name$ENTRY_SUFFIX" || exit 1
     else
       ask get "$KEY_PREFIX$name" --print-value-only --consistency=s > "$work/value" || exit 1
       if [ ! -s "$work/value" ]; then

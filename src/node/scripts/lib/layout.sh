@@ -62,7 +62,7 @@ etcd_program() (
   return 127
 )
 
-# run_etcdctl ARGUMENT...: with the machine's own member, or its API server's first, unless an argument is --endpoints=URL.
+# run_etcdctl ARGUMENT...: with the machine's own member, or its API server's first, unless --endpoints=URL is given.
 run_etcdctl() (
   unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
   if is_built_by_quorate; then

@@ -15,14 +15,14 @@ fingerprint() { openssl x509 -noout -fingerprint -sha256 2>/dev/null; }
 prepare_renewal() {
   delete_trees "$work"
   mkdir -p "$work$pki/etcd" "$work$kubernetes" || return 1
-  for authority in ca etcd/ca front-proxy-ca; do
-    for file in $authority.crt $authority.key; do
+  for issuer in ca etcd/ca front-proxy-ca; do
+    for file in $issuer.crt $issuer.key; do
       [ ! -f "$pki/$file" ] || cp "$pki/$file" "$work$pki/$file" || return 1
     done
   done
 }
 
-# renew NAME FILE AUTHORITY. kubeadm gets a configuration, because it would ask the API, and take RSA without one.
+# renew NAME FILE CA. kubeadm gets a configuration, because it would ask the API, and take RSA without one.
 renew() {
   file=$2 key=
   case $file in *.crt) key=${file%.crt}.key ;; esac

@@ -11,12 +11,12 @@ READ_AT_START="$READ_AT_START
 kube-vip $kubernetes/admin.conf
 kube-vip $kubernetes/super-admin.conf"
 
-# can_renew FILE AUTHORITY: a certificate from another CA is its owner's business.
+# can_renew FILE CA: a certificate from another CA is its owner's business.
 can_renew() {
   [ -f "$pki/$2.key" ] && pem_of "$1" | openssl verify -partial_chain -no_check_time -CAfile "$pki/$2.crt" >/dev/null 2>&1
 }
 report_keyless() { echo "warning: the key of their CA is not on this machine, so renew these yourself:$1" >&2; }
-replaced_authority() { :; }
+replaced_ca() { :; }
 # Anonymous requests may be off. Every user may read /readyz.
 ask_api() {
   curl --cacert "$pki/ca.crt" --cert "$pki/apiserver-kubelet-client.crt" --key "$pki/apiserver-kubelet-client.key" "$@"

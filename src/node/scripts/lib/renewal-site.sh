@@ -5,9 +5,9 @@ pki=$kubernetes/pki
 can_renew() { [ -f "$pki/$2.key" ]; }
 report_keyless() { finish failed "the CA key is not on this machine; run quorate apply to renew:$1"; }
 # While a CA is replaced its file holds two. kubeadm would write only the first one into kubeconfigs.
-replaced_authority() {
-  for authority in ca etcd/ca front-proxy-ca; do
-    [ ! -f "$pki/$authority.crt" ] || [ "$(grep -c BEGIN "$pki/$authority.crt")" = 1 ] || { echo $authority; return; }
+replaced_ca() {
+  for issuer in ca etcd/ca front-proxy-ca; do
+    [ ! -f "$pki/$issuer.crt" ] || [ "$(grep -c BEGIN "$pki/$issuer.crt")" = 1 ] || { echo $issuer; return; }
   done
 }
 ask_api() { curl --cacert "$pki/ca.crt" "$@"; }
