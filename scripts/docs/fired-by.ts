@@ -33,6 +33,7 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   ControlPlaneDown: drill(ONE_OFF, 7),
   MachineDown: drill('worker-power-off', 7),
   EtcdDiskNearlyFull: drill('etcd-disk-full', 7),
+  RebootRequired: none('create /run/reboot-required on a machine'),
   ClockSkew: drill('clock-forward', 7),
 
   EtcdQuorumLost: drill(TWO_OFF, 3),

@@ -5,8 +5,8 @@ import { createInterface } from 'node:readline';
 import type { V1Node, V1Pod, V1Service } from '@kubernetes/client-node';
 import { beforeAll, expect, it, vi } from 'vitest';
 import type { RebootReport } from '../../src/cli/commands/machine/reboot.ts';
-import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
 import { isReady } from '../../src/cluster/kube/pods.ts';
+import type { StatusReport } from '../../src/cluster/status.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { workloadPod } from '../../src/drills/probes/workload.ts';
 import { loadSpec } from '../../src/spec/load.ts';
@@ -24,7 +24,7 @@ const MACHINES = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
 const print = (text: string) => process.stdout.write(`${new Date().toISOString()} ${text}\n`);
 const attempt = (...args: readonly string[]) => quorate([...args, '-f', CLUSTER_FILE]);
 const nodes = async () => (await get<List<V1Node>>('nodes')).items;
-const fixes = async () => (await json<Diagnosis>('recover')).notes?.map(({ fix }) => fix);
+const fixes = async () => (await json<StatusReport>('status')).notes.map(({ fix }) => fix);
 /** From the journal, which has an entry for each boot. */
 const bootsOf = async (name: string) => Number(await mustOnMachine(name, 'journalctl -q --list-boots | wc -l'));
 const addressOf = (...service: readonly string[]) =>

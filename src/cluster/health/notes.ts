@@ -6,11 +6,13 @@ import type { Observed } from '../observe/observed.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
 import { adoptedNotes } from './adopted-notes.ts';
 import { abbreviateNames } from './condition.ts';
+import { maintenanceNotes } from './maintenance.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
 
 export function healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
   return [
     ...adoptedNotes(spec, observed),
+    ...maintenanceNotes(spec, observed),
     ...apiNotes(observed),
     ...bootNotes(spec, observed),
     ...policyNotes(observed),

@@ -40,6 +40,8 @@ export const MACHINE_METRICS = {
   rehearsalOk: 'quorate_rehearsal_last_attempt_success',
   /** 0 after a failed renewal of certificates, else 1. */
   renewalOk: 'quorate_renewal_last_attempt_success',
+  /** 1 while installed updates need a reboot, else 0. */
+  rebootRequired: 'quorate_reboot_required',
   /** 1 while this machine holds the virtual IP, else 0. */
   virtualIpHeld: 'quorate_virtual_ip_held',
   /** Counter: how often this machine has taken the virtual IP. */

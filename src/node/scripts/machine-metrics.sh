@@ -1,10 +1,20 @@
 #!/bin/sh
-# Written by quorate. Metrics that the node exporter does not have: certificates, backups, the virtual IP. It runs every
-# half minute, so it starts only three programs while nothing has changed.
+# Written by quorate. Metrics that the node exporter does not have: certificates, backups, the virtual IP, reboots. It
+# runs every half minute, so it starts few programs while nothing has changed.
 set -u
 export LC_ALL=C
 . lib/certificates.sh
 . lib/metrics.sh
+. lib/reboot.sh
+
+required=1
+[ -n "$(reboot_reason)" ] || required=0
+published=
+[ ! -f "$MACHINE_METRICS_DIR/reboot.prom" ] || { read -r _ && read -r _ published; } < "$MACHINE_METRICS_DIR/reboot.prom"
+if [ "$published" != $required ]; then
+  printf '# TYPE quorate_reboot_required gauge\nquorate_reboot_required %s\n' $required > "$new"
+  publish reboot
+fi
 
 # Set on machines that may hold the virtual IP.
 if [ -n "${VIRTUAL_IP:-}" ]; then

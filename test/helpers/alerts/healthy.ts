@@ -100,6 +100,7 @@ function care(instance: string): Series {
   const certificate = (name: string) =>
     series(MACHINE_METRICS.certificateNotAfter, { ...at, name, path: `/etc/kubernetes/pki/${name}.crt` });
   return {
+    [series(MACHINE_METRICS.rebootRequired, at)]: always(0),
     [certificate('apiserver')]: always(300 * DAY),
     // Made 30 days ago.
     [certificate('ca')]: always((3650 - 30) * DAY),

@@ -44,6 +44,14 @@ export const MACHINE_CASES: readonly AlertCase[] = [
     quietWhen: { ...disk('/', turns(40e9, 5e9)), ...disk('/var/lib', turns(40e9, 15e9)) },
   },
   {
+    alert: 'RebootRequired',
+    when: { [series(MACHINE_METRICS.rebootRequired, node('w1'))]: turns(0, 1) },
+    firesAt: '31m',
+    fires: [{ labels: node('w1'), summary: 'Machine w1 needs a reboot' }],
+    // The reboot follows the upgrade within ten minutes.
+    quietWhen: { [series(MACHINE_METRICS.rebootRequired, node('w1'))]: '0x3 1x40 0x195' },
+  },
+  {
     alert: 'ClockSkew',
     when: { [series('node_time_seconds', node('w2'))]: '2+15x240' },
     firesAt: '5m',

@@ -26,6 +26,8 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 function run(script: string, args: readonly string[] = [], env: NodeJS.ProcessEnv = {}) {
   const here = script
     .replaceAll('/etc/kubernetes', `${root}/etc/kubernetes`)
+    .replaceAll('/run/reboot-required', `${root}/reboot-required`)
+    .replace('BOOT_DIR=/boot', `BOOT_DIR=${root}/boot`)
     .replaceAll('/var/lib/', `${root}/var/lib/`);
   const result = spawnSync('sh', ['-c', here, 'script', ...args], {
     encoding: 'utf8',
@@ -62,6 +64,14 @@ describe.skipIf(!hasTools)('what a machine tells of itself (needs jq and openssl
     const lines = samples('certificates');
     expect(lines.map((line) => /name="([^"]+)"/.exec(line)?.[1])).toEqual(['apiserver', 'etcd/peer', 'admin.conf']);
     expect(lines.map(daysFromNow)).toEqual([100, 200, 300]);
+  });
+
+  it('is whether it needs a reboot', () => {
+    run(MACHINE_METRICS_SCRIPT);
+    expect(samples('reboot')).toEqual([`${MACHINE_METRICS.rebootRequired} 0`]);
+    writeFileSync(join(root, 'reboot-required'), '');
+    run(MACHINE_METRICS_SCRIPT);
+    expect(samples('reboot')).toEqual([`${MACHINE_METRICS.rebootRequired} 1`]);
   });
 
   it('is read again only when a file has become another one', () => {

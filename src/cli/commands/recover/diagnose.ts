@@ -2,7 +2,6 @@ import { BUCKET, listArchives } from '../../../backup-archive/store.ts';
 import { type DriverOptions, openFleet } from '../../../change/open-cluster.ts';
 import { type CheckedCondition, evaluate } from '../../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../cluster/health/health.ts';
-import { maintenanceNotes } from '../../../cluster/health/maintenance.ts';
 import { healthNotes } from '../../../cluster/health/notes.ts';
 import { totalLoss } from '../../../cluster/health/quorum-situations.ts';
 import type { Situation } from '../../../cluster/health/situations.ts';
@@ -53,7 +52,7 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
     cluster: spec.name,
     ...(await examineMachines(ctx, fleet, observed)),
     problems,
-    notes: [...maintenanceNotes(spec, observed), ...healthNotes(spec, observed)],
+    notes: healthNotes(spec, observed),
   };
 }
 

@@ -1,7 +1,7 @@
-// Alerts about machines that are down, full disks and wrong clocks.
+// Alerts about machines that are down, full disks, pending reboots and wrong clocks.
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { ETCD_DATA_DIR } from '../../paths.ts';
-import { JOBS } from '../names.ts';
+import { JOBS, MACHINE_METRICS } from '../names.ts';
 import type { AlertRule, RecordingRule } from '../rules.ts';
 import { alert } from './alert.ts';
 
@@ -70,6 +70,15 @@ function worn(): readonly AlertRule[] {
       description:
         'An etcd member that cannot write exits, and does not start until there is space. Check df and du on the machine: images, logs and backups take the most.',
       runbook: 'disk-nearly-full',
+    }),
+    alert('RebootRequired', {
+      severity: 'warning',
+      for: '30m',
+      expr: `${MACHINE_METRICS.rebootRequired}{job="${JOBS.node}"} == 1`,
+      summary: 'Machine {{ $labels.instance }} needs a reboot',
+      description:
+        'Installed updates, such as a new kernel, take effect only after a reboot. Start with: quorate machine reboot --if-required.',
+      runbook: 'reboot-required',
     }),
     alert('ClockSkew', {
       severity: 'warning',

@@ -352,6 +352,15 @@ data:
             for: 5m
             labels:
               severity: warning
+          - alert: RebootRequired
+            annotations:
+              description: "Installed updates, such as a new kernel, take effect only after a reboot. Start with: quorate machine reboot --if-required."
+              runbook_url: docs/runbooks/reboot-required.md
+              summary: Machine {{ $labels.instance }} needs a reboot
+            expr: quorate_reboot_required{job="node-exporter"} == 1
+            for: 30m
+            labels:
+              severity: warning
           - alert: ClockSkew
             annotations:
               description: "New certificates and tokens may be refused there. Start with: timedatectl on the machine. Its time service is not running, or cannot reach an NTP server."
