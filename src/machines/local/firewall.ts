@@ -7,9 +7,10 @@ const tableName = (bridge: string) => `quorate-${bridge}`;
 
 /**
  * Masquerades packets that leave the subnet, and forwards them. Clamps the segment size of TCP, because the uplink's
- * MTU may be smaller than the machines' (nft(8), "tcp option maxseg size set rt mtu").
+ * MTU may be smaller than the machines' (nft(8), "tcp option maxseg size set rt mtu"). Rejects packets for the
+ * `internal` subnets: until kube-proxy and the pod network run, machines send them to their default route.
  */
-export function natRules(bridge: string, subnet: string): string {
+export function natRules(bridge: string, subnet: string, internal: readonly string[]): string {
   const table = `table ip ${tableName(bridge)}`;
   return `${table}
 delete ${table}
@@ -20,6 +21,7 @@ ${table} {
   }
   chain forward {
     type filter hook forward priority filter; policy accept;
+    iifname "${bridge}" oifname != "${bridge}" ip daddr { ${internal.join(', ')} } counter reject
     iifname "${bridge}" oifname != "${bridge}" tcp flags syn tcp option maxseg size set rt mtu
     oifname "${bridge}" iifname != "${bridge}" tcp flags syn tcp option maxseg size set rt mtu
     iifname "${bridge}" accept
@@ -30,8 +32,13 @@ ${table} {
 }
 
 /** Replaces an older table in the same transaction. */
-export async function ensureNat(ctx: Context, bridge: string, subnet: string): Promise<void> {
-  await runCommand(ctx, ['nft', '-f', '-'], { stdin: natRules(bridge, subnet) });
+export async function ensureNat(
+  ctx: Context,
+  bridge: string,
+  subnet: string,
+  internal: readonly string[],
+): Promise<void> {
+  await runCommand(ctx, ['nft', '-f', '-'], { stdin: natRules(bridge, subnet, internal) });
   // Needed even while the FORWARD policy is ACCEPT: Docker may start later.
   for (const rule of await missingRules(ctx, bridge)) await iptables(ctx, ['-I', 'FORWARD', ...rule]);
 }

@@ -90,7 +90,7 @@ export async function ensureNetwork(ctx: Context, spec: ClusterSpec, bridge: str
   const address = `${gateway}/${prefixLength}`;
   await runCommand(ctx, ['ip', 'address', 'replace', address, 'broadcast', '+', 'dev', bridge]);
   await runCommand(ctx, ['ip', 'link', 'set', bridge, 'up']);
-  await ensureNat(ctx, bridge, subnet);
+  await ensureNat(ctx, bridge, subnet, [spec.networking.podSubnet, spec.networking.serviceSubnet]);
 }
 
 /** True if ensureNetwork has nothing to do. */

@@ -14,6 +14,9 @@ import { makeSpec } from '../../helpers/spec.ts';
 import ownerScript from './owner.sh';
 import { writeImages, writePackages } from './software.ts';
 
+/** Of the cluster that kubeadm builds. Packets for them do not leave the hosts' network. */
+export const SUBNETS = { podSubnet: '10.244.0.0/16', serviceSubnet: '10.96.0.0/12' };
+
 const HOME = join(cacheDir(), 'test-adopt');
 const COMMAND_MS = 15 * 60_000;
 const PARTS_OF_A_DISK = ['upper', 'containerd', 'kubelet', 'etcd'];
@@ -42,7 +45,8 @@ export class Hosts {
   /** `prefix`: the first three bytes of their /24. */
   constructor(name: string, prefix: string, versions: readonly string[]) {
     [this.prefix, this.versions, this.directory] = [prefix, versions, join(HOME, name)];
-    this.spec = makeSpec({ name: `${name}-h`, prefix, driver: 'local', etcdMachines: 3 });
+    const spec = makeSpec({ name: `${name}-h`, prefix, driver: 'local', etcdMachines: 3 });
+    this.spec = { ...spec, networking: { ...spec.networking, ...SUBNETS } };
     const at = (file: string) => join(this.directory, file);
     this.ssh = { directory: this.directory, keyPath: at('key'), strangeKeyPath: '', knownHosts: at('known_hosts') };
   }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
 import { until } from '../../support/wait.ts';
-import type { Hosts } from './hosts.ts';
+import { type Hosts, SUBNETS } from './hosts.ts';
 
 export const KUBEADM_API = 'kubeadm.k8s.io/v1beta4';
 
@@ -43,7 +43,7 @@ export async function installPackages(hosts: Hosts, version: string, ...names: r
 
 /** On cp1. `cluster`: more fields of ClusterConfiguration. */
 export async function init(hosts: Hosts, version: string, cluster = {}, options: NodeOptions = {}): Promise<void> {
-  const common = { kubernetesVersion: version, networking: { podSubnet: '10.244.0.0/16' } };
+  const common = { kubernetesVersion: version, networking: SUBNETS };
   await withConfig(hosts, 'cp1', 'init', [
     { kind: 'InitConfiguration', ...nodeFields('cp1', options) },
     { kind: 'ClusterConfiguration', ...common, ...cluster },

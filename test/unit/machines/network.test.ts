@@ -91,7 +91,8 @@ describe('files of a machine', () => {
 
 describe('the NAT table', () => {
   it('replaces itself in one transaction and is as reviewed', async () => {
-    const rules = natRules('q-demo', '10.88.0.0/24');
+    const rules = natRules('q-demo', '10.88.0.0/24', ['10.42.0.0/16', '10.43.0.0/16']);
+    expect(rules).toContain('oifname != "q-demo" ip daddr { 10.42.0.0/16, 10.43.0.0/16 } counter reject');
     expect(rules.startsWith('table ip quorate-q-demo\ndelete table ip quorate-q-demo\n')).toBe(true);
     await expect(rules).toMatchFileSnapshot('../../golden/machines/nat.nft');
   });
