@@ -9,13 +9,12 @@ import { imageLocations } from '../../src/artifacts/download/places.ts';
 import { openRepository } from '../../src/artifacts/download/registry.ts';
 import { downloadPublished } from '../../src/artifacts/download/releases.ts';
 import type { Lock } from '../../src/artifacts/lock.ts';
+import { ARCHITECTURES } from '../../src/artifacts/platform.ts';
 import { binaryRecipes, type ReleaseFile } from '../../src/artifacts/recipes.ts';
 import { signerOfImage } from '../../src/artifacts/signatures/signers.ts';
 import type { ImageArtifact } from '../../src/artifacts/types.ts';
 import type { Context } from '../../src/core/context.ts';
 import { hasCode, messageOf } from '../../src/core/errors.ts';
-
-const ARCHITECTURES: readonly string[] = ['amd64', 'arm64'];
 
 export interface LockUpdate {
   readonly lock: Lock;

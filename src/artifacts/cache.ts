@@ -1,5 +1,5 @@
-// The artifact cache on this host: artifacts/NAME/VERSION/FILE. A file is valid only with its record, FILE.json,
-// which is written last.
+// The artifact cache on this host: artifacts/NAME/VERSION/[PLATFORM/]FILE. A file is valid only with its record,
+// FILE.json, which is written last.
 import { chmod, chown, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
@@ -10,34 +10,41 @@ import { sha256File } from '../core/file.ts';
 import { type LockBusyPolicy, withLock } from '../core/lock.ts';
 import { cacheDir } from '../core/paths.ts';
 import { bytes } from '../core/terminal/format.ts';
-import type { Artifact, FipsModule } from './types.ts';
+import { isNative, platformOf } from './platform.ts';
+import type { Artifact, FipsModule, Platform } from './types.ts';
 
 /** A file in the cache or in a bundle. */
 export interface FileKey {
   readonly name: string;
   readonly version: string;
   readonly file: string;
+  /** Absent for files that serve every platform. */
+  readonly platform?: Platform;
 }
 
 const SUFFIXES: Readonly<Record<Artifact['kind'], string>> = { binary: '', image: '.oci.tar', manifest: '.yaml' };
 
-export function fileKey({ kind, name, version, fips }: Artifact): FileKey {
-  return { ...binaryKey({ name, version, fips }), file: name + SUFFIXES[kind] };
+export function fileKey(artifact: Artifact): FileKey {
+  const { kind, name, version } = artifact;
+  return { ...(kind === 'manifest' ? { name, version } : binaryKey(artifact)), file: name + SUFFIXES[kind] };
 }
 
 interface Build {
   readonly name: string;
   readonly version: string;
   readonly fips?: FipsModule;
+  readonly platform?: Platform;
 }
 
-export function binaryKey({ name, version, fips }: Build): FileKey {
-  return { name, version: fips === undefined ? version : `${version}-fips140-${fips}`, file: name };
+export function binaryKey(build: Build): FileKey {
+  const { name, version, fips } = build;
+  const variant = fips === undefined ? version : `${version}-fips140-${fips}`;
+  return { name, version: variant, file: name, platform: platformOf(build) };
 }
 
-/** The path of a file below the top of a cache or bundle. */
-export function relativePath({ name, version, file }: FileKey): string {
-  return join(name, version, file);
+/** The path of a file below the top of a cache or bundle. The platform of the host that wrote it has no directory. */
+export function relativePath(key: FileKey, isWritersPlatform: boolean = isNative(key)): string {
+  return join(key.name, key.version, isWritersPlatform ? '' : (key.platform ?? ''), key.file);
 }
 
 export function artifactsDir(): string {

@@ -1,5 +1,6 @@
 // Every file that clusters need, by name and version. recipes.ts says where each comes from.
 import { type ComponentVersions, componentVersions, supportedKubernetesVersions } from './components.ts';
+import { archOf, forArchitectures, forThisHost, isLinuxHost, platformOf } from './platform.ts';
 import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact, ManifestArtifact, ManifestName } from './types.ts';
 
 export { type ComponentVersions, componentVersions, supportedKubernetesVersions } from './components.ts';
@@ -10,6 +11,8 @@ export const AGNHOST_VERSION = '2.66.1';
 export const VERSITYGW_VERSION = 'v1.8.0';
 /** It runs only on the operator's host, so it does not follow the cluster's version. */
 export const HELM_VERSION = 'v4.3.3';
+/** The binaries that run on the operator's host, also on macOS. */
+export const OPERATOR_TOOLS: readonly string[] = ['kubectl', 'etcdutl', 'helm'];
 /** CMVP certificate 5247. Every Go 1.26 ships this module; the module with the newer certificate needs Go 1.26.12. */
 const FIPS_MODULE: FipsModule = 'v1.0.0';
 
@@ -158,7 +161,7 @@ export function nodeExporter(kubernetesVersion: string): BinaryArtifact {
 
 /** For the charts of spec.addons. Machines do not get it. */
 export function helmArtifact(fips = false): BinaryArtifact {
-  return withFips(binaries(['helm'], HELM_VERSION), fips)[0] as BinaryArtifact;
+  return forThisHost(withFips(binaries(['helm'], HELM_VERSION), fips))[0] as BinaryArtifact;
 }
 
 /** For tests only: a workload, an S3 server, and Prometheus' checker of rules. */
@@ -193,7 +196,7 @@ export function allArtifacts(kubernetesVersion: string): readonly Artifact[] {
   ];
 }
 
-/** Binaries that rehearse a restore on the operator's host. Machines have the API server only as an image. */
+/** Binaries that rehearse a restore. Machines have the API server only as an image. */
 export function rehearsalPrograms(kubernetesVersion: string): readonly BinaryArtifact[] {
   const versions = componentVersions(kubernetesVersion);
   return [
@@ -202,11 +205,19 @@ export function rehearsalPrograms(kubernetesVersion: string): readonly BinaryArt
   ];
 }
 
-/** Adds the binaries that decrypt and rehearse backups. */
+/** Adds kubectl for this host, and the binaries that check and rehearse backups. Only Linux can run a rehearsal. */
 export function withRehearsalPrograms(artifacts: readonly Artifact[], kubernetesVersion: string): readonly Artifact[] {
-  const isNew = ({ name }: Artifact) => !artifacts.some((known) => known.kind === 'binary' && known.name === name);
   const isFips = artifacts.some(({ fips }) => fips !== undefined);
-  return [...artifacts, ...withFips(rehearsalPrograms(kubernetesVersion), isFips).filter(isNew)];
+  const programs = withFips(rehearsalPrograms(kubernetesVersion), isFips);
+  const kubectl = artifacts.filter(({ name }) => name === 'kubectl').slice(0, 1);
+  const ofMachines = artifacts.filter(({ kind }) => kind === 'image').map(archOf);
+  const added = [
+    ...forThisHost([...kubectl, ...programs].filter(({ name }) => isLinuxHost() || OPERATOR_TOOLS.includes(name))),
+    ...(isLinuxHost() ? [] : forArchitectures(programs, [...new Set(ofMachines)])),
+  ];
+  const idOf = (artifact: Artifact) => `${artifact.kind} ${artifact.name} ${platformOf(artifact)}`;
+  const known = new Set(artifacts.map(idOf));
+  return [...artifacts, ...added.filter((artifact) => !known.has(idOf(artifact)))];
 }
 
 function binaries(names: readonly string[], version: string, directory = '/usr/local/bin'): readonly BinaryArtifact[] {

@@ -32,7 +32,7 @@ export async function nodeRuntime(
   network: ReleaseNetwork = releaseNetwork(),
 ): Promise<NodeRuntime> {
   const { version, arch, execPath, config } = running;
-  const base = `node-${version}-linux-${arch}`;
+  const base = `node-${version}-${process.platform}-${arch}`;
   const release = `https://nodejs.org/dist/${version}`;
   const url = `${release}/${base}.tar.gz`;
   const isSplit = Object.entries(config.variables).some(

@@ -10,6 +10,7 @@ import type { Context } from '../core/context.ts';
 import { TAR_OWNER } from '../core/tar.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { type CacheEntry, fileKey, makeStagingDir, mapDiskFullError, storeInCache } from './cache.ts';
+import { archOf } from './platform.ts';
 import type { ImageArtifact } from './types.ts';
 
 export interface ImageConfig {
@@ -259,7 +260,7 @@ export async function storeArchive(
   entries: readonly TarEntry[],
   record: Omit<Parameters<typeof storeInCache>[2], 'sha256'>,
 ): Promise<CacheEntry> {
-  const staging = await makeStagingDir(`image-${artifact.name}`);
+  const staging = await makeStagingDir(`image-${artifact.name}-${archOf(artifact)}`);
   try {
     const path = join(staging, 'image.tar');
     const sha256 = await mapDiskFullError(path, () => writeStream(ctx, path, tarStream(entries)));

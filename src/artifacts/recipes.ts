@@ -9,14 +9,16 @@ import {
   type ComponentVersions,
   componentVersions,
   HELM_VERSION,
+  OPERATOR_TOOLS,
   rehearsalPrograms,
   supportedKubernetesVersions,
   VERSITYGW_VERSION,
 } from './catalog.ts';
 import { goArch } from './components.ts';
+import { archOf, isNative, osOf, platformOf } from './platform.ts';
 import { discoveredReleases } from './releases/store.ts';
 import { containerdSigning, type FileSigning, KUBERNETES_SIGNING, RUNC_SIGNING } from './signatures/signers.ts';
-import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact } from './types.ts';
+import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact, Platform } from './types.ts';
 
 /** A file that upstream publishes together with its sha256. */
 export interface ReleaseFile {
@@ -47,6 +49,7 @@ export interface BinaryRecipe {
   /** Tried if the release cannot be downloaded. */
   readonly conda?: CondaPackage;
   readonly fips?: FipsModule;
+  readonly platform?: Platform;
 }
 
 const KUBERNETES_BINARIES = [
@@ -68,37 +71,43 @@ const CNI_PACKAGES = {
 };
 
 /** All binaries for a Kubernetes version, those in images and for tests included. Throws SPEC_UNSUPPORTED. */
-export function binaryRecipes(kubernetesVersion: string, arch: string = goArch()): readonly BinaryRecipe[] {
+export function binaryRecipes(
+  kubernetesVersion: string,
+  arch: string = goArch(),
+  os = 'linux',
+): readonly BinaryRecipe[] {
   const versions = componentVersions(kubernetesVersion);
-  return [
-    ...nodePrograms(versions, arch),
+  const recipes = [
+    ...nodePrograms(versions, arch, os),
     ...addOns(versions, arch),
     ...podNetworks(versions),
     ...forApplications(versions, arch),
     recipe('helm', projects.helm(HELM_VERSION), 'helm.sh/helm/v4/cmd/helm', {
-      url: `https://get.helm.sh/helm-${HELM_VERSION}-linux-${arch}.tar.gz`,
+      url: `https://get.helm.sh/helm-${HELM_VERSION}-${os}-${arch}.tar.gz`,
       checksum: '.sha256sum',
-      entry: `linux-${arch}/helm`,
+      entry: `${os}-${arch}/helm`,
     }),
     ...forTests(versions, arch),
   ];
+  return os === 'linux' ? recipes : recipes.filter(({ name }) => OPERATOR_TOOLS.includes(name));
 }
 
-function nodePrograms(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
+function nodePrograms(versions: ComponentVersions, arch: string, os: string): readonly BinaryRecipe[] {
   const { kubernetes, etcd, containerd, runc, cniPlugins } = versions;
-  const etcdBase = `etcd-${etcd}-linux-${arch}`;
+  const etcdBase = `etcd-${etcd}-${os}-${arch}`;
   return [
     // https://kubernetes.io/releases/download/
     ...KUBERNETES_BINARIES.map((name) =>
       recipe(name, projects.kubernetes(kubernetes), `k8s.io/kubernetes/cmd/${name}`, {
-        url: `https://dl.k8s.io/release/${kubernetes}/bin/linux/${arch}/${name}`,
+        url: `https://dl.k8s.io/release/${kubernetes}/bin/${os}/${arch}/${name}`,
         checksum: '.sha256',
         signing: KUBERNETES_SIGNING,
       }),
     ),
     ...Object.entries({ etcd: 'server', etcdctl: 'etcdctl', etcdutl: 'etcdutl' }).map(([name, module]) =>
       recipe(name, projects.etcd(etcd), `go.etcd.io/etcd/${module}/v3`, {
-        url: github('etcd-io/etcd', etcd, `${etcdBase}.tar.gz`),
+        // The tar of macOS also reads zip files.
+        url: github('etcd-io/etcd', etcd, `${etcdBase}.${os === 'linux' ? 'tar.gz' : 'zip'}`),
         checksum: 'SHA256SUMS',
         entry: `${etcdBase}/${name}`,
       }),
@@ -257,7 +266,7 @@ export function recipeOfBinary(artifact: BinaryArtifact): BinaryRecipe {
 
 /** How an image is packed, and the recipes of its binaries. Throws ARTIFACT_UNAVAILABLE. */
 export function recipesOfImage(artifact: ImageArtifact): { image: ImageRecipe; binaries: readonly BinaryRecipe[] } {
-  const image = imageRecipe(artifact.name);
+  const image = imageRecipe(artifact.name, isNative(artifact));
   if (!image) throw unknownArtifactError(artifact);
   return { image, binaries: image.files.map(({ binary }) => recipeNamed(artifact, binary)) };
 }
@@ -287,8 +296,13 @@ function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {
         kind === artifact.kind && name === artifact.name && known === artifact.version,
     ),
   );
-  const found = release === undefined ? undefined : binaryRecipes(release).find(({ name }) => name === binary);
-  if (!found) throw unknownArtifactError(artifact);
+  const recipes = release === undefined ? [] : binaryRecipes(release, archOf(artifact), osOf(artifact));
+  const named = recipes.find(({ name }) => name === binary);
+  if (!named) throw unknownArtifactError(artifact);
+  const platform = platformOf(artifact);
+  const found = isNative(artifact)
+    ? named
+    : { ...named, platform, project: projects.forPlatform(named.project, platform) };
   const { fips } = artifact;
   // Upstream publishes no FIPS builds.
   return fips === undefined

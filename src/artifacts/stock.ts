@@ -2,8 +2,10 @@
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { knownArchitectures } from './architectures.ts';
 import { requiredArtifacts, withRehearsalPrograms } from './catalog.ts';
 import { listArtifacts } from './list.ts';
+import { forArchitectures } from './platform.ts';
 import { type PullOptions, pullArtifacts } from './pull.ts';
 
 /** Where the cached components of a cluster came from. */
@@ -28,7 +30,7 @@ export async function prefetchArtifacts(
   spec: ClusterSpec,
   { bundle, mayBuild }: PrefetchOptions,
 ): Promise<ComponentOrigins> {
-  const required = requiredArtifacts(spec);
+  const required = forArchitectures(requiredArtifacts(spec), await knownArchitectures(spec));
   const listed = await listArtifacts(withRehearsalPrograms(required, spec.kubernetesVersion));
   const missing = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
   // A host with an empty cache must not compile all of Kubernetes for a cluster that runs already.

@@ -8,6 +8,7 @@ export interface BinaryArtifact {
   /** Absolute path on the machine. */
   readonly installPath: string;
   readonly fips?: FipsModule;
+  readonly platform?: Platform;
 }
 
 /** A container image with upstream's name. */
@@ -18,6 +19,7 @@ export interface ImageArtifact {
   /** registry.k8s.io/kube-apiserver:v1.36.3 */
   readonly reference: string;
   readonly fips?: FipsModule;
+  readonly platform?: Platform;
 }
 
 export type ManifestName = 'metallb-manifest' | 'local-path-manifest' | 'gateway-api-manifest';
@@ -29,10 +31,14 @@ export interface ManifestArtifact {
   readonly version: string;
   /** The same file serves clusters with and without FIPS. */
   readonly fips?: undefined;
+  readonly platform?: undefined;
 }
 
 /** Version of Go's FIPS-validated cryptographic module that binaries are built with. Absent: not a FIPS build. */
 export type FipsModule = 'v1.0.0';
+
+/** linux-arm64, darwin-amd64. Absent: Linux with this host's architecture. */
+export type Platform = `${string}-${string}`;
 
 export type Artifact = BinaryArtifact | ImageArtifact | ManifestArtifact;
 

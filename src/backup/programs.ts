@@ -1,8 +1,9 @@
-// The binaries that read a backup on this host.
+// The binaries that read a backup.
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { rehearsalPrograms, withFips } from '../artifacts/catalog.ts';
 import { componentVersions, supportedKubernetesVersions } from '../artifacts/components.ts';
 import { listArtifacts } from '../artifacts/list.ts';
+import { forArch, forThisHost } from '../artifacts/platform.ts';
 import { pullArtifacts } from '../artifacts/pull.ts';
 import { discoverRelease } from '../artifacts/releases/learn.ts';
 import type { BinaryArtifact } from '../artifacts/types.ts';
@@ -26,14 +27,15 @@ export function isFromKubeadm(spec: ClusterSpec, label: ArchiveLabel | undefined
   return label === undefined ? !isOurs(spec, 'control-plane') : label.machines !== undefined;
 }
 
-/** For the snapshot of a kubeadm cluster. Throws ARTIFACT_UNAVAILABLE. */
+/** For the snapshot of a kubeadm cluster. `arch`: of the machine that runs it. Throws ARTIFACT_UNAVAILABLE. */
 export async function nearestEtcdutl(
   ctx: Context,
   etcdVersion: string,
   bundle: BundleOpener | undefined,
+  arch?: string,
 ): Promise<Etcdutl> {
   const wanted = (await nearestEtcd(etcdVersion)).filter(({ name }) => name === 'etcdutl');
-  return { path: (await pullQuietly(ctx, wanted, bundle)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
+  return { path: (await pullQuietly(ctx, wanted, bundle, arch)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
 }
 
 /**
@@ -55,7 +57,7 @@ export async function etcdutlFor(
   }
   const etcdutlOf = (version: string): readonly BinaryArtifact[] =>
     withFips(rehearsalPrograms(version), spec.fips).filter(({ name }) => name === 'etcdutl');
-  const [own] = await listArtifacts(etcdutlOf(spec.kubernetesVersion));
+  const [own] = await listArtifacts(forThisHost(etcdutlOf(spec.kubernetesVersion)));
   if (
     own?.path !== undefined &&
     label !== undefined &&
@@ -75,10 +77,11 @@ export async function programsToRehearse(
   spec: ClusterSpec,
   label: ArchiveLabel | undefined,
   bundle: BundleOpener | undefined,
+  arch?: string,
 ): Promise<BackupPrograms> {
   const version = label?.kubernetesVersion ?? spec.kubernetesVersion;
   await discoverRelease(ctx, version, { bundle });
-  return (await pullQuietly(ctx, withFips(rehearsalPrograms(version), spec.fips), bundle)) as BackupPrograms;
+  return (await pullQuietly(ctx, withFips(rehearsalPrograms(version), spec.fips), bundle, arch)) as BackupPrograms;
 }
 
 /** The owner chooses etcd's version. Of the nearest minor version, a cached release comes first. */
@@ -90,7 +93,7 @@ async function nearestEtcd(version: string): Promise<readonly BinaryArtifact[]> 
     .filter((release) => distance(release) === least)
     .map((release) => rehearsalPrograms(release).filter(({ name }) => name.startsWith('etcd')));
   for (const programs of choices) {
-    if ((await listArtifacts(programs)).some(({ state }) => state === 'cached')) return programs;
+    if ((await listArtifacts(forThisHost(programs))).some(({ state }) => state === 'cached')) return programs;
   }
   return choices[0] ?? [];
 }
@@ -107,9 +110,10 @@ export async function programsForKubeadm(
   ctx: Context,
   { etcdVersion, kubernetesVersion }: ArchiveMeta,
   bundle: BundleOpener | undefined,
+  arch?: string,
 ): Promise<AvailablePrograms> {
   const wanted = await nearestEtcd(etcdVersion);
-  const programs = { ...(await pullQuietly(ctx, wanted, bundle)) } as BackupPrograms;
+  const programs = { ...(await pullQuietly(ctx, wanted, bundle, arch)) } as BackupPrograms;
   const found = wanted[0]?.version ?? '';
   if (!canRead(found, etcdVersion)) {
     const why = `quorate has no etcd ${etcdVersion}, and etcd ${found.slice(1)} cannot read its data`;
@@ -118,7 +122,7 @@ export async function programsForKubeadm(
   try {
     await discoverRelease(ctx, kubernetesVersion, { bundle });
     const server = rehearsalPrograms(kubernetesVersion).filter(({ name }) => name === 'kube-apiserver');
-    return { programs: { ...programs, ...(await pullQuietly(ctx, server, bundle)) } };
+    return { programs: { ...programs, ...(await pullQuietly(ctx, server, bundle, arch)) } };
   } catch (error) {
     if (!hasCode(error, 'SPEC_UNSUPPORTED', 'ARTIFACT_UNAVAILABLE')) throw error;
     const [reason] = messageOf(error).split('\n');
@@ -131,16 +135,22 @@ export function canRead(reader: string, writer: string): boolean {
   return [0, 1].includes(minorVersionNumber(reader) - minorVersionNumber(writer));
 }
 
+/** `arch`: of the machine that runs the binaries; without it, they run on this host. */
 async function pullQuietly(
   ctx: Context,
   programs: readonly BinaryArtifact[],
   bundle: BundleOpener | undefined,
+  arch?: string,
 ): Promise<Readonly<Record<string, string>>> {
   // Cached binaries are not reported.
   const emit: Context['emit'] = (code, data) => {
     const isCached = code === 'artifact.ready' && (data as { source?: string }).source === 'cache';
     if (!isCached) ctx.emit(code, data);
   };
-  const cached = await pullArtifacts({ ...ctx, emit }, programs, { bundle });
+  const cached = await pullArtifacts(
+    { ...ctx, emit },
+    arch === undefined ? forThisHost(programs) : forArch(programs, arch),
+    { bundle },
+  );
   return Object.fromEntries(cached.map(({ artifact, path }) => [artifact.name, path]));
 }

@@ -1,6 +1,7 @@
 // The only way to change a cluster: one change at a time, written to a journal, and through the quorum gate.
 
 import { join } from 'node:path';
+import { architecturesOf } from '../artifacts/architectures.ts';
 import { refuseBadBundle } from '../artifacts/bundle/open.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
 import { awaitHealthy, type Health } from '../cluster/health/await-healthy.ts';
@@ -140,7 +141,7 @@ async function apply<T>(
   await runPrechecks(ctx, cluster, plan, planned, settings);
   const agreed = planReport(spec, observed, await explainPlan(ctx, fleet, planned));
   if (agreed.changes > 0) {
-    await refuseBadBundle(ctx, settings.bundle);
+    await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
     await settings.confirm?.(agreed);
   }
   const { steps, phases, results } =

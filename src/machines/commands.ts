@@ -1,7 +1,10 @@
 // What commands on machines have in common, however a machine is reached.
+
+import { archOfUname } from '../artifacts/platform.ts';
 import { commandError, describeExit, type ExecOptions, type ExecResult } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { scaled, TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
+import type { Machine } from './machine.ts';
 
 /** /usr/local comes first, where quorate installs programs. */
 const MACHINE_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -26,4 +29,9 @@ export function requireSuccess(ctx: Context, result: ExecResult, allowFailure = 
   if (isMissing) throw commandError(ctx, 'COMMAND_NOT_FOUND', result, 'no such program');
   if (allowFailure) return result;
   throw commandError(ctx, 'COMMAND_FAILED', result, describeExit(result));
+}
+
+/** For steps that have no facts of the machine. */
+export async function readArch(ctx: Context, machine: Pick<Machine, 'exec'>): Promise<string> {
+  return archOfUname((await machine.exec(ctx, ['uname', '-m'])).stdout.trim());
 }

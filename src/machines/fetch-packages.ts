@@ -3,7 +3,7 @@
 import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { bundledSystems, PACKAGE_INDEX, packageRepositoryPath } from '../artifacts/bundle/format.ts';
-import { type Bundle, copyFromBundle, corruptBundleError } from '../artifacts/bundle/open.ts';
+import { type Bundle, bundledArchitectures, copyFromBundle, corruptBundleError } from '../artifacts/bundle/open.ts';
 import { goArch } from '../artifacts/components.ts';
 import { type AptPaths, downloadPackages, withAptSources } from '../artifacts/download/apt.ts';
 import type { Context } from '../core/context.ts';
@@ -29,7 +29,7 @@ export async function fetchPackages(
   packages: readonly string[],
 ): Promise<PackageFiles> {
   const release = await otherRelease(os, arch);
-  return await resolvePackages(ctx, machine, packages, `${os.id}-${os.versionId}-${arch}`, async (directory) =>
+  return await resolvePackages(ctx, machine, packages, arch, `${os.id}-${os.versionId}-${arch}`, async (directory) =>
     release === undefined
       ? []
       : await withAptSources(directory, async () => writeAptSources(await debianCodename(release), directory)),
@@ -48,7 +48,7 @@ export async function packagesFromBundle(
   bundle: Bundle,
 ): Promise<PackageFiles | undefined> {
   const system = `${os.id}-${os.versionId}`;
-  if (arch !== goArch() || !bundledSystems(bundle.sums).includes(system)) return undefined;
+  if (!bundledArchitectures(bundle).includes(arch) || !bundledSystems(bundle.sums).includes(system)) return undefined;
   const sources = (directory: string) =>
     withAptSources(directory, async () => {
       const repository = join(directory, 'repository');
@@ -62,7 +62,7 @@ export async function packagesFromBundle(
       await writeFile(join(directory, 'bundle.list'), `deb [trusted=yes] copy:${encodeURI(repository)} ./\n`);
     });
   try {
-    return await resolvePackages(ctx, machine, packages, `${system}-${arch}-bundle`, sources);
+    return await resolvePackages(ctx, machine, packages, arch, `${system}-${arch}-bundle`, sources);
   } catch (error) {
     const name = /([^/\s]+\.deb)\s+Hash Sum mismatch/.exec(messageOf(error))?.[1];
     if (name === undefined) throw error;
@@ -78,6 +78,7 @@ async function resolvePackages(
   ctx: Context,
   machine: Machine,
   packages: readonly string[],
+  arch: string,
   cache: string,
   sources: (directory: string) => Promise<readonly string[]>,
 ): Promise<PackageFiles> {
@@ -88,7 +89,7 @@ async function resolvePackages(
     // Only packages for this machine may remain there.
     await rm(archives, { recursive: true, force: true });
     await writeFile(status, (await machine.readFile(ctx, DPKG_STATUS)) ?? '');
-    const names = await download(ctx, { root, status, archives }, packages, await sources(join(root, 'sources')));
+    const names = await download(ctx, { root, status, archives, arch }, packages, await sources(join(root, 'sources')));
     return names.map((name) => ({ name, path: join(archives, name) }));
   });
 }
@@ -111,7 +112,8 @@ async function download(
 async function otherRelease(os: MachineFacts['os'], arch: string): Promise<LocalSystem | undefined> {
   const here = parseOsRelease(await readFile('/etc/os-release', 'utf8').catch(() => ''));
   const hereArch = goArch();
-  if (here.id === os.id && hereArch === arch) {
+  // Ubuntu has other mirrors for arm64.
+  if (here.id === os.id && (hereArch === arch || os.id === 'debian')) {
     if (here.versionId === os.versionId) return undefined;
     const release = LOCAL_SYSTEMS.find((name) => name === `${os.id}-${os.versionId}`);
     if (release !== undefined) return release;

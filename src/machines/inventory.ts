@@ -4,10 +4,12 @@ import { binaryKey, lookUpCache, type Origin } from '../artifacts/cache.ts';
 import { type ArtifactRequirements, allArtifacts, withFips } from '../artifacts/catalog.ts';
 import { lookUpArtifact } from '../artifacts/list.ts';
 import { archiveDigest } from '../artifacts/oci.ts';
+import { forArch } from '../artifacts/platform.ts';
 import type { Context } from '../core/context.ts';
 import { parseJson } from '../core/text.ts';
 import { renderScript } from '../node/script.ts';
 import inventoryScript from '../node/scripts/inventory.sh';
+import { readArch } from './commands.ts';
 import type { Machine } from './machine.ts';
 import { HOST_PACKAGES } from './packages.ts';
 
@@ -48,14 +50,14 @@ export async function readInventory(
 ): Promise<readonly InstalledComponent[]> {
   const argv = ['sh', '-c', INVENTORY_SCRIPT, 'inventory', ...HOST_PACKAGES];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: DEADLINE_MS });
-  return evaluateInventory(stdout, await readCached(stdout, needs));
+  return evaluateInventory(stdout, await readCached(stdout, needs, await readArch(ctx, machine)));
 }
 
-async function readCached(output: string, needs: ArtifactRequirements): Promise<CachedDigests> {
-  const artifacts = withFips(allArtifacts(needs.kubernetesVersion), needs.fips);
-  const fips = artifacts[0]?.fips;
+async function readCached(output: string, needs: ArtifactRequirements, arch: string): Promise<CachedDigests> {
+  const artifacts = forArch(withFips(allArtifacts(needs.kubernetesVersion), needs.fips), arch);
+  const { fips, platform } = artifacts[0] ?? {};
   const programs = Object.entries(stampIn(output)).map(async ([path, { version }]): Promise<[string, CachedFile][]> => {
-    const found = await lookUpCache(binaryKey({ name: basename(path), version, fips }));
+    const found = await lookUpCache(binaryKey({ name: basename(path), version, fips, platform }));
     return found.state === 'cached'
       ? [[path, { digest: `sha256:${found.entry.sha256}`, source: found.entry.source }]]
       : [];

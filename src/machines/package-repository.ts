@@ -25,8 +25,29 @@ export interface PackageRepository {
  * interrupted download continues. Throws HOST_UNFIT without a package source for the system, COMMAND_FAILED with apt's
  * reason, COMMAND_NOT_FOUND without apt.
  */
-export async function makeRepository(ctx: Context, system: string): Promise<PackageRepository> {
-  const root = join(cacheDir(), 'packages', `${system}-${goArch()}-all`);
+export async function makeRepository(
+  ctx: Context,
+  system: string,
+  architectures: readonly string[] = [goArch()],
+): Promise<PackageRepository> {
+  const all: Described[] = [];
+  for (const arch of architectures) all.push(...(await download(ctx, system, arch)));
+  // Some packages serve every architecture.
+  const packages = [...new Map(all.map((one) => [one.file.path, one])).values()];
+  const index = textFile(
+    join(packageRepositoryPath(system), PACKAGE_INDEX),
+    packages.map(({ stanza }) => stanza).join('\n'),
+  );
+  return {
+    files: [...packages.map(({ file }) => file), index],
+    components: packages.map(({ component }) => component),
+  };
+}
+
+type Described = Awaited<ReturnType<typeof describe>>;
+
+async function download(ctx: Context, system: string, arch: string): Promise<readonly Described[]> {
+  const root = join(cacheDir(), 'packages', `${system}-${arch}-all`);
   const archives = join(root, 'archives');
   return await withLock(ctx, join(root, 'lock'), 'the package cache', () =>
     withProgress(ctx, `packages of ${system}`, 'download', {}, async () => {
@@ -35,16 +56,8 @@ export async function makeRepository(ctx: Context, system: string): Promise<Pack
       await writeFile(status, '');
       const sources = join(root, 'sources');
       const options = await withAptSources(sources, () => writeSystemAptSources(system, sources));
-      const names = await downloadPackages(ctx, { root, archives, status }, HOST_PACKAGES, options);
-      const packages = await mapLimit(names, 4, (name) => describe(ctx, system, join(archives, name), name));
-      const index = textFile(
-        join(packageRepositoryPath(system), PACKAGE_INDEX),
-        packages.map(({ stanza }) => stanza).join('\n'),
-      );
-      return {
-        files: [...packages.map(({ file }) => file), index],
-        components: packages.map(({ component }) => component),
-      };
+      const names = await downloadPackages(ctx, { root, archives, status, arch }, HOST_PACKAGES, options);
+      return await mapLimit(names, 4, (name) => describe(ctx, system, join(archives, name), name));
     }),
   );
 }

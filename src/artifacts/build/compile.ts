@@ -4,11 +4,12 @@ import { basename, join } from 'node:path';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { buildDir, mapDiskFullError } from '../cache.ts';
+import { archOf, gnuTriplet, osOf } from '../platform.ts';
 import type { ProgressState } from '../progress.ts';
 import type { BinaryRecipe } from '../recipes.ts';
 import { type CompileMeter, PACKAGE_FORMAT, readPackages, type SourcePackage } from './compile-meter.ts';
 import { type DownloadedModule, downloadModules, writeWrapperModule } from './modules.ts';
-import { modulesOf, type SourceBuild } from './projects.ts';
+import { modulesOf, type SourceBuild, type SourceProject } from './projects.ts';
 import { goEnv } from './tools.ts';
 
 /** Building Kubernetes takes a small fraction of this time, even on two slow cores. */
@@ -37,7 +38,7 @@ export async function prepareBuild(
     for (const recipe of build.recipes) {
       const output = join(staging, outputFileName(recipe));
       const source = join(modules[0]?.dir ?? '', recipe.source);
-      await runCommand(ctx, ['gcc', ...recipe.project.flags, '-o', output, source]);
+      await runCommand(ctx, [crossEnv(build.lead).CC ?? 'gcc', ...recipe.project.flags, '-o', output, source]);
     }
   };
 }
@@ -69,8 +70,19 @@ async function prepareGo(
   };
 }
 
+function crossEnv(project: SourceProject): Readonly<Record<string, string>> {
+  if (project.platform === undefined) return {};
+  const triplet = gnuTriplet(archOf(project));
+  const forC = { CC: `${triplet}-gcc`, PKG_CONFIG_LIBDIR: `/usr/lib/${triplet}/pkgconfig` };
+  return { GOOS: osOf(project), GOARCH: archOf(project), ...forC };
+}
+
 function goOptions({ lead }: SourceBuild) {
-  return { cwd: buildDir(lead.id), env: { ...goEnv(lead.cgo), GOFIPS140: lead.fips ?? 'off' }, timeoutMs: TIMEOUT_MS };
+  return {
+    cwd: buildDir(lead.id),
+    env: { ...goEnv(lead.cgo), ...crossEnv(lead), GOFIPS140: lead.fips ?? 'off' },
+    timeoutMs: TIMEOUT_MS,
+  };
 }
 
 /** Writes the wrapper module and lists every package of the build, for which `go` downloads the modules. */

@@ -12,7 +12,6 @@ import { downloadPackages } from '../download/apt.ts';
 import { fileEntry, linkEntry, type TarEntry } from '../oci.ts';
 import { type ProgressState, withProgress } from '../progress.ts';
 import { listFilesRecursively, treeEntries } from './file-tree.ts';
-import { linkedLibraries } from './host-tools.ts';
 import listLibraries from './list-libraries.sh';
 import unpackPackages from './unpack-packages.sh';
 
@@ -33,11 +32,12 @@ export async function extractPackagePrograms(
   ctx: Context,
   image: string,
   packages: readonly string[],
+  arch: string = goArch(),
 ): Promise<readonly TarEntry[]> {
-  const staging = await makeStagingDir(`packages-${image}`);
+  const staging = await makeStagingDir(`packages-${image}-${arch}`);
   const work = async (update: (state: ProgressState) => void) => {
     const archives = join(staging, 'archives');
-    const files = await download(ctx, staging, archives, packages);
+    const files = await download(ctx, staging, archives, packages, arch);
     update({ detail: 'unpacking Debian packages' });
     const root = join(staging, 'root');
     const unpack = (names: readonly string[]) =>
@@ -48,7 +48,7 @@ export async function extractPackagePrograms(
     await unpack(files.filter((file) => !isWanted(file)));
     await rm(archives, { recursive: true });
     const links = MERGED.map((name) => linkEntry(name, `usr/${name}`));
-    return [...links, ...programs, ...(await libraryEntries(ctx, root, programs))];
+    return [...links, ...programs, ...(await libraryEntries(ctx, root, programs, arch))];
   };
   return await mapDiskFullError(staging, () =>
     withProgress(ctx, image, 'download', { detail: 'Debian packages' }, work),
@@ -60,12 +60,13 @@ async function download(
   root: string,
   archives: string,
   packages: readonly string[],
+  arch: string,
 ): Promise<readonly string[]> {
   // Nothing is installed in an image, so apt downloads every dependency.
   const status = join(root, 'status');
   await writeFile(status, '');
   try {
-    return await mapDiskFullError(root, () => downloadPackages(ctx, { root, archives, status }, packages));
+    return await mapDiskFullError(root, () => downloadPackages(ctx, { root, archives, status, arch }, packages));
   } catch (error) {
     if (!hasCode(error, 'COMMAND_FAILED', 'COMMAND_TIMED_OUT', 'COMMAND_NOT_FOUND')) throw error;
     throw new QuorateError('ARTIFACT_UNAVAILABLE', `cannot get Debian packages for an image: ${error.message}`, {
@@ -78,19 +79,23 @@ async function download(
 }
 
 /** Each library under the name that programs load, and the dynamic loader. */
-async function libraryEntries(ctx: Context, root: string, programs: readonly TarEntry[]): Promise<readonly TarEntry[]> {
-  const loader = LOADERS[goArch()];
-  if (loader === undefined) throw new RangeError(`images have no Debian programs for ${goArch()}`);
+async function libraryEntries(
+  ctx: Context,
+  root: string,
+  programs: readonly TarEntry[],
+  arch: string,
+): Promise<readonly TarEntry[]> {
+  const loader = LOADERS[arch];
+  if (loader === undefined) throw new RangeError(`images have no Debian programs for ${arch}`);
   // Packages of static programs do not depend on the C library.
   if (!(await exists(join(root, loader.file)))) return [];
   const files = programs.filter(({ type }) => type === 'file').map(({ path }) => join(root, path));
   const isLinked = await mapLimit(files, 16, isElf);
   const { stdout } = await bash(ctx, listLibraries, [
-    ...[join(root, loader.file), join(root, dirname(loader.file))],
+    join(root, dirname(loader.file)),
     ...files.filter((_path, index) => isLinked[index]),
   ]);
-  // A module may need a library from a merely recommended package; this host's copy may be used then.
-  const libraries = [...new Set(linkedLibraries(stdout))].filter((path) => path.startsWith(`${root}/`));
+  const libraries = [...new Set([join(root, loader.file), ...stdout.split('\n').filter(Boolean)])];
   return [
     linkEntry(loader.link, relative(dirname(loader.link), loader.file)),
     ...(await mapLimit(libraries, 16, async (path) =>

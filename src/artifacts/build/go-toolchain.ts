@@ -13,6 +13,7 @@ import { type ReleaseNetwork, redactUrl, releaseNetwork } from '../download/http
 import { downloadPublished } from '../download/releases.ts';
 import { type DownloadOptions, downloadResumable } from '../download/resume.ts';
 import { unpack } from '../download/unpack.ts';
+import { isLinuxHost } from '../platform.ts';
 import { withProgress } from '../progress.ts';
 import { isFatal } from '../source.ts';
 import { unpackModule } from './module-zip.ts';
@@ -59,7 +60,8 @@ export async function ensureGo(ctx: Context, options: GoOptions = {}): Promise<s
   const go = join(target, 'bin/go');
   if (await exists(go, constants.X_OK)) return go;
   const staging = await makeStagingDir(`go-${release.version}`);
-  const proxies = await moduleProxies(ctx, env);
+  // The pinned hashes are those for Linux.
+  const proxies = isLinuxHost() ? await moduleProxies(ctx, env) : [];
   try {
     await withProgress(ctx, `Go ${release.version}`, 'download', {}, async (update) => {
       const reports: DownloadOptions = {
@@ -86,10 +88,10 @@ export async function toolchainUrls(ctx: Context, env: NodeJS.ProcessEnv): Promi
 }
 
 function archiveUrl({ site, version }: GoRelease): string {
-  return `${site}/go${version}.linux-${goArch()}.tar.gz`;
+  return `${site}/go${version}.${process.platform}-${goArch()}.tar.gz`;
 }
 
-const moduleVersion = ({ version }: GoRelease) => `v0.0.1-go${version}.linux-${goArch()}`;
+const moduleVersion = ({ version }: GoRelease) => `v0.0.1-go${version}.${process.platform}-${goArch()}`;
 
 function moduleUrl(proxy: string, release: GoRelease): string {
   return `${proxy.replace(/\/$/, '')}/${MODULE}/@v/${moduleVersion(release)}`;

@@ -45,7 +45,7 @@ export function linkedLibraries(lddOutput: string): readonly string[] {
   return lddOutput.split('\n').flatMap((line) => /^\s*(?:\S+ => )?(\/\S+) \(0x/.exec(line)?.[1] ?? []);
 }
 
-function toolNamed(name: string) {
+export function toolNamed(name: string): (typeof HOST_TOOLS)[string] {
   const tool = HOST_TOOLS[name];
   if (!tool) throw new Error(`unknown host tool: ${name}`);
   return tool;

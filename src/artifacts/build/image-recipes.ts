@@ -1,6 +1,7 @@
 // Contents of the images that quorate packs itself, with the paths, entry point and user of upstream's images. Each
 // cached image records its recipe's hash, so any change here repacks the image.
 import type { ImageConfig } from '../oci.ts';
+import { toolNamed } from './host-tools.ts';
 
 export interface ImageRecipe extends Pick<ImageConfig, 'entrypoint' | 'cmd' | 'env' | 'user'> {
   readonly name: string;
@@ -126,6 +127,10 @@ const RECIPES: readonly ImageRecipe[] = [
   oneBinary('agnhost', '/agnhost', { cmd: ['pause'], directories: ['/uploads'] }),
 ];
 
-export function imageRecipe(name: string): ImageRecipe | undefined {
-  return RECIPES.find((recipe) => recipe.name === name);
+/** An image for another platform takes this host's programs from their Debian packages instead. */
+export function imageRecipe(name: string, isNative = true): ImageRecipe | undefined {
+  const recipe = RECIPES.find((one) => one.name === name);
+  if (isNative || recipe?.hostTools === undefined) return recipe;
+  const packages = [...(recipe.packages ?? []), ...recipe.hostTools.map((tool) => toolNamed(tool).debianPackage)];
+  return { ...recipe, hostTools: undefined, packages };
 }

@@ -4,8 +4,8 @@ import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import type { CacheEntry } from '../cache.ts';
-import { goArch } from '../components.ts';
 import { fileEntry, imageArchive, linkEntry, storeArchive, type TarEntry, textEntry } from '../oci.ts';
+import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
 import type { ImageArtifact } from '../types.ts';
 import { extractPackagePrograms } from './debian-programs.ts';
@@ -17,8 +17,9 @@ import { type ImageRecipe, imageRecipe, type SourceFiles } from './image-recipes
 const FORMAT = 1;
 
 /** Identifies how an image is packed, not counting its binaries. */
-export function imageRecipeHash({ name, reference }: ImageArtifact): string {
-  const facts = { format: FORMAT, arch: goArch(), reference, recipe: imageRecipe(name) };
+export function imageRecipeHash(artifact: ImageArtifact): string {
+  const { name, reference } = artifact;
+  const facts = { format: FORMAT, arch: archOf(artifact), reference, recipe: imageRecipe(name) };
   return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 16);
 }
 
@@ -33,12 +34,12 @@ export async function prepareImage(
   sourceCode: () => Promise<string>,
 ): Promise<(binaries: ReadonlyMap<string, string>) => Promise<CacheEntry>> {
   const { name, reference } = artifact;
-  const content = await preparedContent(ctx, recipe, sourceCode);
+  const content = await preparedContent(ctx, archOf(artifact), recipe, sourceCode);
   return async (binaries) => {
     const start = Date.now();
     return await withProgress(ctx, name, 'pack', { detail: reference }, async () => {
       const files = layerEntries([...content, ...(await binaryEntries(recipe, binaries))]);
-      const { entries } = await imageArchive({ reference, architecture: goArch(), ...recipe }, files);
+      const { entries } = await imageArchive({ reference, architecture: archOf(artifact), ...recipe }, files);
       const record = { source: 'pack', tookMs: Date.now() - start, recipe: imageRecipeHash(artifact) } as const;
       return await storeArchive(ctx, artifact, entries, record);
     });
@@ -47,11 +48,12 @@ export async function prepareImage(
 
 async function preparedContent(
   ctx: Context,
+  arch: string,
   recipe: ImageRecipe,
   sourceCode: () => Promise<string>,
 ): Promise<readonly TarEntry[]> {
   const { directories = [], links = {}, texts = {}, hostTools = [], packages = [], sources = [] } = recipe;
-  const entries = packages.length === 0 ? [] : [...(await extractPackagePrograms(ctx, recipe.name, packages))];
+  const entries = packages.length === 0 ? [] : [...(await extractPackagePrograms(ctx, recipe.name, packages, arch))];
   if (sources.length > 0) {
     const module = await sourceCode();
     for (const files of sources) entries.push(...(await sourceEntries(module, files)));

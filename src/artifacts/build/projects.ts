@@ -1,9 +1,10 @@
 // The upstream projects as source code: their Go modules, pinned by checksum, and how they are compiled.
 import { DEFAULT_KUBERNETES_VERSION } from '../../spec/releases.ts';
 import { kubernetesModuleSum } from '../components.ts';
+import { archOf, gnuTriplet } from '../platform.ts';
 import type { BinaryRecipe } from '../recipes.ts';
 import { groupBy } from '../source.ts';
-import type { FipsModule } from '../types.ts';
+import type { FipsModule, Platform } from '../types.ts';
 
 export interface GoModule {
   readonly path: string;
@@ -45,6 +46,8 @@ export interface SourceProject {
   readonly edits?: Readonly<Record<string, SourceEdit>>;
   readonly tools: readonly BuildTool[];
   readonly fips?: FipsModule;
+  /** Set if this host cannot run the result, or is not Linux. */
+  readonly platform?: Platform;
   readonly whyUnbuildable?: string;
 }
 
@@ -62,6 +65,26 @@ const LIBSECCOMP: BuildTool = {
   probe: ['pkg-config', '--exists', 'libseccomp'],
   debianPackage: 'libseccomp-dev',
 };
+
+/** The variant of this project that is cross-compiled. C needs Debian's cross compiler and foreign libraries. */
+export function forPlatform(project: SourceProject, platform: Platform): SourceProject {
+  const arch = archOf({ platform });
+  const triplet = gnuTriplet(arch);
+  const gcc = `${triplet}-gcc`;
+  const debianPackage = `gcc-${triplet.replace('_', '-')} libc6-dev-${arch}-cross`;
+  const probe = ['test', '-e', `/usr/lib/${triplet}/libseccomp.a`];
+  const cross = new Map<BuildTool, BuildTool>([
+    [GCC, { name: gcc, probe: [gcc, '--version'], debianPackage }],
+    [LIBSECCOMP, { name: `libseccomp for ${arch}`, probe, debianPackage: `libseccomp-dev:${arch}` }],
+  ]);
+  return {
+    ...project,
+    id: `${project.id}-${platform}`,
+    platform,
+    builtWith: project.builtWith && forPlatform(project.builtWith, platform),
+    tools: project.tools.map((tool) => cross.get(tool) ?? tool),
+  };
+}
 
 function goProject(name: string, modules: readonly GoModule[], extra: Partial<SourceProject> = {}): SourceProject {
   const version = modules[0]?.version ?? '';

@@ -29,9 +29,13 @@ export interface Bundle {
   readonly dir: string;
   /** sha256 by path in the bundle. */
   readonly sums: ReadonlyMap<string, string>;
+  /** Of the Linux binaries outside the directories of platforms. Default: this host's. */
+  readonly architecture?: string;
   /** The fingerprint of the key that signed it; absent if it is not signed. */
   readonly signedBy?: string;
 }
+
+const PLATFORM_DIRECTORY = /\/linux-(\w+)\/[^/]+$/;
 
 /** Opens a bundle on first use. Throws the same errors as openBundle. */
 export type BundleOpener = (ctx: Context) => Promise<Bundle>;
@@ -51,27 +55,28 @@ export async function openBundle(ctx: Context, dir: string, keyFile?: string): P
   });
   const signedBy = await verifySignature(ctx, dir, list, keyFile);
   const sums = parseSums(list.toString());
+  let architecture: string | undefined;
   for (const path of sums.keys()) {
     const file = join(dir, path);
     if (!(await exists(file))) throw corruptBundleError(`${file} is missing, and ${CHECKSUMS_FILE} lists it`, file);
-    const architecture = await architectureOf(file);
-    if (architecture === undefined || architecture === goArch()) continue;
-    throw new QuorateError('BUNDLE_UNFIT', `${file} is for ${architecture}, and this host is ${goArch()}`, {
-      hint: `make the bundle on a host with ${goArch()}: quorate artifacts bundle DIR`,
-      data: { file, architecture },
-    });
+    if (!PLATFORM_DIRECTORY.test(path)) architecture ??= await architectureOf(file);
   }
-  return { dir, sums, signedBy };
+  return { dir, sums, architecture, signedBy };
 }
 
 /**
  * Rejects a bad bundle before anything is changed. A missing bundle is an error only when a file from it is needed.
  * Throws the same errors as openBundle.
  */
-export async function refuseBadBundle(ctx: Context, bundle: BundleOpener | undefined): Promise<void> {
-  await bundle?.(ctx).catch((error: unknown) => {
+export async function refuseBadBundle(
+  ctx: Context,
+  bundle: BundleOpener | undefined,
+  architectures: readonly string[] = [],
+): Promise<void> {
+  const opened = await bundle?.(ctx).catch((error: unknown) => {
     if (!hasCode(error, 'ARTIFACT_UNAVAILABLE')) throw error;
   });
+  if (opened) requireArchitectures(opened, architectures);
 }
 
 async function noBundle(dir: string, cause: unknown): Promise<QuorateError> {
@@ -170,14 +175,41 @@ export async function checkBundle(ctx: Context, { dir, sums }: Bundle): Promise<
   );
 }
 
+/** The host that wrote the bundle may have had another platform than this one. */
+function pathIn({ sums, architecture = goArch() }: Bundle, key: FileKey): string {
+  const named = relativePath(key, false);
+  return sums.has(named) ? named : relativePath(key, key.platform === `linux-${architecture}`);
+}
+
+/** The architectures of the machines that a bundle has images or kubelets for. */
+export function bundledArchitectures({ sums, architecture = goArch() }: Omit<Bundle, 'dir'>): readonly string[] {
+  const paths = [...sums.keys()].filter((path) => /\/kubelet$|\.oci\.tar$/.test(path));
+  const found = new Set(paths.map((path) => PLATFORM_DIRECTORY.exec(path)?.[1] ?? architecture));
+  return found.size === 0 ? [architecture] : [...found].sort();
+}
+
+/** Throws BUNDLE_UNFIT unless the bundle serves machines of all these architectures. */
+function requireArchitectures(bundle: Bundle, wanted: readonly string[]): void {
+  const bundled = bundledArchitectures(bundle);
+  const lacking = wanted.filter((arch) => !bundled.includes(arch));
+  if (lacking.length === 0) return;
+  const text = `the bundle ${bundle.dir} is for ${bundled.join(' and ')}, and the cluster has ${lacking.join(' and ')} machines`;
+  throw new QuorateError('BUNDLE_UNFIT', text, {
+    hint: `make the bundle again: quorate artifacts bundle DIR --arch ${wanted.join(',')}`,
+    data: { file: bundle.dir, architecture: bundled[0] },
+  });
+}
+
 /** Whether a bundle has an artifact. */
-export function bundleContains({ sums }: Bundle, artifact: Artifact): boolean {
-  return sums.has(relativePath(fileKey(artifact)));
+export function bundleContains(bundle: Bundle, artifact: Artifact): boolean {
+  return bundle.sums.has(pathIn(bundle, fileKey(artifact)));
 }
 
 /** The size of some artifacts in a bundle. */
-export async function bundledSize({ dir }: Bundle, artifacts: readonly Artifact[]): Promise<number> {
-  const files = await Promise.all(artifacts.map((artifact) => stat(join(dir, relativePath(fileKey(artifact))))));
+export async function bundledSize(bundle: Bundle, artifacts: readonly Artifact[]): Promise<number> {
+  const files = await Promise.all(
+    artifacts.map((artifact) => stat(join(bundle.dir, pathIn(bundle, fileKey(artifact))))),
+  );
   return files.reduce((sum, { size }) => sum + size, 0);
 }
 
@@ -199,7 +231,7 @@ export async function cacheFromBundle(bundle: Bundle, key: FileKey, recipe?: str
   const staging = await makeStagingDir(`bundle-${key.name}-${key.file}`);
   try {
     const copy = join(staging, key.file);
-    const sha256 = await copyFromBundle(bundle, relativePath(key), copy);
+    const sha256 = await copyFromBundle(bundle, pathIn(bundle, key), copy);
     await storeInCache(key, copy, { source: 'bundle', tookMs: Date.now() - start, sha256, recipe });
   } finally {
     await rm(staging, { recursive: true, force: true });

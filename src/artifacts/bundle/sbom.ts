@@ -1,8 +1,8 @@
 // The software bill of materials of a bundle: CycloneDX 1.6 as JSON.
 import { randomUUID } from 'node:crypto';
 import type { Origin } from '../cache.ts';
-import { goArch } from '../components.ts';
 import { manifestUrls } from '../manifests.ts';
+import { archOf, osOf } from '../platform.ts';
 import { recipeOfBinary, recipesOfImage } from '../recipes.ts';
 import type { Artifact } from '../types.ts';
 
@@ -42,10 +42,13 @@ export function sbomComponent(
     ...file,
     ...(url === undefined ? {} : { url }),
   };
-  if (artifact.kind === 'binary') return { type: 'application', purl: purl('generic', name, version), ...common };
+  if (artifact.kind === 'binary') {
+    const platform = artifact.platform && { arch: archOf(artifact), os: osOf(artifact) };
+    return { type: 'application', purl: purl('generic', name, version, platform), ...common };
+  }
   if (artifact.kind === 'manifest') return { type: 'data', purl: purl('generic', name, version), ...common };
   const repository = artifact.reference.slice(0, artifact.reference.lastIndexOf(':'));
-  const qualifiers = { arch: goArch(), repository_url: repository, tag: version };
+  const qualifiers = { arch: archOf(artifact), repository_url: repository, tag: version };
   const id = repository.slice(repository.lastIndexOf('/') + 1);
   return { type: 'container', purl: purl('oci', id, digest ?? version, qualifiers), ...common };
 }

@@ -6,6 +6,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lowerCaseProxies } from '../../core/proxy.ts';
 import { scaled } from '../../core/time-factor.ts';
+import { goArch } from '../components.ts';
 
 const DEADLINE_MS = 10 * 60_000;
 
@@ -16,11 +17,15 @@ export interface AptPaths {
   readonly archives: string;
   /** A file in the format of /var/lib/dpkg/status: the packages installed on the target system. */
   readonly status: string;
+  /** Of the target system. Default: this host's. */
+  readonly arch?: string;
 }
 
 /** Of this host, apt uses only the package sources and keys. Works without root. */
-export function aptOptions({ root, archives, status }: AptPaths): readonly string[] {
+export function aptOptions({ root, archives, status, arch = goArch() }: AptPaths): readonly string[] {
   const settings = {
+    'APT::Architecture': arch,
+    'APT::Architectures': arch,
     'Dir::State::lists': join(root, 'lists'),
     'Dir::State::status': status,
     'Dir::Cache::archives': archives,

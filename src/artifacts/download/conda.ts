@@ -5,6 +5,7 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { sha256File } from '../../core/file.ts';
 import { binaryKey, makeStagingDir, storeInCache } from '../cache.ts';
+import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe, CondaPackage } from '../recipes.ts';
 
@@ -21,6 +22,7 @@ export async function downloadFromConda(ctx: Context, recipe: BinaryRecipe, cond
         ctx,
         [
           ...['micromamba', 'create', '--yes', '--quiet', '--no-deps', '--always-copy', '--prefix', prefix],
+          ...['--platform', archOf(recipe) === 'arm64' ? 'linux-aarch64' : 'linux-64'],
           ...['--override-channels', '--channel', 'conda-forge', conda.spec],
         ],
         { timeoutMs: DEADLINE_MS, env: { MAMBA_ROOT_PREFIX: join(staging, 'root') } },

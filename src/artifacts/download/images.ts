@@ -5,9 +5,9 @@ import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { RegistriesSpec } from '../../spec/types.ts';
 import { partialDir } from '../cache.ts';
-import { goArch } from '../components.ts';
 import { currentLock, type Lock } from '../lock.ts';
 import { blobPath, type Descriptor, fileEntry, layoutEntries, storeArchive, type TarEntry, textEntry } from '../oci.ts';
+import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
 import { DiscardedError } from '../signatures/policy.ts';
 import { isFatal } from '../source.ts';
@@ -26,8 +26,8 @@ export type ImageSource = (
 ) => Promise<ReadonlyMap<ImageArtifact, string>>;
 
 /** The recipe that the cache records for an image from a registry. */
-export function pulledRecipe({ reference }: ImageArtifact): string {
-  return `${reference} linux/${goArch()}`;
+export function pulledRecipe(artifact: ImageArtifact): string {
+  return `${artifact.reference} linux/${archOf(artifact)}`;
 }
 
 /** With registries.default set, throws for missing or discarded images instead of trying another source. */
@@ -99,9 +99,9 @@ async function pullImage(pull: Pull, repository: Repository, artifact: ImageArti
   const start = Date.now();
   const { name, reference } = artifact;
   const locked = pull.locked[reference];
-  const pinned = locked?.manifests[goArch()];
+  const pinned = locked?.manifests[archOf(artifact)];
   return await withProgress(ctx, name, 'download', { detail: reference }, async (update) => {
-    const { tagDigest, manifest, body, blobs } = await repository.image(ctx, goArch(), pinned);
+    const { tagDigest, manifest, body, blobs } = await repository.image(ctx, archOf(artifact), pinned);
     const signedBy =
       pinned === undefined ? await verifyImageSignature(ctx, repository, artifact, tagDigest) : locked?.signedBy;
     const total = blobs.reduce((sum, { size }) => sum + size, 0);
@@ -115,7 +115,7 @@ async function pullImage(pull: Pull, repository: Repository, artifact: ImageArti
       files.set(blob.digest, fileEntry(blobPath(blob), path, blob.size, 0o644));
       paths.push(path);
     }
-    const entries = layoutEntries({ reference, architecture: goArch() }, manifest, [...files.values()]);
+    const entries = layoutEntries({ reference, architecture: archOf(artifact) }, manifest, [...files.values()]);
     const record = { source: 'registry', tookMs: Date.now() - start, recipe: pulledRecipe(artifact) } as const;
     await storeArchive(ctx, artifact, entries, { ...record, signedBy });
     ctx.emit('artifact.ready', { artifact: name, source: 'registry', durationMs: Date.now() - start });

@@ -11,6 +11,7 @@ import { binaryKey, lookUpCache, withCacheLock } from '../cache.ts';
 import { isKnownRelease, requireSupported } from '../components.ts';
 import { type ReleaseNetwork, releaseNetwork } from '../download/http.ts';
 import { downloadSource } from '../download/releases.ts';
+import { isLinuxHost } from '../platform.ts';
 import { type BinaryRecipe, recipeOfBinary } from '../recipes.ts';
 import { type BinarySource, isFatal } from '../source.ts';
 import { type KubeadmVersions, storeKubeadmVersions } from './store.ts';
@@ -58,7 +59,10 @@ export async function discoverRelease(ctx: Context, version: string, options: Di
   });
 }
 
+const ONLY_LINUX = 'kubeadm runs only on Linux';
+
 async function askCached(ctx: Context, kubeadm: BinaryRecipe): Promise<KubeadmVersions> {
+  if (!isLinuxHost()) throw new Error(ONLY_LINUX);
   const found = await lookUpCache(binaryKey(kubeadm));
   if (found.state !== 'cached') throw new Error(`kubeadm is ${found.state}`);
   const argv = [found.entry.path, 'config', 'images', 'list', '--kubernetes-version', kubeadm.version];
@@ -72,6 +76,7 @@ async function askObtained(
   network: ReleaseNetwork,
   opener?: BundleOpener,
 ): Promise<KubeadmVersions> {
+  if (!isLinuxHost()) throw new Error(ONLY_LINUX);
   const bundle = opener === undefined ? [] : [bundleSource(await opener(ctx))];
   const reasons: string[] = [];
   const obtain = async (source: BinarySource) => {

@@ -1,5 +1,3 @@
-// The phases of a restore that only a kubeadm cluster has. A killed run starts over with the first.
-import { goArch } from '../../artifacts/components.ts';
 import type { SavedMachine } from '../../backup-archive/machine-files.ts';
 import { fenceKubeadmMachine } from '../../change/recovery/fence-kubeadm.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
@@ -22,8 +20,8 @@ import { filesOfStage, putFiles } from './files.ts';
 import type { Targets } from './targets.ts';
 
 export interface KubeadmSource extends Omit<RestoreSource, 'material'>, Targets {
-  /** The binary on this host that restores the snapshot. */
-  readonly etcdutl: string;
+  /** By machine: the path on this host of the binary for its architecture. */
+  readonly etcdutl: Readonly<Record<string, string>>;
   /** Where machines keep the files that this run replaces. */
   readonly savedDir: string;
 }
@@ -100,7 +98,7 @@ export function membersPhase(source: KubeadmSource): Phase {
   return {
     id: 'restore-members',
     title: 'Restore the etcd members',
-    plan: (_spec, { machines }, results = []) =>
+    plan: (_spec, _observed, results = []) =>
       members.flatMap(({ saved, member: { name, peerUrls, dataDir = '', walDir = '' } }) => [
         stepOn(
           saved.name,
@@ -108,8 +106,7 @@ export function membersPhase(source: KubeadmSource): Phase {
           `restore the snapshot of ${meta.takenAt} (revision ${meta.revision}) into ${dataDir}`,
           'all members begin with the same data, in a new etcd cluster',
           async (ctx, remote) => {
-            const runsThere = machines[saved.name]?.facts?.arch === goArch();
-            const member = { name, peerUrls: peerUrls.join(','), cluster, dataDir, ...(runsThere ? { etcdutl } : {}) };
+            const member = { name, peerUrls: peerUrls.join(','), cluster, dataDir, etcdutl: etcdutl[saved.name] };
             await restoreData(ctx, remote, member, source, newRevision(source, results));
             await remote.exec(ctx, ['sh', '-c', renderScript(finishMember), 'finish', dataDir, walDir]);
           },

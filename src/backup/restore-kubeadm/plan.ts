@@ -36,8 +36,13 @@ export async function planKubeadmRestore(
   const others = await requireOthersOff(ctx, fleet, observed, targets, backup);
   const off = others.map((name) => `${name} is no member of the restored etcd: keep it off until it has been reset`);
   for (const text of [...targets.warnings, ...versions, ...off]) ctx.emit('warning', { text });
+  const paths: Record<string, string> = {};
+  for (const { saved } of targets.restored) {
+    const arch = observed.machines[saved.name]?.facts?.arch;
+    if (saved.layout.member) paths[saved.name] = (await nearestEtcdutl(ctx, meta.etcdVersion, bundle, arch)).path;
+  }
   const savedDir = replacedFilesDir();
-  const source: KubeadmSource = { meta, snapshotPath, etcdToken, etcdutl: etcdutl.path, savedDir, ...targets };
+  const source: KubeadmSource = { meta, snapshotPath, etcdToken, etcdutl: paths, savedDir, ...targets };
   const dataDirs = new Map(
     targets.restored.flatMap(({ saved: { name, layout } }) =>
       layout.member?.dataDir ? [[name, layout.member.dataDir] as const] : [],

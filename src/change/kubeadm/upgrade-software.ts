@@ -1,8 +1,10 @@
 // Gives a node another version of kubeadm, the kubelet and kubectl, the way that it got the present one.
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
+import { forArch } from '../../artifacts/platform.ts';
 import { discoverRelease } from '../../artifacts/releases/learn.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { readArch } from '../../machines/commands.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { InstalledProgram, Layout } from '../../node/layout.ts';
 import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
@@ -80,7 +82,8 @@ export async function stageSoftware(ctx: Context, tools: Toolbox, name: string, 
     else {
       await discoverRelease(ctx, version, { bundle: tools.bundle });
       const artifact = requiredArtifacts(spec).filter((one) => one.kind === 'binary' && one.name === program.name);
-      for (const cached of await tools.artifacts(ctx, artifact)) await host.upload(ctx, cached.path, path, 0o755);
+      for (const cached of await tools.artifacts(ctx, forArch(artifact, await readArch(ctx, host))))
+        await host.upload(ctx, cached.path, path, 0o755);
     }
     const has = await programVersion(ctx, host, path);
     if (has !== version)

@@ -1,4 +1,6 @@
+import { architecturesOf } from '../../artifacts/architectures.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
+import { forArchitectures } from '../../artifacts/platform.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Phase, Step } from '../step.ts';
@@ -24,7 +26,7 @@ function artifactSteps(spec: ClusterSpec, observed: Observed): Step[] {
       title: `download ${missing.length} ${missing.length === 1 ? 'artifact' : 'artifacts'} (${summary(missing)})`,
       why: 'not in the cache',
       run: async (ctx, tools) => {
-        await tools.artifacts(ctx, requiredArtifacts(spec));
+        await tools.artifacts(ctx, forArchitectures(requiredArtifacts(spec), architecturesOf(observed.machines)));
       },
     },
   ];

@@ -1,5 +1,6 @@
 // Stand-ins for permanently lost etcd members, on the machine of a member that is left (ADR 0013).
 import { componentVersions, requiredArtifacts } from '../../artifacts/catalog.ts';
+import { forArch } from '../../artifacts/platform.ts';
 import { peerAddress } from '../../cluster/etcd/members.ts';
 import { moveLeader, removeMember } from '../../cluster/etcd/membership.ts';
 import { readSurvivor, type SurvivingMember } from '../../cluster/etcd/survivors.ts';
@@ -7,6 +8,7 @@ import { quorum } from '../../cluster/quorum.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
+import { readArch } from '../../machines/commands.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { deleteCommand } from '../../node/delete.ts';
 import { STAND_IN_DATA_DIR, STAND_IN_DIR } from '../../node/paths.ts';
@@ -189,7 +191,7 @@ function flagsOf(
 async function uploadProgram(ctx: Context, tools: Toolbox, remote: Machine): Promise<void> {
   const { kubernetesVersion } = tools.fleet.spec;
   const wanted = requiredArtifacts(tools.fleet.spec).filter(({ kind, name }) => kind === 'binary' && name === 'etcd');
-  const [program] = await tools.artifacts(ctx, wanted);
+  const [program] = await tools.artifacts(ctx, forArch(wanted, await readArch(ctx, remote)));
   if (program === undefined) {
     throw new QuorateError(
       'ARTIFACT_UNAVAILABLE',

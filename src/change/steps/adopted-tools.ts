@@ -1,6 +1,6 @@
 // The packages and binaries that quorate's timers and commands need on a host of an adopted cluster.
 import { rehearsalPrograms } from '../../artifacts/catalog.ts';
-import { goArch } from '../../artifacts/components.ts';
+import { forArch } from '../../artifacts/platform.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -96,13 +96,8 @@ export function etcdToolSteps(input: NodeInput): readonly Step[] {
 
 async function uploadTools(ctx: Context, tools: Toolbox, input: NodeInput, names: readonly string[]): Promise<void> {
   const { spec, machine, facts } = input;
-  if (facts.arch !== goArch()) {
-    const text = `${machine.name} has no ${names.join(' or ')}, and is ${facts.arch} while this host is ${goArch()}`;
-    const hint = `on ${machine.name}, copy them from a release of etcd to /usr/local/bin; or run quorate on ${facts.arch}`;
-    throw new QuorateError('MACHINE_UNFIT', text, { hint });
-  }
   const wanted = rehearsalPrograms(nearestRelease(spec.kubernetesVersion)).filter(({ name }) => names.includes(name));
-  for (const { artifact, path } of await tools.artifacts(ctx, wanted))
+  for (const { artifact, path } of await tools.artifacts(ctx, forArch(wanted, facts.arch)))
     await tools.fleet.machine(machine.name).upload(ctx, path, `${TOOLS_DIR}/${artifact.name}`, 0o755);
 }
 

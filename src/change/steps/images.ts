@@ -2,6 +2,7 @@
 // up, and a node may not reach a registry when it needs them.
 import { allArtifacts, requiredArtifacts } from '../../artifacts/catalog.ts';
 import { compressedArchive } from '../../artifacts/compressed.ts';
+import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, ImageArtifact } from '../../artifacts/types.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
@@ -39,7 +40,7 @@ export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: Machi
       : { title: `pin ${list(unpinned)}`, why: 'the kubelet may delete images that are not pinned' };
   const run: Step['run'] = async (ctx, tools) => {
     const remote = tools.fleet.machine(machine.name);
-    await loadImages(ctx, tools, remote, missing);
+    await loadImages(ctx, tools, remote, forArch(missing, facts.arch));
     await label(ctx, remote, 'pinned', [...new Set([...missing, ...unpinned].map(({ reference }) => reference))]);
   };
   return [{ id: `${machine.name}/images`, lane, machine: machine.name, ...words, run }];

@@ -1,4 +1,5 @@
 import { nodeExporter, requiredArtifacts, withFips } from '../../artifacts/catalog.ts';
+import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -109,7 +110,7 @@ export async function installBinaries(
   const machine = tools.fleet.machine(name);
   if (missing.length === 0) return;
   const stamp = await readStamp(ctx, machine, facts);
-  const cached = await tools.artifacts(ctx, missing);
+  const cached = await tools.artifacts(ctx, forArch(missing, facts.arch));
   // If this run is killed, each program may have either version. The next run then installs it again.
   const replaced = missing.filter(({ installPath }) => installPath in stamp);
   for (const { installPath } of replaced) stamp[installPath] = { version: 'unknown', sha256: '' };

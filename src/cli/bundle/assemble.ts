@@ -1,6 +1,7 @@
 // Assembles a bundle: artifacts, OS packages, quorate itself, and an SBOM that covers them all.
 
 import { type BundleFile, bundledSystems, QUORATE_PROGRAM, README, SBOM } from '../../artifacts/bundle/format.ts';
+import { type Bundle, bundledArchitectures } from '../../artifacts/bundle/open.ts';
 import { renderSbom, type SbomComponent, sbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
 import { artifactFile, textFile, writeBundle } from '../../artifacts/bundle/write.ts';
@@ -19,7 +20,10 @@ import { cliDistribution } from './own-files.ts';
 /** What `quorate artifacts bundle -o json` prints. */
 export interface BundleReport {
   readonly path: string;
+  /** The first of `architectures`. */
   readonly architecture: string;
+  /** Of the machines that the bundle serves. */
+  readonly architectures: readonly string[];
   /** Absent with --verify. */
   readonly kubernetesVersion?: string;
   readonly files: number;
@@ -34,9 +38,18 @@ export interface BundleReport {
 }
 
 /** The part of the report that comes from the checksum list. */
-export function bundleReport(path: string, sums: ReadonlyMap<string, string>): Omit<BundleReport, 'problems'> {
+export function bundleReport(bundle: Bundle): Omit<BundleReport, 'problems'> {
+  const { dir: path, sums } = bundle;
+  const architectures = bundledArchitectures(bundle);
   const hasQuorate = sums.has(`${QUORATE_PROGRAM}/quorate`);
-  return { path, architecture: goArch(), files: sums.size, systems: bundledSystems(sums), hasQuorate };
+  return {
+    path,
+    architecture: architectures[0] ?? '',
+    architectures,
+    files: sums.size,
+    systems: bundledSystems(sums),
+    hasQuorate,
+  };
 }
 
 interface MakeOptions {
@@ -57,9 +70,10 @@ export async function makeBundle(
   const problems: string[] = [];
   const files: BundleFile[] = [...cached.map(artifactFile), ...(charts?.files ?? [])];
   const components: SbomComponent[] = [...(await componentsOf(cached)), ...(charts?.components ?? [])];
+  const architectures = bundledArchitectures({ sums: sumsOf(files) });
   for (const system of systems ?? (await hostSystem())) {
     try {
-      const repository = await makeRepository(ctx, system);
+      const repository = await makeRepository(ctx, system, architectures);
       files.push(...repository.files);
       components.push(...repository.components);
     } catch (error) {
@@ -74,17 +88,21 @@ export async function makeBundle(
   const subject = { name: 'kubernetes-cluster', version: kubernetesVersion };
   const all = [
     textFile(SBOM, renderSbom(subject, { version: VERSION }, components)),
-    textFile(README, readme(kubernetesVersion)),
+    textFile(README, readme(kubernetesVersion, architectures)),
     ...files,
   ];
   await writeBundle(ctx, dir, all, { key });
   return {
-    ...bundleReport(dir, new Map(all.map(({ path, sha256 }) => [path, sha256]))),
+    ...bundleReport({ dir, sums: sumsOf(all) }),
     kubernetesVersion,
     sizeBytes: all.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     ...(key === undefined ? {} : { signedBy: fingerprintOf(key) }),
     problems,
   };
+}
+
+function sumsOf(files: readonly BundleFile[]): Bundle['sums'] {
+  return new Map(files.map(({ path, sha256 }) => [path, sha256]));
 }
 
 /** One line: apt's first error, or how to add missing sources. */
@@ -106,9 +124,10 @@ async function componentsOf(cached: readonly CachedArtifact[]): Promise<SbomComp
 
 const readme = (
   version: string,
-) => `Everything for a Kubernetes ${version} cluster on hosts without a network (${goArch()}).
+  architectures: readonly string[],
+) => `Everything for a Kubernetes ${version} cluster on hosts without a network (${architectures.join(', ')}).
 
-  cp -r quorate /opt/              # quorate with Node.js
+  cp -r quorate /opt/              # quorate with Node.js, for ${process.platform}-${goArch()}
   /opt/quorate/quorate up -f cluster.yaml --bundle .
 
 Check every file:  sha256sum --quiet -c SHA256SUMS

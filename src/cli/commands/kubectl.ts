@@ -5,6 +5,7 @@ import { Argument } from 'commander';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { isKnownRelease } from '../../artifacts/components.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
+import { forThisHost } from '../../artifacts/platform.ts';
 import { openFleet } from '../../change/open-cluster.ts';
 import { type ApiRoute, apiRouteTo } from '../../cluster/kube/api-route.ts';
 import { findApi, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
@@ -64,7 +65,7 @@ async function kubectlPath(spec: ClusterSpec): Promise<string> {
   // An adopted cluster can run a version for which quorate has no artifacts.
   if (!isOurs(spec, 'kubelet') && !isKnownRelease(spec.kubernetesVersion)) return 'kubectl';
   const wanted = requiredArtifacts(spec).filter(({ name }) => name === 'kubectl');
-  const [cached] = await listArtifacts(wanted);
+  const [cached] = await listArtifacts(forThisHost(wanted));
   return cached?.state === 'cached' && cached.path !== undefined ? cached.path : 'kubectl';
 }
 

@@ -1,5 +1,6 @@
 // Builds a cluster or brings it in line with cluster.yaml, for `up`, `apply` and `upgrade`.
 
+import { rememberArchitectures } from '../../artifacts/architectures.ts';
 import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
@@ -31,6 +32,7 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
   return changeCluster(ctx, spec, { ...options, verb }, async ({ apply }) => {
     const inspections = inspectionRequests(spec, { onlyNew: true, diskMs: QUICK_DISK_TEST_MS });
     const cluster = await openCluster(ctx, spec, options, inspections);
+    await rememberArchitectures(spec, cluster.observed.machines);
     await preflight(ctx, spec, cluster.observed, options.bundle);
     const { report } = await apply(cluster, UP_PHASES);
     const key = await uncopiedKey(spec, cluster.observed);

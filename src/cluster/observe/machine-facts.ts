@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { archOfUname } from '../../artifacts/platform.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { firstLine, fromBase64, parseJson } from '../../core/text.ts';
@@ -56,8 +57,6 @@ const rehearsalState: z.ZodType<RehearsalState> = z.object({
 const CAP_SYS_RESOURCE = 24n;
 /** The unit of times in /proc/PID/stat (USER_HZ is 100 on amd64 and arm64). */
 const TICK_MS = 10;
-/** Maps `uname -m` to GOARCH. */
-const GO_ARCH: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' };
 
 /** Reads the facts in one command. Throws MACHINE_UNREACHABLE and what exec throws. */
 export async function readMachineFacts(ctx: Context, machine: Machine): Promise<MachineFacts> {
@@ -122,7 +121,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     hostname: facts.hostname ?? '',
     os: { id: facts['os-id'] ?? '', versionId: facts['os-version'] ?? '', name: facts['os-name'] ?? '' },
     kernel: facts.kernel ?? '',
-    arch: GO_ARCH[facts.arch ?? ''] ?? facts.arch ?? '',
+    arch: archOfUname(facts.arch ?? ''),
     machineId: facts['machine-id'] ?? '',
     bootId: facts['boot-id'] ?? '',
     cpus: number('cpus'),

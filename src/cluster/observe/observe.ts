@@ -1,9 +1,11 @@
 // Observes the whole cluster. Anything unreachable is reported as data, never thrown.
 
+import { architecturesOf } from '../../artifacts/architectures.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { isLocallyBuilt } from '../../artifacts/oci.ts';
+import { forArchitectures } from '../../artifacts/platform.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, toQuorateError } from '../../core/errors.ts';
@@ -57,10 +59,9 @@ export interface ObserveOptions {
 export async function observe(ctx: Context, fleet: Fleet, options: ObserveOptions = {}): Promise<Observed> {
   const takenAtMs = Date.now();
   const { etcd: planned, monitoring, registries } = fleet.spec;
-  const [machines, hostPrepared, artifacts, bucketFiles, registryAccess, alertmanagerConfig] = await Promise.all([
+  const [machines, hostPrepared, bucketFiles, registryAccess, alertmanagerConfig] = await Promise.all([
     observeMachines(ctx, fleet, options),
     fleet.provider?.isHostPrepared(ctx, fleet.spec) ?? true,
-    observeArtifacts(fleet),
     observeBucketFiles(planned.snapshots.s3),
     registries && observeRegistryAccess(ctx, registries),
     observeAlertmanagerFile(monitoring.alertmanagerConfig),
@@ -71,7 +72,7 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
     leaving: fleet.leaving,
     ...(fleet.wipeForeign.length === 0 ? {} : { wipeForeign: fleet.wipeForeign }),
     hostPrepared,
-    ...artifacts,
+    ...(await observeArtifacts(fleet, machines)),
     ...bucketFiles,
     ...(registryAccess === undefined ? {} : { registryAccess }),
     ...(alertmanagerConfig === undefined ? {} : { alertmanagerConfig }),
@@ -138,14 +139,19 @@ function whyNoServer(spec: ClusterSpec, machine: ObservedMachine | undefined): s
   return hasServed ? `${missing} is missing` : 'not installed yet';
 }
 
-async function observeArtifacts(fleet: Fleet): Promise<Pick<Observed, 'missingArtifacts' | 'cachedEnvoy'>> {
+async function observeArtifacts(
+  fleet: Fleet,
+  machines: Observed['machines'],
+): Promise<Pick<Observed, 'missingArtifacts' | 'cachedEnvoy'>> {
   // An adopted cluster can run a version for which quorate has no artifacts.
   if (!isOurs(fleet.spec, 'kubelet')) return { missingArtifacts: [] };
-  const listed = await listArtifacts(requiredArtifacts(fleet.spec));
+  const listed = await listArtifacts(forArchitectures(requiredArtifacts(fleet.spec), architecturesOf(machines)));
   const cilium = listed.find(({ artifact }) => artifact.name === 'cilium');
   const isPacked = cilium?.path === undefined ? undefined : await isLocallyBuilt(cilium.path);
   return {
-    missingArtifacts: listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact.name),
+    missingArtifacts: listed
+      .filter(({ state }) => state !== 'cached')
+      .map(({ artifact: { name, platform } }) => (platform ? `${name} for ${platform}` : name)),
     ...(isPacked === undefined ? {} : { cachedEnvoy: !isPacked }),
   };
 }

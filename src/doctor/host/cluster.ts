@@ -1,7 +1,9 @@
+import { knownArchitectures } from '../../artifacts/architectures.ts';
 import { GO_VERSION, toolchainUrls } from '../../artifacts/build/index.ts';
 import { bundleContains } from '../../artifacts/bundle/open.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
+import { forArchitectures } from '../../artifacts/platform.ts';
 import { upstreamUrls } from '../../artifacts/pull.ts';
 import type { Artifact } from '../../artifacts/types.ts';
 import type { Context } from '../../core/context.ts';
@@ -20,7 +22,7 @@ export const sourcesCheck: HostCheck = {
   title: 'all artifacts are available',
   run: async (ctx, { host, spec, bundle }) => {
     if (!isOurs(spec, 'kubelet')) return skipped('the machines of an adopted cluster have their own');
-    const listed = await listArtifacts(requiredArtifacts(spec));
+    const listed = await listArtifacts(forArchitectures(requiredArtifacts(spec), await knownArchitectures(spec)));
     const uncached = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
     if (uncached.length === 0) return ok('all are in the cache');
     const opened = await bundle?.(ctx);

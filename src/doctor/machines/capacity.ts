@@ -1,6 +1,7 @@
 // Resources and system of each machine. Local machines share this host, which has its own checks.
 
 import { goArch } from '../../artifacts/components.ts';
+import { ARCHITECTURES } from '../../artifacts/platform.ts';
 import { minFreeBytes } from '../../cluster/health/disks.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../cluster/health/health.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
@@ -131,9 +132,9 @@ export const machineSystemCheck = eachHost(
       const fix = `install and upgrade the packages of ${machine.name} by hand`;
       return missing.includes('apt-get') ? { state: 'warning', what: 'lacks apt-get', fix } : undefined;
     }
-    if (facts.arch !== '' && facts.arch !== goArch()) {
-      const what = `is ${facts.arch} and this host is ${goArch()}; quorate installs binaries for this host's architecture`;
-      return { state: unlessJoined(seen), what, fix: `run quorate on a host with ${facts.arch}` };
+    if (!['', goArch(), ...ARCHITECTURES].includes(facts.arch)) {
+      const what = `is ${facts.arch}, for which quorate has no binaries`;
+      return { state: unlessJoined(seen), what, fix: `use a machine with ${ARCHITECTURES.join(' or ')}` };
     }
     if (isNode(machine) && isOld(facts.kernel)) {
       const what = `runs Linux ${facts.kernel}; kube-proxy needs ${LEAST_KERNEL.join('.')} or later`;

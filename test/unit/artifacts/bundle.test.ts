@@ -97,12 +97,14 @@ describe('a bundle', () => {
     });
   });
 
-  it.skipIf(goArch() === 'arm64')('is refused with programs for another architecture', async () => {
+  it.skipIf(goArch() === 'arm64')("serves only machines of its binaries' architecture", async () => {
     await write();
     await writeFile(join(dir, 'runc/v1.5.2/runc'), ARM_PROGRAM);
-    await expect(open()).rejects.toMatchObject({
+    const check = (arch: string) => refuseBadBundle(recordingContext().ctx, () => open(), [arch]);
+    await check('arm64');
+    await expect(check('amd64')).rejects.toMatchObject({
       code: 'BUNDLE_UNFIT',
-      message: `${join(dir, 'runc/v1.5.2/runc')} is for arm64, and this host is ${goArch()}`,
+      message: `the bundle ${dir} is for arm64, and the cluster has amd64 machines`,
     });
   });
 });

@@ -14,6 +14,7 @@ export const command: CommandDefinition = {
   examples: [
     ['quorate artifacts pull', 'so that up, restore and rehearsal need no network'],
     ['quorate artifacts pull etcdutl', 'one artifact'],
+    ['quorate artifacts pull --arch arm64', 'for arm64 machines'],
     ['quorate artifacts pull cilium --replace-packed', "upstream's image, once its registry is reachable"],
     ['quorate artifacts pull --bundle /mnt/usb', 'from a bundle'],
   ],

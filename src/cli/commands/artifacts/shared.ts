@@ -1,5 +1,6 @@
 // Options and output that the artifacts commands share.
 import { Argument, Option } from 'commander';
+import { knownArchitectures } from '../../../artifacts/architectures.ts';
 import type { BundleOpener } from '../../../artifacts/bundle/open.ts';
 import { upstreamReference } from '../../../artifacts/bundle/sbom.ts';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../../artifacts/catalog.ts';
 import { type ListedArtifact, listArtifacts } from '../../../artifacts/list.ts';
 import { archiveDigest } from '../../../artifacts/oci.ts';
+import { ARCHITECTURES, forArchitectures, platformOf } from '../../../artifacts/platform.ts';
 import { discoverRelease } from '../../../artifacts/releases/learn.ts';
 import type { Artifact } from '../../../artifacts/types.ts';
 import { QuorateError } from '../../../core/errors.ts';
@@ -30,6 +32,10 @@ export const SELECTION_OPTIONS = {
   arguments: [new Argument('[artifacts...]', 'names of artifacts (default: all that the cluster needs)')],
   options: [
     new Option('--kubernetes-version <version>', "default: the cluster file's"),
+    new Option(
+      '--arch <list>',
+      `architectures of the machines: ${ARCHITECTURES.join(', ')} (default: as quorate up found them, else this host's)`,
+    ).argParser(listOf('--arch', 'architecture', ARCHITECTURES)),
     new Option('--with-monitoring', 'include monitoring artifacts (default: from the cluster file)'),
     new Option('--with-cilium', 'include Cilium artifacts (default: from the cluster file)'),
     new Option('--with-tests', 'include artifacts that only tests need'),
@@ -37,7 +43,20 @@ export const SELECTION_OPTIONS = {
   ],
 };
 
+/** Parses the value of an option that lists choices, separated by commas. */
+export function listOf(option: string, what: string, choices: readonly string[]): (text: string) => readonly string[] {
+  return (text) => {
+    const names = text.split(',').map((name) => name.trim());
+    const unknown = names.find((name) => !choices.includes(name));
+    if (unknown === undefined) return [...new Set(names)];
+    throw new QuorateError('USAGE', `${option}: unknown ${what} "${unknown}"`, {
+      hint: `choose from ${choices.join(', ')}`,
+    });
+  };
+}
+
 export interface SelectionFlags {
+  readonly arch?: readonly string[];
   readonly kubernetesVersion?: string;
   readonly withMonitoring?: boolean;
   readonly withCilium?: boolean;
@@ -76,11 +95,13 @@ export async function selectArtifacts(
   const kubernetesVersion = withVPrefix(flags.kubernetesVersion ?? spec.kubernetesVersion);
   await discoverRelease(session.ctx, kubernetesVersion, bundle);
   const fips = flags.fips ?? spec.fips;
+  const architectures = flags.arch ?? (await knownArchitectures(await session.spec()));
   if (names.length > 0) {
     const all = allArtifacts(kubernetesVersion);
     for (const name of names) requireKnown(name, all);
     const named = all.filter(({ name }) => names.includes(name));
-    return { kubernetesVersion, registries, artifacts: withFips(named, fips) };
+    const wanted = named.flatMap((one) => (one.name === 'helm' ? one : forArchitectures([one], architectures)));
+    return { kubernetesVersion, registries, artifacts: withFips(wanted, fips) };
   }
   const monitoring = { enabled: flags.withMonitoring === true || monitored.enabled };
   const required = requiredArtifacts({ ...spec, kubernetesVersion, monitoring, networking, fips });
@@ -90,8 +111,7 @@ export async function selectArtifacts(
     kubernetesVersion,
     registries,
     artifacts: [
-      ...required,
-      ...withFips(added, fips),
+      ...forArchitectures([...required, ...withFips(added, fips)], architectures),
       ...(spec.addons?.some(({ chart }) => chart) ? [helmArtifact(fips)] : []),
       ...(flags.withTests ? testArtifacts() : []),
     ],
@@ -135,6 +155,10 @@ function shortSigner(signedBy = '-'): string {
 function render({ artifacts, cacheDir, kubernetesVersion }: ArtifactReport, theme: Theme): string {
   const { green, red, yellow } = theme.style;
   const colours = { cached: green, corrupt: red, missing: yellow };
+  const platform = {
+    header: 'PLATFORM',
+    value: ({ artifact }: Row) => (artifact.kind === 'manifest' ? '-' : platformOf(artifact)),
+  };
   const table = renderTable<Row>(
     [
       { header: 'KIND', value: ({ artifact }) => artifact.kind },
@@ -145,6 +169,7 @@ function render({ artifacts, cacheDir, kubernetesVersion }: ArtifactReport, them
       { header: 'DIGEST', value: ({ digest, sha256 }) => shortDigest(digest ?? (sha256 && `sha256:${sha256}`)) },
       { header: 'SIZE', value: ({ sizeBytes }) => (sizeBytes === undefined ? '-' : bytes(sizeBytes)), align: 'right' },
       { header: 'SIGNER', value: ({ signedBy }) => shortSigner(signedBy) },
+      ...(artifacts.some(({ artifact }) => artifact.platform !== undefined) ? [platform] : []),
     ],
     artifacts,
     theme,
