@@ -1,7 +1,6 @@
 // One hash over all keys of etcd, and the number of objects (ADR 0012). A restore changes neither.
 import { LARGE_REQUEST_OPTIONS } from '../cluster/etcd/deadline.ts';
 import { etcdctl } from '../cluster/etcd/etcdctl.ts';
-import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { lastLine, shellJoin } from '../core/text.ts';
@@ -26,22 +25,12 @@ function contentCommand(etcdctl: readonly string[], revision = 0): readonly stri
 /** Computed on the machine, so that millions of keys never travel. Throws ETCD_UNAVAILABLE for an incomplete list. */
 export async function readKeyspaceSummary(
   ctx: Context,
-  machine: Machine,
+  machine: Pick<Machine, 'name' | 'exec'>,
   revision?: number,
   client: readonly string[] = etcdctl(),
 ): Promise<KeyspaceSummary> {
   const { stdout, stderr } = await machine.exec(ctx, contentCommand(client, revision), LARGE_REQUEST_OPTIONS);
   return requireContent(stdout, stderr, machine.name);
-}
-
-/** Like readKeyspaceSummary, with etcdctl on this host. */
-export async function readLocalKeyspaceSummary(
-  ctx: Context,
-  client: readonly string[],
-  revision: number,
-): Promise<KeyspaceSummary> {
-  const { stdout, stderr } = await runCommand(ctx, contentCommand(client, revision), LARGE_REQUEST_OPTIONS);
-  return requireContent(stdout, stderr, 'this host');
 }
 
 function requireContent(stdout: string, stderr: string, where: string): KeyspaceSummary {

@@ -1,10 +1,10 @@
-// `quorate etcd snapshot rehearse`: restores a backup beside the cluster, into an etcd and an API server on this host,
+// `quorate etcd snapshot rehearse`: restores a backup beside the cluster, into a temporary etcd and API server,
 // and checks what they contain.
 
 import {
   countDifferences,
   type KeyspaceSummary,
-  readLocalKeyspaceSummary,
+  readKeyspaceSummary,
   resourceName,
 } from '../backup-archive/content.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
@@ -13,8 +13,6 @@ import type { CheckedCondition } from '../cluster/health/condition.ts';
 import type { BackgroundProcess } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { workDir } from '../core/paths.ts';
-import { createScratchDir } from '../core/scratch.ts';
 import { timeoutSignal } from '../core/time-factor.ts';
 import { formatDuration, throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -23,6 +21,8 @@ import { BACKUP_STATE_DIR } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { type AvailablePrograms, programsForKubeadm, programsToRehearse } from './programs.ts';
+import { chooseRehearsalMachine, siteOnMachine } from './rehearsal-machine.ts';
+import { type RehearsalSite, siteOnThisHost } from './rehearsal-site.ts';
 import { checkSavedMachines, DEFAULT_ETCD_PREFIX, etcdPrefixOf, usesKms } from './saved-machines.ts';
 import {
   apiGet,
@@ -49,6 +49,8 @@ export interface RehearsalReport {
   readonly snapshotBytes: number;
   readonly kubernetesVersion: string;
   readonly conditions: readonly CheckedCondition[];
+  /** The control plane that ran etcd and the API server. Absent for this host. */
+  readonly ranOn?: string;
   /** Control planes that stored the result, which `status` shows. */
   readonly recordedOn: readonly string[];
   readonly durationMs: number;
@@ -62,11 +64,12 @@ export async function rehearseBackup(
   ctx: Context,
   spec: ClusterSpec,
   wanted: string,
-  options: DriverOptions & OpenBackupOptions = {},
+  options: DriverOptions & OpenBackupOptions & { readonly on?: string } = {},
 ): Promise<RehearsalReport> {
   const startMs = Date.now();
   const at = new Date(startMs).toISOString();
   const fleet = openFleet(ctx, spec, options);
+  const on = await chooseRehearsalMachine(ctx, fleet, options.on);
   let archive = wanted;
   try {
     const found = await findBackup(ctx, fleet, wanted);
@@ -74,9 +77,10 @@ export async function rehearseBackup(
     return await withOpenBackup(ctx, fleet, found, options, async (backup) => {
       const available =
         backup.machines === undefined
-          ? { programs: await programsToRehearse(ctx, spec, found.label, options.bundle) }
-          : await programsForKubeadm(ctx, backup.meta, options.bundle);
-      const { conditions, restoreMs } = await runChecks(ctx, spec, backup, available);
+          ? { programs: await programsToRehearse(ctx, spec, found.label, options.bundle, on?.arch) }
+          : await programsForKubeadm(ctx, backup.meta, options.bundle, on?.arch);
+      const site = await (on ? siteOnMachine(ctx, on.machine, backup.meta.snapshotBytes) : siteOnThisHost(ctx));
+      const { conditions, restoreMs } = await runChecks(ctx, spec, site, backup, available);
       const failures = conditions.filter(({ state }) => state === 'failed');
       const error = failures.map(({ title, detail }) => `${title}: ${detail}`).join('; ');
       const { takenAt, snapshotBytes, kubernetesVersion } = backup.meta;
@@ -94,6 +98,7 @@ export async function rehearseBackup(
         snapshotBytes,
         kubernetesVersion,
         conditions,
+        ranOn: on?.machine.name,
         recordedOn: await record(ctx, fleet, state),
         durationMs: Date.now() - startMs,
       };
@@ -131,20 +136,20 @@ interface CheckResult {
   readonly restoreMs?: number;
 }
 
-/** Always stops the processes and removes their directory; after a crash, the next rehearsal does that. */
+/** Always stops the processes and removes their directory. */
 async function runChecks(
   ctx: Context,
   spec: ClusterSpec,
+  site: RehearsalSite,
   backup: OpenBackup,
   { programs, withoutEtcd, withoutApiServer }: AvailablePrograms,
 ): Promise<CheckResult> {
   const startMs = Date.now();
   const { meta } = backup;
-  const checks = new CheckRunner(ctx);
-  const scratch = await createScratchDir(workDir(), 'rehearsal');
+  const checks = new CheckRunner(ctx, site.name);
   const running: BackgroundProcess[] = [];
   try {
-    const cluster = await prepareScratchCluster(scratch.path, programs);
+    const cluster = await prepareScratchCluster(site, programs);
     if (backup.machines !== undefined) {
       const title = 'the backup has the files of every control plane and etcd machine';
       await checks.run('files', title, async () => checkSavedMachines(spec, backup));
@@ -171,10 +176,12 @@ async function runChecks(
       return `kube-apiserver ${meta.kubernetesVersion} is ready after ${formatDuration(Date.now() - from)}`;
     });
     await checkApi(ctx, checks, cluster, etcdPrefixOf(backup) === DEFAULT_ETCD_PREFIX ? objects : undefined);
+    // A machine that has died meanwhile fails checks too, which says nothing about the backup.
+    await site.exec(ctx, ['true']);
     return { conditions: checks.results, restoreMs };
   } finally {
     for (const program of running.reverse()) await program.stop();
-    await scratch.remove();
+    await site.remove();
   }
 }
 
@@ -196,7 +203,7 @@ async function checkContent(
     );
   });
   await checks.run('content-hash', 'every key is present, at its revision and version', async () => {
-    content = await readLocalKeyspaceSummary(ctx, scratchEtcdctlArgv(cluster), meta.revision);
+    content = await readKeyspaceSummary(ctx, cluster.site, meta.revision, scratchEtcdctlArgv(cluster));
     if (content.contentHash === meta.contentHash) return `${content.keys} keys`;
     throw new Error(`${content.keys} keys with a different hash; the backup records ${meta.keys}`);
   });
@@ -278,9 +285,11 @@ class Skip extends Error {}
 export class CheckRunner {
   readonly results: CheckedCondition[] = [];
   readonly #ctx: Context;
+  readonly #site: string;
   #blocked: string | undefined;
 
-  constructor(ctx: Context) {
+  constructor(ctx: Context, site = 'this host') {
+    this.#site = site;
     this.#ctx = ctx;
   }
 
@@ -294,7 +303,7 @@ export class CheckRunner {
     if ((await this.run(id, title, work)) === 'failed') this.#blocked ??= `${title}: failed`;
   }
 
-  /** Throws ABORTED, and HOST_UNFIT where this host is to blame and not the backup. */
+  /** Throws ABORTED, and HOST_UNFIT or MACHINE_UNREACHABLE where the site is to blame and not the backup. */
   async run(id: string, title: string, work: () => Promise<string>): Promise<CheckedCondition['state']> {
     throwIfAborted(this.#ctx);
     const start = Date.now();
@@ -308,11 +317,11 @@ export class CheckRunner {
     try {
       return add('ok', await work());
     } catch (error) {
-      if (hasCode(error, 'ABORTED')) throw error;
+      if (hasCode(error, 'ABORTED', 'MACHINE_UNREACHABLE')) throw error;
       throwIfAborted(this.#ctx);
       if (hasCode(error, 'DISK_FULL', 'COMMAND_NOT_FOUND') || HOST_FAULT.test(messageOf(error))) {
-        const hint = 'free disk space and memory on this host, or rehearse on another one';
-        throw new QuorateError('HOST_UNFIT', `cannot rehearse on this host: ${messageOf(error)}`, {
+        const hint = `free disk space and memory on ${this.#site}, or rehearse on another one`;
+        throw new QuorateError('HOST_UNFIT', `cannot rehearse on ${this.#site}: ${messageOf(error)}`, {
           hint,
           cause: error,
         });

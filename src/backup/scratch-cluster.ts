@@ -1,13 +1,8 @@
-// An etcd and an API server for a rehearsal, on loopback and free ports of this host, with certificates of their own.
-// Everything is below one private directory.
-import { mkdir, writeFile } from 'node:fs/promises';
 import https from 'node:https';
-import { createServer } from 'node:net';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { savedFile } from '../backup-archive/machine-files.ts';
 import { databaseDeadlineMs, LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from '../cluster/etcd/deadline.ts';
-import { type BackgroundProcess, startBackground } from '../core/background.ts';
-import { runCommand } from '../core/command.ts';
+import type { BackgroundProcess } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { scaled, scaledFlags, timeoutSignal } from '../core/time-factor.ts';
@@ -16,12 +11,13 @@ import { flagOf } from '../node/layout.ts';
 import { createCa, type KeyPair, loadCa } from '../pki/certificate.ts';
 import type { OpenBackup } from './open-backup.ts';
 import type { BackupPrograms } from './programs.ts';
+import { LOOPBACK, type RehearsalSite } from './rehearsal-site.ts';
 import { etcdPrefixOf, makerOf } from './saved-machines.ts';
 
 export interface ScratchCluster {
-  readonly directory: string;
+  readonly site: RehearsalSite;
   readonly programs: BackupPrograms;
-  readonly ports: { readonly client: number; readonly peer: number };
+  readonly ports: { readonly client: number; readonly peer: number; readonly api: number };
   readonly api: ApiAccess;
 }
 
@@ -33,7 +29,6 @@ export interface ApiAccess {
   readonly client: KeyPair;
 }
 
-const HOST = '127.0.0.1';
 const TTL_MS = 24 * 3_600_000;
 /** Above etcd's largest recommended database of 8 GiB, so that no quota stops the rehearsal. */
 const QUOTA_BYTES = 16 * 1024 ** 3;
@@ -45,11 +40,11 @@ const READY_DEADLINE_MS = 300_000;
 const UNREADABLE_MS = 20_000;
 
 /** Makes certificates and chooses ports. Nothing runs yet. */
-export async function prepareScratchCluster(directory: string, programs: BackupPrograms): Promise<ScratchCluster> {
+export async function prepareScratchCluster(site: RehearsalSite, local: BackupPrograms): Promise<ScratchCluster> {
   const nowMs = Date.now();
   const ca = await createCa('quorate-rehearsal-ca', nowMs);
   const issue = await loadCa(ca);
-  const sans = [HOST, 'localhost'];
+  const sans = [LOOPBACK, 'localhost'];
   const usages = ['server', 'client'] as const;
   // system:masters bypasses RBAC.
   const client = await issue(
@@ -61,52 +56,28 @@ export async function prepareScratchCluster(directory: string, programs: BackupP
     apiserver: await issue({ commonName: 'kube-apiserver', organizations: [], sans, usages, ttlMs: TTL_MS }, nowMs),
     client,
   };
-  await writeIn(directory, 'pki/ca.crt', ca.certificate);
+  await site.write('pki/ca.crt', ca.certificate);
   for (const [name, pair] of Object.entries(pairs)) {
-    await writeIn(directory, `pki/${name}.crt`, pair.certificate);
-    await writeIn(directory, `pki/${name}.key`, pair.privateKey);
+    await site.write(`pki/${name}.crt`, pair.certificate);
+    await site.write(`pki/${name}.key`, pair.privateKey);
   }
-  const [clientPort = 0, peer = 0, port = 0] = await freePorts(3);
-  const api = { port, caCertificate: ca.certificate, client };
-  return { directory, programs, ports: { client: clientPort, peer }, api };
+  const [clientPort = 0, peer = 0, port = 0] = site.ports;
+  const api = { port: await site.reach(port), caCertificate: ca.certificate, client };
+  const programs = { ...local };
+  for (const name of Object.keys(local) as (keyof BackupPrograms)[])
+    programs[name] = await site.place(name, local[name]);
+  return { site, programs, ports: { client: clientPort, peer, api: port }, api };
 }
 
-async function writeIn(directory: string, name: string, content: string | Uint8Array): Promise<string> {
-  const path = join(directory, name);
-  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  await writeFile(path, content, { mode: 0o600 });
-  return path;
-}
-
-/** All ports are held until the last one is known, so that they differ. */
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      await new Promise<void>((resolve, reject) => {
-        server.once('error', reject);
-        server.listen(0, HOST, resolve);
-      });
-      return server;
-    }),
-  );
-  const ports = servers.map((server) => {
-    const address = server.address();
-    return typeof address === 'object' && address !== null ? address.port : 0;
-  });
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
-}
-
-const pki = ({ directory }: ScratchCluster, file: string): string => join(directory, 'pki', file);
-const clientURL = ({ ports }: ScratchCluster): string => `https://${HOST}:${ports.client}`;
-const peerURL = ({ ports }: ScratchCluster): string => `https://${HOST}:${ports.peer}`;
+const pki = ({ site }: ScratchCluster, file: string): string => join(site.directory, 'pki', file);
+const clientURL = ({ ports }: ScratchCluster): string => `https://${LOOPBACK}:${ports.client}`;
+const peerURL = ({ ports }: ScratchCluster): string => `https://${LOOPBACK}:${ports.peer}`;
 
 /** Flags that etcdutl and etcd both need. */
 function identityFlags(scratch: ScratchCluster): readonly string[] {
   return [
     '--name=rehearsal',
-    `--data-dir=${join(scratch.directory, 'etcd')}`,
+    `--data-dir=${join(scratch.site.directory, 'etcd')}`,
     `--initial-cluster=rehearsal=${peerURL(scratch)}`,
     `--initial-advertise-peer-urls=${peerURL(scratch)}`,
   ];
@@ -114,8 +85,9 @@ function identityFlags(scratch: ScratchCluster): readonly string[] {
 
 /** The revision stays the same, so that etcd's own hash can be compared. Throws COMMAND_FAILED. */
 export async function restoreSnapshot(ctx: Context, scratch: ScratchCluster, snapshotPath: string): Promise<void> {
-  const argv = [scratch.programs.etcdutl, 'snapshot', 'restore', snapshotPath, ...identityFlags(scratch)];
-  await runCommand(ctx, argv, LARGE_REQUEST_OPTIONS);
+  const snapshot = await scratch.site.place('snapshot.db', snapshotPath);
+  const argv = [scratch.programs.etcdutl, 'snapshot', 'restore', snapshot, ...identityFlags(scratch)];
+  await scratch.site.exec(ctx, argv, LARGE_REQUEST_OPTIONS);
 }
 
 /** Returns once etcd responds. Throws COMMAND_FAILED with the end of its log. */
@@ -143,7 +115,7 @@ export async function startEtcd(
     // The data is temporary, so fsync is not needed.
     '--unsafe-no-fsync',
   ];
-  const etcd = await startBackground(ctx, join(scratch.directory, 'run'), 'etcd', argv, MEMORY);
+  const etcd = await scratch.site.start('etcd', argv, MEMORY);
   // etcd reads its whole database before it serves.
   const deadlineMs = READY_DEADLINE_MS + databaseDeadlineMs(snapshotBytes);
   return untilReady(ctx, etcd, { condition: "the rehearsal's etcd answers", deadlineMs }, async () => {
@@ -171,7 +143,8 @@ export async function runScratchEtcdctl(
   scratch: ScratchCluster,
   args: readonly string[],
 ): Promise<string> {
-  return (await runCommand(ctx, scaledFlags([...scratchEtcdctlArgv(scratch), ...args]), LARGE_REQUEST_OPTIONS)).stdout;
+  return (await scratch.site.exec(ctx, scaledFlags([...scratchEtcdctlArgv(scratch), ...args]), LARGE_REQUEST_OPTIONS))
+    .stdout;
 }
 
 /** The etcd keys that make an API server call out: webhooks and APIServices. */
@@ -188,7 +161,7 @@ export async function startApiServer(
 ): Promise<BackgroundProcess> {
   for (const keys of OUTWARD) await runScratchEtcdctl(ctx, scratch, ['del', '--prefix', etcdPrefixOf(backup) + keys]);
   const argv = [scratch.programs['kube-apiserver'], ...(await apiServerFlags(scratch, backup))];
-  const server = await startBackground(ctx, join(scratch.directory, 'run'), 'kube-apiserver', argv, MEMORY);
+  const server = await scratch.site.start('kube-apiserver', argv, MEMORY);
   const wait = { condition: "the rehearsal's API server is ready", deadlineMs: READY_DEADLINE_MS };
   let unreadableSinceMs: number | undefined;
   return untilReady(ctx, server, wait, async () => {
@@ -210,7 +183,7 @@ async function ownFlags(scratch: ScratchCluster, { files }: OpenBackup): Promise
   const fromBackup = async (name: string) => {
     const content = files.get(name);
     if (content === undefined) throw new QuorateError('ARCHIVE_DAMAGED', `the archive lacks ${name}`);
-    return writeIn(scratch.directory, name, content);
+    return scratch.site.write(name, content);
   };
   const manifestPath = 'etc/kubernetes/manifests/kube-apiserver.yaml';
   const manifest = Buffer.from(files.get(manifestPath) ?? '').toString();
@@ -242,7 +215,7 @@ async function kubeadmFlags(scratch: ScratchCluster, backup: OpenBackup): Promis
     return value === undefined ? [] : [`--${name}=${value}`];
   });
   return [
-    ...(encryption ? [`--encryption-provider-config=${await writeIn(scratch.directory, 'enc.yaml', encryption)}`] : []),
+    ...(encryption ? [`--encryption-provider-config=${await scratch.site.write('enc.yaml', encryption)}`] : []),
     // No token is used, and the owner's signer may be an external one.
     `--service-account-key-file=${pki(scratch, 'apiserver.key')}`,
     `--service-account-signing-key-file=${pki(scratch, 'apiserver.key')}`,
@@ -253,9 +226,9 @@ async function kubeadmFlags(scratch: ScratchCluster, backup: OpenBackup): Promis
 
 async function apiServerFlags(scratch: ScratchCluster, backup: OpenBackup): Promise<readonly string[]> {
   return [
-    `--bind-address=${HOST}`,
-    `--advertise-address=${HOST}`,
-    `--secure-port=${scratch.api.port}`,
+    `--bind-address=${LOOPBACK}`,
+    `--advertise-address=${LOOPBACK}`,
+    `--secure-port=${scratch.ports.api}`,
     '--endpoint-reconciler-type=none',
     `--etcd-servers=${clientURL(scratch)}`,
     `--etcd-cafile=${pki(scratch, 'ca.crt')}`,
@@ -311,7 +284,7 @@ export function apiGet(
   const signal = AbortSignal.any([ctx.signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
   const identity = { ca: ca, cert: client.certificate, key: client.privateKey };
   return new Promise((resolve, reject) => {
-    const options = { host: HOST, port, path, headers: { accept }, ...identity, agent: false, signal };
+    const options = { host: LOOPBACK, port, path, headers: { accept }, ...identity, agent: false, signal };
     const request = https.get(options, (response) => {
       let body = '';
       response.setEncoding('utf8');

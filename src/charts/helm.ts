@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { helmArtifact } from '../artifacts/catalog.ts';
 import type { Artifact, CachedArtifact } from '../artifacts/types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
+import { ENDS_WITH_PARENT } from '../core/background.ts';
 import { describeExit, runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -76,7 +77,7 @@ export async function withHelm<T>(
     const emit: Emit = (code, data) => ctx.emit(code, 'stderr' in data ? { ...data, stderr: undefined } : data);
     const run: Helm['run'] = async (args, timeoutMs) => {
       // A Helm that outlived a killed run would work against the next run.
-      const argv = ['setpriv', '--pdeathsig', 'KILL', binary, ...args];
+      const argv = [...ENDS_WITH_PARENT, binary, ...args];
       try {
         const result = await runCommand({ ...ctx, emit }, argv, { env, timeoutMs, allowFailure: true });
         if (result.exitCode === 0) return { stdout: result.stdout };

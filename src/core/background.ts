@@ -2,10 +2,14 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import announceScript from './announce.sh';
-import { describeExit, runCommand } from './command.ts';
+import { describeExit, type ExecResult, runCommand } from './command.ts';
 import type { Context } from './context.ts';
+import endWithParent from './end-with-parent.sh';
 import { messageOf } from './errors.ts';
 import { PROCESS_SUFFIX } from './scratch.ts';
+
+/** Before an argv: its program is killed when this process dies. */
+export const ENDS_WITH_PARENT: readonly string[] = ['sh', '-c', endWithParent, 'sh'];
 
 /** Lines of a log that an error shows. */
 const LOG_LINES = 6;
@@ -20,7 +24,7 @@ export interface BackgroundProcess {
   stop(): Promise<void>;
 }
 
-/** Starts argv with its log and process file in `directory`. The kernel kills it when this process dies. */
+/** Starts argv with its log and process file in `directory`. It is killed when this process dies. */
 export async function startBackground(
   ctx: Context,
   directory: string,
@@ -30,15 +34,22 @@ export async function startBackground(
 ): Promise<BackgroundProcess> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const log = join(directory, `${name}.log`);
-  const controller = new AbortController();
-  const signal = AbortSignal.any([ctx.signal, controller.signal]);
   const announce = ['sh', '-c', announceScript, 'sh', join(directory, `${name}${PROCESS_SUFFIX}`), log];
+  const options = { timeoutMs: 0, allowFailure: true, env };
+  const run = (own: Context) => runCommand(own, [...ENDS_WITH_PARENT, ...announce, ...argv], options);
+  return inBackground(ctx, name, run, () => readFile(log, 'utf8').catch(() => ''));
+}
+
+/** Lets a command run until it is stopped, here or on a machine. */
+export function inBackground(
+  ctx: Context,
+  name: string,
+  run: (ctx: Context) => Promise<ExecResult>,
+  readLog: () => Promise<string>,
+): BackgroundProcess {
+  const controller = new AbortController();
   let failure: string | undefined;
-  const ended = runCommand({ ...ctx, signal }, ['setpriv', '--pdeathsig', 'KILL', ...announce, ...argv], {
-    timeoutMs: 0,
-    allowFailure: true,
-    env,
-  }).then(
+  const ended = run({ ...ctx, signal: AbortSignal.any([ctx.signal, controller.signal]) }).then(
     (result) => {
       failure = describeExit(result);
     },
@@ -50,7 +61,7 @@ export async function startBackground(
     name,
     failure: () => failure,
     lastWords: async () => {
-      const text = await readFile(log, 'utf8').catch(() => '');
+      const text = await readLog();
       return ctx.redactor.redact(text.trim().split('\n').slice(-LOG_LINES).join('\n'));
     },
     stop: async () => {

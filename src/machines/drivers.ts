@@ -1,3 +1,4 @@
+import { isLinuxHost } from '../artifacts/platform.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { DriverKind } from '../spec/types.ts';
 import { createLocalDriver, type LocalOptions } from './local/index.ts';
@@ -7,7 +8,16 @@ import { createSshDriver } from './ssh/driver.ts';
 /** Returns the driver of a kind, created on first use. `fake` throws SPEC_UNSUPPORTED. */
 export function createDrivers(options: LocalOptions = {}): (kind: DriverKind) => MachineDriver {
   const create = {
-    local: () => createLocalDriver(options),
+    local: () => {
+      if (isLinuxHost()) return createLocalDriver(options);
+      throw new QuorateError(
+        'HOST_UNFIT',
+        'local machines need Linux: run quorate in a Debian VM, or use hosts over SSH',
+        {
+          hint: 'with Lima, for example: limactl start --name=quorate --cpus=4 --memory=8 template://debian',
+        },
+      );
+    },
     ssh: createSshDriver,
     fake: () => {
       throw new QuorateError('SPEC_UNSUPPORTED', 'fake machines exist only in tests');

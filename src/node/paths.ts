@@ -117,3 +117,5 @@ export const RESTORED_PATH = '/var/lib/quorate/restored.json';
 export const FORMER_DATA_PREFIX = '/var/lib/etcd/before-restore-';
 /** Exists until the restored data is first written to. Until then, that data is not worth keeping. */
 export const UNPROVED_MARK = '/var/lib/etcd/restore-unproved';
+/** A decrypted backup, while it is rehearsed on a control plane. */
+export const REHEARSAL_DIR = '/var/lib/quorate/rehearsal';

@@ -4,12 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { compareHashKV } from '../../../src/backup/rehearse.ts';
-import {
-  countDifferences,
-  keyspaceDifferences,
-  readLocalKeyspaceSummary,
-} from '../../../src/backup-archive/content.ts';
+import { countDifferences, keyspaceDifferences, readKeyspaceSummary } from '../../../src/backup-archive/content.ts';
 import { parseHashKV } from '../../../src/cluster/etcd/hash-kv.ts';
+import { runCommand } from '../../../src/core/command.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { type StoredKey, writeEtcdctl } from '../../helpers/etcdctl.ts';
 
@@ -30,7 +27,9 @@ const KEYS: readonly StoredKey[] = [
 ].sort((a, b) => (JSON.parse(`"${a.key}"`) < JSON.parse(`"${b.key}"`) ? -1 : 1));
 
 const digest = (keys: readonly StoredKey[], breaksAt?: string) =>
-  readLocalKeyspaceSummary(recordingContext(), [writeEtcdctl(directory, keys, breaksAt)], 99);
+  readKeyspaceSummary(recordingContext(), { name: 'this host', exec: runCommand }, 99, [
+    writeEtcdctl(directory, keys, breaksAt),
+  ]);
 
 const hashOf = (keys: readonly StoredKey[]) =>
   createHash('sha256')
