@@ -2,6 +2,7 @@
 // order.
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
+import { aptInstall } from '../core/package-hints.ts';
 import { count } from '../core/terminal/format.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { RegistriesSpec } from '../spec/types.ts';
@@ -209,7 +210,7 @@ async function checkHostTools(artifacts: readonly Artifact[]): Promise<void> {
   const packages = await missingHostTools([...new Set(names)]);
   if (packages.length === 0) return;
   throw new QuorateError('HOST_TOOL_MISSING', `images need programs that this host lacks: ${packages.join(', ')}`, {
-    hint: `on Debian: apt-get install ${packages.join(' ')}`,
+    hint: `on Debian: ${aptInstall(packages)}`,
   });
 }
 
@@ -258,10 +259,10 @@ function unavailable(missing: readonly BinaryRecipe[], attempts: ReadonlyMap<Bin
 
 /** Network access alone may not be enough: some projects publish no binaries. */
 function nextStep(reasons: string): string {
-  const packages = /apt-get install (.+)$/m.exec(reasons)?.[1];
+  const install = /on Debian: (.+)$/m.exec(reasons)?.[1];
   const steps = [
     ...(reasons.includes('go is not installed') ? ['install Go (https://go.dev/dl)'] : []),
-    ...(packages === undefined ? [] : [`run: apt-get install ${packages}`]),
+    ...(install === undefined ? [] : [`run: ${install}`]),
   ];
   const first = steps.length > 0 ? steps.join(' and ') : 'check the network and GOPROXY';
   const isIncomplete = reasons.includes(`${CHECKSUMS_FILE} does not list`);

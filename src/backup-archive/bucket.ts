@@ -5,6 +5,7 @@ import { readCa, readCredentials } from '../cluster/observe/bucket-credentials.t
 import { type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { hostInstall } from '../core/package-hints.ts';
 import { expandHome, workDir } from '../core/paths.ts';
 import { createScratchDir } from '../core/scratch.ts';
 import { lastLine } from '../core/text.ts';
@@ -83,7 +84,7 @@ async function rclone(
         'HOST_TOOL_MISSING',
         'rclone is not installed on this host; it is needed to read the bucket',
         {
-          hint: 'install it with: apt-get install rclone',
+          hint: `install it with: ${hostInstall(['rclone'])}`,
           cause: error,
         },
       );

@@ -2,6 +2,7 @@
 import { type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, QuorateError } from '../core/errors.ts';
+import { hostInstall } from '../core/package-hints.ts';
 import { scaled } from '../core/time-factor.ts';
 import { formatDuration } from '../core/wait.ts';
 
@@ -56,7 +57,7 @@ export async function runDecryptor(
         'HOST_TOOL_MISSING',
         `${argv[0]} is not installed on this host; it is needed to decrypt archives`,
         {
-          hint: `install it with: apt-get install ${argv[0]}`,
+          hint: `install it with: ${hostInstall([argv[0]])}`,
           cause,
         },
       );

@@ -1,6 +1,8 @@
 // The releases that a cluster can be upgraded to, as `quorate upgrade` lists them.
 import { type ArtifactRequirements, requiredArtifacts, supportedKubernetesVersions } from '../artifacts/catalog.ts';
+import { goArch } from '../artifacts/components.ts';
 import { listArtifacts } from '../artifacts/list.ts';
+import { forArchitectures } from '../artifacts/platform.ts';
 import { discoveredReleases } from '../artifacts/releases/store.ts';
 import { DEFAULT_KUBERNETES_VERSION, endOfLifeDate, minorOf, minorRelease } from '../spec/releases.ts';
 import { compareVersions, controlPlaneUpgrade, newestFirst, parseVersion, type Version } from '../spec/versions.ts';
@@ -26,6 +28,7 @@ export async function upgradeTargets(
   from: string | undefined,
   releases: readonly string[],
   today: string,
+  architectures: readonly string[] = [goArch()],
 ): Promise<readonly UpgradeTarget[]> {
   const shown = newestFirst([
     ...new Set([...newestOfMinors(releases), ...supportedKubernetesVersions(), ...discoveredReleases()]),
@@ -37,7 +40,7 @@ export async function upgradeTargets(
       async (version): Promise<UpgradeTarget> => ({
         version,
         ...verdictOn(current, version),
-        availability: (await isCached({ ...needs, kubernetesVersion: version })) ? 'cached' : 'released',
+        availability: (await isCached({ ...needs, kubernetesVersion: version }, architectures)) ? 'cached' : 'released',
         endOfLife: minorRelease(version)?.endOfLife ?? '',
         ...(version === recommended ? { recommended: true } : {}),
       }),
@@ -79,7 +82,7 @@ function recommendedFrom(from: Version, shown: readonly string[], today: string)
   return best && shown.find((text) => text === `${minorOf(best)}.${best.patch}`);
 }
 
-async function isCached(needs: ArtifactRequirements): Promise<boolean> {
-  const listed = await listArtifacts(requiredArtifacts(needs));
+async function isCached(needs: ArtifactRequirements, architectures: readonly string[]): Promise<boolean> {
+  const listed = await listArtifacts(forArchitectures(requiredArtifacts(needs), architectures));
   return listed.every(({ state }) => state === 'cached');
 }

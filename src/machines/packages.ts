@@ -1,166 +1,33 @@
-// Debian packages that machines need. They come from a bundle, the machine's package sources, or, without a network,
-// this host's.
-import type { BundleOpener } from '../artifacts/bundle/open.ts';
-import type { Context } from '../core/context.ts';
-import { hasCode, QuorateError } from '../core/errors.ts';
-import { lowerCaseProxies } from '../core/proxy.ts';
+// The packages that machines need, whatever their distribution.
 import type { MachineFacts } from '../node/facts.ts';
-import { envAssignments } from '../node/proxy.ts';
-import { renderScript } from '../node/script.ts';
-import installScript from '../node/scripts/install-packages.sh';
-import { requireSuccess } from './commands.ts';
-import { fetchPackages, packagesFromBundle } from './fetch-packages.ts';
-import type { Machine } from './machine.ts';
-
-/**
- * For kubelet, kube-proxy and containerd (kubernetes.io, "Installing kubeadm") and for quorate's scripts. The image
- * of local machines has them all (local/base-packages.ts).
- */
-const NODE_PACKAGES: readonly string[] = [
-  'ca-certificates',
-  'conntrack',
-  'curl',
-  'dbus',
-  'ethtool',
-  'iproute2',
-  'iptables',
-  'jq',
-  'kmod',
-  'nftables',
-  'openssl',
-  'procps',
-  'socat',
-  'util-linux',
-];
-
-/** By loadBalancer.type. nginx.conf loads the module. */
-const BALANCER_PACKAGES: Readonly<Record<'haproxy' | 'nginx', readonly string[]>> = {
-  haproxy: ['haproxy'],
-  nginx: ['libnginx-mod-stream', 'nginx'],
-};
-/** Load balancers can hold the virtual IP. */
-const VIRTUAL_IP_PACKAGES: readonly string[] = ['keepalived'];
-/** Control planes encrypt backups. */
-const ENCRYPTION_PACKAGES: readonly string[] = ['age'];
-const BUCKET_PACKAGES: readonly string[] = ['rclone'];
+import { DISTRIBUTIONS, distributionOf, type PackageManager, type Purpose, packageManagerOf } from './distribution.ts';
 
 /** Every package that a machine may need. The machine's facts list which are installed. */
-export const HOST_PACKAGES: readonly string[] = [
-  ...NODE_PACKAGES,
-  ...Object.values(BALANCER_PACKAGES).flat(),
-  ...VIRTUAL_IP_PACKAGES,
-  ...ENCRYPTION_PACKAGES,
-  ...BUCKET_PACKAGES,
-];
+export const HOST_PACKAGES: readonly string[] = DISTRIBUTIONS.flatMap(({ packages }) =>
+  Object.values(packages?.names ?? {}).flat(),
+);
+
+interface Duties {
+  /** Absent if the machine is no load balancer. */
+  readonly balancer?: 'haproxy' | 'nginx';
+  readonly isControlPlane: boolean;
+  /** Backups are copied to a bucket. */
+  readonly hasBucket: boolean;
+}
 
 /** Sorted. */
 export function missingPackages(
   facts: MachineFacts,
-  duties: {
-    /** Absent if the machine is no load balancer. */
-    readonly balancer?: keyof typeof BALANCER_PACKAGES;
-    readonly isControlPlane: boolean;
-    /** Backups are copied to a bucket. */
-    readonly hasBucket: boolean;
-  },
+  { balancer, isControlPlane, hasBucket }: Duties,
 ): readonly string[] {
-  const wanted = [
-    ...NODE_PACKAGES,
-    ...(duties.balancer === undefined ? [] : [...BALANCER_PACKAGES[duties.balancer], ...VIRTUAL_IP_PACKAGES]),
-    ...(duties.isControlPlane ? ENCRYPTION_PACKAGES : []),
-    ...(duties.isControlPlane && duties.hasBucket ? BUCKET_PACKAGES : []),
-  ];
+  const purposes: Purpose[] = ['node'];
+  if (balancer !== undefined) purposes.push(balancer, 'virtual-ip');
+  if (isControlPlane) purposes.push('encryption');
+  if (isControlPlane && hasBucket) purposes.push('bucket');
+  const wanted = purposes.flatMap((purpose) => distributionOf(facts.os).packages?.names[purpose] ?? []);
   return wanted.filter((name) => !facts.packages.includes(name)).sort();
 }
 
-/** Exit code of INSTALL_SCRIPT: a package cannot be downloaded, and nothing was changed. */
-const CANNOT_FETCH = 45;
-/** New virtual machines often run apt at their first boot, which locks it. */
-const LOCK_DEADLINE_S = 300;
-const INSTALL_DEADLINE_MS = LOCK_DEADLINE_S * 1000 + 15 * 60_000;
-/** For package files on a machine while they are installed. */
-const PUSH_DIRECTORY = '/var/cache/quorate/packages';
-
-export const INSTALL_SCRIPT = renderScript(installScript, { LOCK_DEADLINE_SECONDS: LOCK_DEADLINE_S });
-
-/**
- * `proxies`: for apt, as environment variables. `bundle`: tried first. Throws HOST_PACKAGES_MISSING if neither the
- * machine nor this host can download the packages, and COMMAND_FAILED with apt's message if they do not install.
- */
-export async function installPackages(
-  ctx: Context,
-  machine: Machine,
-  facts: Pick<MachineFacts, 'os' | 'arch'>,
-  packages: readonly string[],
-  proxies: Readonly<Record<string, string>> = {},
-  bundle?: BundleOpener,
-): Promise<void> {
-  if (bundle !== undefined && (await installFromBundle(ctx, machine, facts, packages, bundle))) return;
-  const stdin = envAssignments(lowerCaseProxies(proxies));
-  const fetched = await install(ctx, machine, ['fetch', packages.join(' ')], stdin);
-  if (fetched.exitCode !== CANNOT_FETCH) {
-    requireSuccess(ctx, fetched);
-    return;
-  }
-  const said = (fetched.stderr.trim() || fetched.stdout.trim()).slice(-400);
-  const files = await fetchPackages(ctx, machine, facts, packages).catch((error: unknown) => {
-    throw lacking(machine, packages, said, error);
-  });
-  await push(ctx, machine, packages, files);
-}
-
-/** False if the bundle lacks some of the packages; other sources are tried then. */
-async function installFromBundle(
-  ctx: Context,
-  machine: Machine,
-  facts: Pick<MachineFacts, 'os' | 'arch'>,
-  packages: readonly string[],
-  bundle: BundleOpener,
-): Promise<boolean> {
-  const opened = await bundle(ctx);
-  try {
-    const files = await packagesFromBundle(ctx, machine, facts, packages, opened);
-    if (files !== undefined) {
-      await push(ctx, machine, packages, files);
-      return true;
-    }
-    const { id, versionId } = facts.os;
-    ctx.emit('note', {
-      text: `the bundle ${opened.dir} has no packages for ${id}-${versionId}; ${machine.name} uses its own package sources`,
-    });
-  } catch (error) {
-    if (!hasCode(error, 'HOST_PACKAGES_MISSING')) throw error;
-    ctx.emit('warning', { text: `the bundle's packages are not sufficient for ${machine.name}: ${error.message}` });
-  }
-  return false;
-}
-
-async function push(
-  ctx: Context,
-  machine: Machine,
-  packages: readonly string[],
-  files: Awaited<ReturnType<typeof fetchPackages>>,
-): Promise<void> {
-  const remote = files.map(({ name }) => `${PUSH_DIRECTORY}/${name}`);
-  for (const [index, { path }] of files.entries()) await machine.upload(ctx, path, remote[index] ?? '', 0o644);
-  requireSuccess(ctx, await install(ctx, machine, ['files', packages.join(' '), ...remote]));
-}
-
-function install(ctx: Context, machine: Machine, args: readonly string[], stdin = '') {
-  const argv = ['sh', '-c', INSTALL_SCRIPT, 'install-packages', ...args];
-  return machine.exec(ctx, argv, { stdin, allowFailure: true, timeoutMs: INSTALL_DEADLINE_MS });
-}
-
-function lacking(machine: Machine, packages: readonly string[], said: string, cause: unknown): unknown {
-  if (cause instanceof QuorateError && cause.code !== 'HOST_PACKAGES_MISSING') return cause;
-  const why = cause instanceof Error ? cause.message : String(cause);
-  return new QuorateError(
-    'HOST_PACKAGES_MISSING',
-    `${machine.name} lacks ${packages.join(', ')}; it cannot fetch them (${said.split('\n').at(-1)}), and ${why}`,
-    {
-      hint: `on ${machine.name}: apt-get install --no-install-recommends ${packages.join(' ')}`,
-      data: { machine: machine.name, packages },
-      cause,
-    },
-  );
-}
+/** Throws MACHINE_UNFIT, HOST_PACKAGES_MISSING, COMMAND_FAILED. */
+export const installPackages: PackageManager['install'] = async (ctx, machine, facts, ...rest) =>
+  await packageManagerOf(machine.name, facts.os).install(ctx, machine, facts, ...rest);

@@ -1,7 +1,7 @@
 // Every file that quorate writes on a machine, read by the programs of each release that has to understand it. Ubuntu
 // 22.04 and 24.04 have versions between those of Debian 11 and 13.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { INSTALL_SCRIPT } from '../../src/machines/packages.ts';
+import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
 import { UTC_TIMESTAMPS } from '../../src/machines/systemd.ts';
 import { APPROVE_PATH } from '../../src/node/components/approval.ts';
 import { backup } from '../../src/node/components/backup.ts';

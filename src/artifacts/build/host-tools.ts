@@ -4,6 +4,7 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
+import { aptInstall } from '../../core/package-hints.ts';
 import { fileEntry, type TarEntry } from '../oci.ts';
 
 /** Programs of this host that images may contain. */
@@ -27,7 +28,7 @@ export async function hostToolEntries(ctx: Context, name: string): Promise<reado
   const { path, debianPackage } = toolNamed(name);
   if (!(await exists(path))) {
     throw new QuorateError('HOST_TOOL_MISSING', `${path} is needed for an image but is not installed on this host`, {
-      hint: `on Debian: apt-get install ${debianPackage}`,
+      hint: `on Debian: ${aptInstall([debianPackage])}`,
     });
   }
   const { stdout } = await runCommand(ctx, ['ldd', path], { env: { LC_ALL: 'C' } });

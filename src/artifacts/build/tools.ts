@@ -6,6 +6,7 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
+import { aptInstall } from '../../core/package-hints.ts';
 import { cacheDir } from '../../core/paths.ts';
 import { goArch } from '../components.ts';
 import type { BuildTool, SourceProject } from './projects.ts';
@@ -88,6 +89,6 @@ async function hasTool(ctx: Context, tool: BuildTool): Promise<boolean> {
 }
 
 export function describeMissing(tools: readonly BuildTool[]): string {
-  const packages = [...new Set(tools.map((tool) => tool.debianPackage))].join(' ');
-  return `${tools.map((tool) => tool.name).join(', ')} not found on this host; on Debian: apt-get install ${packages}`;
+  const packages = tools.flatMap((tool) => tool.debianPackage.split(' '));
+  return `${tools.map((tool) => tool.name).join(', ')} not found on this host; on Debian: ${aptInstall(packages)}`;
 }

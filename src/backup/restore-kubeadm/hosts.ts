@@ -5,7 +5,8 @@ import { readSurvivor } from '../../cluster/etcd/survivors.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { shellJoin, shellQuote } from '../../core/text.ts';
+import { aptInstall, dnfInstall } from '../../core/package-hints.ts';
+import { shellQuote } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { flagOf } from '../../node/layout.ts';
@@ -103,17 +104,9 @@ function installCommand(programs: readonly HostProgram[]): string {
     ...new Set(packages.map(({ name, version, isPinned }) => (isPinned ? name + mark + version : name))),
   ];
   if (packages[0]?.manager === 'rpm')
-    return shellJoin(['dnf', 'install', '-y', '--disableexcludes=all', ...named('-')]);
+    return dnfInstall(named('-'), { isUnattended: true, flags: ['--disableexcludes=all'] });
   const held = packages.filter(({ isHeld }) => isHeld).map(({ name }) => name);
-  const install = shellJoin([
-    'apt-get',
-    'install',
-    '-y',
-    '--allow-downgrades',
-    '--allow-change-held-packages',
-    ...named('='),
-  ]);
-  return held.length === 0 ? install : `${install} && ${shellJoin(['apt-mark', 'hold', ...held])}`;
+  return aptInstall(named('='), { flags: ['-y', '--allow-downgrades', '--allow-change-held-packages'], held });
 }
 
 function downloadCommand({ name, path, version }: HostProgram, arch: string): string {

@@ -1,7 +1,7 @@
 // Packages of Kubernetes and its runtime on Debian and Ubuntu hosts.
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { shellJoin } from '../../core/text.ts';
+import { aptInstall } from '../../core/package-hints.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Layout } from '../../node/layout.ts';
 import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
@@ -119,6 +119,8 @@ export async function installWithApt(
 
 /** What a user would type. */
 export function installCommand(wanted: readonly string[], held: readonly string[]): string {
-  const install = shellJoin(['apt-get', 'install', ...wanted.map((one) => one.replace(/=.*~$/, ''))]);
-  return `apt-get update && ${install}${held.length === 0 ? '' : ` && ${shellJoin(['apt-mark', 'hold', ...held])}`}`;
+  return aptInstall(
+    wanted.map((one) => one.replace(/=.*~$/, '')),
+    { isUnattended: true, held },
+  );
 }

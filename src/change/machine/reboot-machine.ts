@@ -2,6 +2,8 @@
 import { runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
+import { distributionOf, packageManagerOf } from '../../machines/distribution.ts';
+import type { MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Disruption } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -11,7 +13,6 @@ import { awaitBoot, type Boot, readBoot, reboot } from './boot.ts';
 import { terminateApiServer } from './external-balancer.ts';
 import { handOverRoles, isBalanced, moveWorkloads, returnToService } from './out-of-service.ts';
 import { type RebootEntry, readProgress, writeProgress } from './reboot-progress.ts';
-import { awaitDpkg, downloadUpgrades, installUpgrades } from './upgrade-packages.ts';
 
 export interface RebootSettings {
   /** Only machines that say that they need a reboot, after any upgrade of packages. */
@@ -39,6 +40,7 @@ export async function rebootMachine(
   tools: Toolbox,
   machine: MachineSpec,
   settings: RebootSettings,
+  os?: MachineFacts['os'],
 ): Promise<RebootResult> {
   const { name } = machine;
   const { fleet } = tools;
@@ -54,17 +56,20 @@ export async function rebootMachine(
   const isRebootDue = ({ required }: Boot) => !isRebooted() && (!settings.ifRequired || required !== undefined);
 
   // Downloads come first: they may fail or take long, and the machine still serves.
-  const packages = entry.stage !== 'done' && isUpgradeDue() ? await downloadUpgrades(ctx, fleet.spec, remote) : [];
+  const packages =
+    entry.stage !== 'done' && isUpgradeDue()
+      ? await packageManagerOf(name, os).downloadUpgrades(ctx, fleet.spec, remote)
+      : [];
   if (entry.stage !== 'done' && (packages.length > 0 || isRebootDue(boot))) {
     const unhealthy = entry.unhealthy ?? (await unhealthyBefore(ctx, tools, machine));
     await record({ stage: 'started', bootId: boot.id, unhealthy });
     await whileOutOfService(ctx, tools, machine, async () => {
       if (packages.length > 0) {
         ctx.emit('note', { text: `${name}: upgrading ${count(packages.length, 'package')}: ${packages.join(' ')}` });
-        await installUpgrades(ctx, remote);
+        await packageManagerOf(name, os).installUpgrades(ctx, remote);
       }
       if (isUpgradeDue()) await record({ upgraded: packages.length });
-      await awaitDpkg(ctx, remote);
+      await distributionOf(os).packages?.awaitIdle(ctx, remote);
       if (isRebootDue(await readBoot(ctx, remote))) boot = await shutDownAndBoot(ctx, tools, machine, boot.id);
     });
   }

@@ -3,6 +3,7 @@ import { isIPv4 } from 'node:net';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { distributionOf } from '../../machines/distribution.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { flagOf } from '../../node/layout.ts';
@@ -37,7 +38,7 @@ export async function kubeadmStandInSource(
   if (ca === undefined) throw refusal(`no reachable machine has the key of ${caFile}`);
   if (facts.tables === undefined) {
     throw new QuorateError('HOST_PACKAGES_MISSING', `${name} has no nft, which sends etcd's packets to the stand-ins`, {
-      hint: `on ${name}: apt-get install --no-install-recommends nftables`,
+      hint: `on ${name}: ${distributionOf(facts.os).installHint(['nftables'])}`,
     });
   }
   return {

@@ -3,6 +3,8 @@ import { rehearsalPrograms } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { dnfInstall } from '../../core/package-hints.ts';
+import { packageManagerOf } from '../../machines/distribution.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { installPackages } from '../../machines/packages.ts';
 import { type NodeInput, PLACEMENTS } from '../../node/component.ts';
@@ -40,7 +42,7 @@ export async function requireCommands(ctx: Context, remote: Machine, input: Node
   if (missing.length === 0) return;
   const text = `${remote.name} lacks ${missing.join(', ')}, and quorate installs no packages on ${input.facts.os.name}`;
   throw new QuorateError('HOST_PACKAGES_MISSING', text, {
-    hint: `on ${remote.name}, install them, for example: dnf install ${missing.join(' ')}`,
+    hint: `on ${remote.name}, install them, for example: ${dnfInstall(missing)}`,
     data: { machine: remote.name, packages: missing },
   });
 }
@@ -57,7 +59,7 @@ export function adoptedPackageSteps(input: NodeInput): readonly Step[] {
 /** Lists the packages before they are installed, and their dependencies after it, for `quorate release`. */
 async function addPackages(ctx: Context, tools: Toolbox, input: NodeInput, missing: readonly string[]): Promise<void> {
   const remote = tools.fleet.machine(input.machine.name);
-  const before = new Set(await installedPackages(ctx, remote));
+  const before = new Set(await packageManagerOf(remote.name, input.facts.os).list(ctx, remote));
   const known = Buffer.from((await remote.readFile(ctx, ADDED_PACKAGES_PATH)) ?? '').toString();
   const list = (names: readonly string[]) => {
     const all = new Set([...known.split('\n'), ...names.filter((one) => !before.has(one))].filter(Boolean));
@@ -65,12 +67,7 @@ async function addPackages(ctx: Context, tools: Toolbox, input: NodeInput, missi
   };
   await list(missing);
   await installPackages(ctx, remote, input.facts, missing, {}, tools.bundle);
-  await list(await installedPackages(ctx, remote));
-}
-
-/** Includes removed packages whose configuration is left: a purge would delete it. */
-function installedPackages(ctx: Context, remote: Machine): Promise<readonly string[]> {
-  return linesOf(ctx, remote, ['dpkg-query', '-W', `-f=\${Package}\\n`]);
+  await list(await packageManagerOf(remote.name, input.facts.os).list(ctx, remote));
 }
 
 export function etcdToolSteps(input: NodeInput): readonly Step[] {

@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { knownArchitectures } from '../../artifacts/architectures.ts';
 import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/upstream.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
@@ -124,7 +125,7 @@ export async function upgradeReport(
     ...(record?.rollingBackTo === undefined ? {} : { rollingBackTo: record.rollingBackTo }),
     previous,
     nodes: (observed.kube?.nodes ?? []).map((node) => ({ name: node.name, version: node.version })),
-    targets: await upgradeTargets(spec, version, upstream.versions, today),
+    targets: await upgradeTargets(spec, version, upstream.versions, today, await knownArchitectures(spec)),
     releasesCheckedAt: upstream.checkedAt,
     releasesProblem: upstream.problem,
   };

@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../core/errors.ts';
+import { hostInstall } from '../../core/package-hints.ts';
 import { parseOsRelease, systemOfCodename } from '../../machines/debian.ts';
 import { HOST_TOOLS, type HostTool } from '../../machines/local/index.ts';
 import { CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
@@ -140,7 +141,7 @@ export const clockCheck: HostCheck = {
     const chrony = await host.run(ctx, ['chronyc', '-n', 'tracking'], 3000);
     const leap = /^Leap status\s*:\s*(.*)$/m.exec(chrony.stdout)?.[1];
     if (leap !== undefined && leap !== 'Not synchronised') return ok(`according to chrony (${leap})`);
-    const fix = 'apt-get install -y chrony';
+    const fix = hostInstall(['chrony'], { flags: ['-y'] });
     if (timedatectl.stdout.trim() === 'no' || leap !== undefined) return warning('the clock is not synchronised', fix);
     return unchecked(`neither timedatectl nor chrony can tell (${new Date(now).toISOString()})`);
   },

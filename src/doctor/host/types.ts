@@ -1,5 +1,6 @@
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import type { Context } from '../../core/context.ts';
+import { hostInstall } from '../../core/package-hints.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Host } from './host.ts';
 
@@ -55,7 +56,7 @@ export function missingToolsFinding(
 }
 
 export function installCommand(packages: readonly string[]): string {
-  return `apt-get update && apt-get install -y ${[...new Set(packages)].join(' ')}`;
+  return hostInstall(packages, { isUnattended: true });
 }
 
 export function skipped(evidence: string): HostFinding {

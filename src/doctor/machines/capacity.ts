@@ -5,6 +5,7 @@ import { ARCHITECTURES } from '../../artifacts/platform.ts';
 import { minFreeBytes } from '../../cluster/health/disks.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../cluster/health/health.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
+import { describeUnsupported, distributionOf } from '../../machines/distribution.ts';
 import type { Disk } from '../../node/facts.ts';
 import { MIN_CONTROL_PLANE_MEMORY_BYTES, MIN_MEMORY_BYTES } from '../../spec/checks/machines.ts';
 import { differsIn } from '../../spec/local-differences.ts';
@@ -117,7 +118,7 @@ export const machineClockCheck = eachHost('machine-clock', 'the clocks of all ma
   return {
     state: 'warning',
     what: `has a clock that is ${Math.abs(skew / 1000).toFixed(1)} s ${skew < 0 ? 'behind' : 'ahead of'} this host's`,
-    fix: `on ${machine.name}: apt-get install -y chrony && chronyc makestep`,
+    fix: `on ${machine.name}: ${distributionOf(facts.os).installHint(['chrony'])} && chronyc makestep`,
   };
 });
 
@@ -131,6 +132,10 @@ export const machineSystemCheck = eachHost(
     if (!isOurs(spec, 'kubelet')) {
       const fix = `install and upgrade the packages of ${machine.name} by hand`;
       return missing.includes('apt-get') ? { state: 'warning', what: 'lacks apt-get', fix } : undefined;
+    }
+    if (distributionOf(facts.os).packages === undefined) {
+      const fix = `install Debian or Ubuntu on ${machine.name}; or build the cluster with kubeadm, and run: quorate adopt`;
+      return { state: unlessJoined(seen), what: describeUnsupported(facts.os), fix };
     }
     if (!['', goArch(), ...ARCHITECTURES].includes(facts.arch)) {
       const what = `is ${facts.arch}, for which quorate has no binaries`;

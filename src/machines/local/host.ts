@@ -7,6 +7,7 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { withLock } from '../../core/lock.ts';
+import { hostInstall } from '../../core/package-hints.ts';
 import { runtimeDir } from '../../core/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { removeClusterCgroups } from './cgroups.ts';
@@ -39,10 +40,10 @@ export async function requireHostPrerequisites(): Promise<void> {
     throw new QuorateError('NOT_ROOT', 'local machines need root: they are containers with networks of their own');
   const missing = await missingTools();
   if (missing.length === 0) return;
-  const packages = [...new Set(missing.map((tool) => tool.package))].join(' ');
+  const packages = missing.map((tool) => tool.package);
   const names = missing.map(({ tool }) => tool).join(', ');
   throw new QuorateError('HOST_TOOL_MISSING', `not installed on this host: ${names}`, {
-    hint: `install it with: apt-get install ${packages}`,
+    hint: `install it with: ${hostInstall(packages)}`,
     data: { missing },
   });
 }

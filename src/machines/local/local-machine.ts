@@ -4,6 +4,7 @@ import { type ExecOptions, type ExecResult, runCommand } from '../../core/comman
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { readTextOrUndefined } from '../../core/file.ts';
+import { hostInstall } from '../../core/package-hints.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { cleanEnvironment, requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
@@ -49,7 +50,7 @@ async function execIn(
   } catch (error) {
     if (!hasCode(error, 'COMMAND_NOT_FOUND')) throw error;
     throw new QuorateError('HOST_TOOL_MISSING', 'nsenter is not installed on this host', {
-      hint: 'install it with: apt-get install util-linux',
+      hint: `install it with: ${hostInstall(['util-linux'])}`,
       cause: error,
     });
   }

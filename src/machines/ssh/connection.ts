@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { aptInstall, hostInstall } from '../../core/package-hints.ts';
 import { Semaphore } from '../../core/semaphore.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
@@ -131,7 +132,7 @@ function shellRefused({ machine, host, user }: SshTarget, { exitCode, stderr, st
   const lacksBash = exitCode === 127 && /bash/.test(stderr);
   const how = exitCode === 0 ? 'exited without running the command' : `exited with code ${exitCode}`;
   const hint = lacksBash
-    ? `on ${host}, as root: apt-get install bash`
+    ? `on ${host}, as root: ${aptInstall(['bash'])}`
     : `look for exit, exec and set -e in the startup files of ${user} there, or give ${user} another shell: chsh -s /bin/bash ${user}`;
   return new QuorateError(
     'SSH_AUTH_FAILED',
@@ -142,7 +143,7 @@ function shellRefused({ machine, host, user }: SshTarget, { exitCode, stderr, st
 
 function sshMissing(cause: unknown): QuorateError {
   return new QuorateError('HOST_TOOL_MISSING', 'ssh is not installed on this host', {
-    hint: 'install it with: apt-get install openssh-client',
+    hint: `install it with: ${hostInstall(['openssh-client'])}`,
     cause,
   });
 }

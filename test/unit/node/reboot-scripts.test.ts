@@ -5,8 +5,8 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { upgradeScript } from '../../../src/change/machine/upgrade-packages.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from '../../../src/cluster/observe/next-boot.ts';
+import { upgradeScript } from '../../../src/machines/apt/upgrade.ts';
 import { renderScript } from '../../../src/node/script.ts';
 import operatorLock from '../../../src/node/scripts/operator-lock.sh';
 import { hasProgram } from '../../helpers/programs.ts';

@@ -36,7 +36,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'core/scratch.ts': 2,
   'doctor/host/disk-latency.ts': 1,
   'drills/storage/store.ts': 1,
-  'machines/fetch-packages.ts': 1,
+  'machines/apt/fetch.ts': 1,
   'machines/local/images-store.ts': 2,
   'machines/local/node-image.ts': 1,
   'machines/local/rootfs.ts': 1,

@@ -45,6 +45,11 @@ describe('house rules', () => {
     expect(offenders(/driver [!=]== '/, files)).toEqual([]);
   });
 
+  it('commands that install packages are spelt by core/package-hints.ts only', () => {
+    const code = sourcesBelow('src').filter(({ path }) => path.endsWith('.ts'));
+    expect(offenders(/(apt-get|apt|dnf|brew) install\b/, code)).toEqual([]);
+  });
+
   it('there are no default exports and no enums', () => {
     // Vitest loads its configuration and its reporters by their default export.
     const ours = FILES.filter(({ path }) => !/vitest\.config|test\/reporter/.test(path));

@@ -2,18 +2,18 @@
 // bundle or from its own package sources.
 import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { bundledSystems, PACKAGE_INDEX, packageRepositoryPath } from '../artifacts/bundle/format.ts';
-import { type Bundle, bundledArchitectures, copyFromBundle, corruptBundleError } from '../artifacts/bundle/open.ts';
-import { goArch } from '../artifacts/components.ts';
-import { type AptPaths, downloadPackages, withAptSources } from '../artifacts/download/apt.ts';
-import type { Context } from '../core/context.ts';
-import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { withLock } from '../core/lock.ts';
-import { cacheDir } from '../core/paths.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { LOCAL_SYSTEMS, type LocalSystem } from '../spec/types.ts';
-import { debianCodename, parseOsRelease, writeAptSources } from './debian.ts';
-import type { Machine } from './machine.ts';
+import { bundledSystems, PACKAGE_INDEX, packageRepositoryPath } from '../../artifacts/bundle/format.ts';
+import { type Bundle, bundledArchitectures, copyFromBundle, corruptBundleError } from '../../artifacts/bundle/open.ts';
+import { goArch } from '../../artifacts/components.ts';
+import { type AptPaths, downloadPackages, withAptSources } from '../../artifacts/download/apt.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { withLock } from '../../core/lock.ts';
+import { cacheDir } from '../../core/paths.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { LOCAL_SYSTEMS, type LocalSystem } from '../../spec/types.ts';
+import { debianCodename, parseOsRelease, writeAptSources } from '../debian.ts';
+import type { Machine } from '../machine.ts';
 
 /** Installed packages; apt resolves dependencies against it. */
 const DPKG_STATUS = '/var/lib/dpkg/status';

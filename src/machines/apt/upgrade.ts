@@ -3,11 +3,11 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lowerCaseProxies } from '../../core/proxy.ts';
 import { waitFor } from '../../core/wait.ts';
-import type { Machine } from '../../machines/machine.ts';
 import { envAssignments, proxyVariables } from '../../node/proxy.ts';
 import { renderScript } from '../../node/script.ts';
 import script from '../../node/scripts/upgrade-packages.sh';
 import type { ClusterSpec } from '../../spec/types.ts';
+import type { Machine } from '../machine.ts';
 
 /** A new kernel may rebuild modules and the initramfs. */
 const UPGRADE_DEADLINE_MS = 3_600_000;
