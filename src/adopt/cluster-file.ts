@@ -1,5 +1,6 @@
 // Writes the cluster.yaml of a surveyed cluster. It states only what was seen.
 import { isLoopback } from '../assess/model/layout.ts';
+import { hostPort } from '../core/host-port.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { apiPortOf, flagOf } from '../node/layout.ts';
 import { DUAL_STACK_PATTERN } from '../spec/cidr.ts';
@@ -116,7 +117,7 @@ function endpointLines(survey: Survey, level: AdoptionLevel): readonly string[] 
       `  # ${example}`,
     ];
   }
-  const authority = `${endpoint.host}:${endpoint.port}`;
+  const authority = hostPort(endpoint.host, endpoint.port);
   // A release leaves quorate's load balancer running.
   const served = new Set(planesOf(survey).flatMap(({ facts }) => facts?.endpoint?.served ?? []));
   if (level === 'manage' && served.delete(authority)) {

@@ -1,6 +1,7 @@
 // What quorate does with a surveyed cluster, and what it leaves alone. Pure.
 import { isKubeProxy, isPodNetwork } from '../assess/model/clients.ts';
 import { indexCluster } from '../assess/model/cluster.ts';
+import { hostPort } from '../core/host-port.ts';
 import { hasLevel, isOurs } from '../spec/owners.ts';
 import type { AdoptionLevel, ClusterSpec, Role } from '../spec/types.ts';
 import { endpointOf } from './cluster-file.ts';
@@ -60,7 +61,7 @@ export function adoptionReport(survey: Survey, spec: ClusterSpec, more: readonly
   const endpoint = endpointOf(survey);
   return {
     ...{ cluster: spec.name, id: survey.id, level, kubernetesVersion: survey.version },
-    endpoint: endpoint && `${endpoint.host}:${endpoint.port}`,
+    endpoint: endpoint && hostPort(endpoint.host, endpoint.port),
     etcdTopology: spec.etcd.topology,
     machines: survey.machines.map(({ name, role, address, facts }) => ({
       name,

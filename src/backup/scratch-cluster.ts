@@ -5,6 +5,7 @@ import { databaseDeadlineMs, LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from '.
 import type { BackgroundProcess } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { hostPort } from '../core/host-port.ts';
 import { scaled, scaledFlags, timeoutSignal } from '../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
 import { flagOf } from '../node/layout.ts';
@@ -70,8 +71,8 @@ export async function prepareScratchCluster(site: RehearsalSite, local: BackupPr
 }
 
 const pki = ({ site }: ScratchCluster, file: string): string => join(site.directory, 'pki', file);
-const clientURL = ({ ports }: ScratchCluster): string => `https://${LOOPBACK}:${ports.client}`;
-const peerURL = ({ ports }: ScratchCluster): string => `https://${LOOPBACK}:${ports.peer}`;
+const clientURL = ({ ports }: ScratchCluster): string => `https://${hostPort(LOOPBACK, ports.client)}`;
+const peerURL = ({ ports }: ScratchCluster): string => `https://${hostPort(LOOPBACK, ports.peer)}`;
 
 /** Flags that etcdutl and etcd both need. */
 function identityFlags(scratch: ScratchCluster): readonly string[] {

@@ -16,6 +16,7 @@ import {
 import { rewriteSecrets } from '../cluster/kube/rewrite-secrets.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
+import { hostPort } from '../core/host-port.ts';
 import { lastLine } from '../core/text.ts';
 import { scaled } from '../core/time-factor.ts';
 import { waitFor } from '../core/wait.ts';
@@ -108,7 +109,7 @@ export function awaitEncryptionConfig(content: string): Phase {
 /** The metrics of an API server contain the hash of the configuration that it uses. */
 async function awaitLoaded(ctx: Context, tools: Toolbox, { name, address }: MachineSpec, content: string) {
   const wanted = `sha256:${createHash('sha256').update(content).digest('hex')}`;
-  const metrics = `kubectl --kubeconfig=/etc/kubernetes/super-admin.conf --server=https://${address}:${API_SERVER_PORT} --request-timeout=${scaled(10)}s get --raw /metrics`;
+  const metrics = `kubectl --kubeconfig=/etc/kubernetes/super-admin.conf --server=https://${hostPort(address, API_SERVER_PORT)} --request-timeout=${scaled(10)}s get --raw /metrics`;
   const argv = ['sh', '-c', `${metrics} | grep ^apiserver_encryption_config_controller_last_config_info`];
   const condition = `the API server of ${name} uses the new ${ENCRYPTION_CONFIG_PATH}`;
   await waitFor(ctx, { condition, deadlineMs: RELOAD_DEADLINE_MS, intervalMs: 3_000 }, async () => {

@@ -1,5 +1,6 @@
 // Compares cluster.yaml with the machines that Terraform has made, and writes the difference into its text.
 import { isDeepStrictEqual } from 'node:util';
+import { hostPort } from '../core/host-port.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { type Edit, valueAt, withValues } from '../spec/edit.ts';
 import { withEntry, withoutEntry } from '../spec/edit-list.ts';
@@ -146,10 +147,10 @@ export function sharesNoInstance({ machines }: ClusterSpec, others: readonly Kno
 }
 
 function endpointOf({ endpoint: { name, host, port } }: ClusterSpec): string {
-  return `${name ?? host}:${port}`;
+  return hostPort(name ?? host, port);
 }
 
 function withPort(endpoint: string): string {
   const { host, port = DEFAULTS.port } = splitEndpoint(endpoint);
-  return `${host}:${port}`;
+  return hostPort(host, port);
 }

@@ -1,4 +1,6 @@
 // The machines of every lab: three control planes, and a load balancer in front.
+
+import { hostPort } from '../core/host-port.ts';
 import { renderClusterYaml } from '../spec/init.ts';
 import { parseSpec } from '../spec/load.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../spec/types.ts';
@@ -17,7 +19,7 @@ export function labSpec(exercise: Pick<Exercise, 'name'>, subnet: string): Clust
   const text = renderClusterYaml({ name: labClusterName(exercise), subnet, workers: 0, loadBalancers: 1 });
   const { spec } = parseSpec(text, 'the lab');
   const { address: host } = balancerOf(spec);
-  const authority = `${host}:${spec.endpoint.port}`;
+  const authority = hostPort(host, spec.endpoint.port);
   return {
     ...spec,
     endpoint: { host, port: spec.endpoint.port, authority, url: `https://${authority}`, vip: host },

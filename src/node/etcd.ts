@@ -1,5 +1,6 @@
 // The etcd member of a control plane as a static pod.
 import { imageReference } from '../artifacts/catalog.ts';
+import { hostPort } from '../core/host-port.ts';
 import { caBundleDigest } from '../pki/inspect.ts';
 import { certificatePath, ETCD_PKI_DIR } from '../pki/names.ts';
 import { ETCD_CLIENT_PORT, ETCD_METRICS_PORT, ETCD_PEER_PORT } from '../spec/ports.ts';
@@ -162,14 +163,14 @@ function urlFlags(machine: MachineSpec): Flags {
     'listen-client-urls': `https://127.0.0.1:${ETCD_CLIENT_PORT},${clientURL(machine)}`,
     'listen-peer-urls': peerURL(machine),
     // Plain HTTP. The firewall only lets machines and pods of the cluster in.
-    'listen-metrics-urls': `http://127.0.0.1:${ETCD_METRICS_PORT},http://${machine.address}:${ETCD_METRICS_PORT}`,
+    'listen-metrics-urls': `http://127.0.0.1:${ETCD_METRICS_PORT},http://${hostPort(machine.address, ETCD_METRICS_PORT)}`,
   };
 }
 
 export function clientURL(machine: Pick<MachineSpec, 'address'>): string {
-  return `https://${machine.address}:${ETCD_CLIENT_PORT}`;
+  return `https://${hostPort(machine.address, ETCD_CLIENT_PORT)}`;
 }
 
 export function peerURL(machine: Pick<MachineSpec, 'address'>): string {
-  return `https://${machine.address}:${ETCD_PEER_PORT}`;
+  return `https://${hostPort(machine.address, ETCD_PEER_PORT)}`;
 }

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path/posix';
 import { imageReference } from '../artifacts/catalog.ts';
+import { hostPort } from '../core/host-port.ts';
 import { caBundleDigest } from '../pki/inspect.ts';
 import { certificatePath, ENCRYPTION_CONFIG_PATH, keyPath, PKI_DIR, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
 import { MIN_SHUTDOWN_DELAY_SECONDS, SHUTDOWN_DELAY_FLAG, shutdownDelaySeconds } from '../spec/balancer-timing.ts';
@@ -53,7 +54,7 @@ export function apiServerPod(spec: ClusterSpec, machine: MachineSpec, facts: Mac
     timeFactor: spec.timeFactor,
     component: 'kube-apiserver',
     annotations: {
-      'kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint': `${machine.address}:${API_SERVER_PORT}`,
+      'kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint': hostPort(machine.address, API_SERVER_PORT),
     },
     image: imageReference('kube-apiserver', spec.kubernetesVersion),
     flags: { ...kubeadmFlags(spec), ...addressFlags(machine), ...apiServerExtraFlags(spec) },

@@ -1,4 +1,6 @@
 // The certificates that kubeadm can renew, and the ports that present them on a machine that it set up.
+
+import { hostPort } from '../core/host-port.ts';
 import { type CaName, KUBERNETES_DIR } from '../pki/names.ts';
 import type { ServingPort } from '../pki/serving.ts';
 import { KUBELET_PORT } from '../spec/ports.ts';
@@ -53,6 +55,6 @@ export function kubeadmPorts(
     ...(apiServer ? [{ name: 'kube-apiserver', target, path: apiServer.certificateFile }] : []),
     ...ofMember('etcd client', member?.localUrl, 'cert-file'),
     ...ofMember('etcd peer', member?.peerUrls[0], 'peer-cert-file'),
-    ...(certificates[kubelet] ? [{ name: 'kubelet', target: `${address}:${KUBELET_PORT}`, path: kubelet }] : []),
+    ...(certificates[kubelet] ? [{ name: 'kubelet', target: hostPort(address, KUBELET_PORT), path: kubelet }] : []),
   ];
 }

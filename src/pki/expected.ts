@@ -1,5 +1,7 @@
 // The one table of certificates: issuing, checking and listing all read it. Identities and alternative names are
 // kubeadm's (cmd/kubeadm/app/phases/certs/certlist.go, phases/kubeconfig/kubeconfig.go, util/pkiutil/pki_helpers.go).
+
+import { hostPort } from '../core/host-port.ts';
 import { API_SERVER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import type { Usage } from './certificate.ts';
@@ -32,7 +34,7 @@ export interface ExpectedCertificate {
 
 /** The API server on a control plane's own machine. */
 export function localApiServerUrl(machine: MachineSpec): string {
-  return `https://${machine.address}:${API_SERVER_PORT}`;
+  return `https://${hostPort(machine.address, API_SERVER_PORT)}`;
 }
 
 /**

@@ -1,4 +1,6 @@
 // What uses the certificates of a machine: ports that present them, and programs that read theirs once.
+
+import { hostPort } from '../core/host-port.ts';
 import {
   API_SERVER_PORT,
   CONTROLLER_MANAGER_PORT,
@@ -24,7 +26,7 @@ export interface ServingPort {
 export function servingPorts(spec: ClusterSpec, machine: MachineSpec): readonly ServingPort[] {
   const isMember = etcdMachines(spec).some(({ name }) => name === machine.name);
   const isPlane = machine.role === 'control-plane';
-  const at = (port: number) => `${machine.address}:${port}`;
+  const at = (port: number) => hostPort(machine.address, port);
   const own = (port: number) => `127.0.0.1:${port}`;
   return [
     ...(isPlane ? [{ name: 'kube-apiserver', target: at(API_SERVER_PORT), path: certificatePath('apiserver') }] : []),

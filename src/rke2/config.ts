@@ -1,6 +1,7 @@
 // RKE2's config.yaml for the machines of a cluster.yaml. A server without `server:` starts a new cluster, also when the
 // machine is reinstalled years later. So every file sets it, and steps.ts starts the cluster by other means.
 import { QuorateError } from '../core/errors.ts';
+import { hostPort } from '../core/host-port.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { kubeletLabels, nodeTaints } from '../node/node-labels.ts';
 import type { ExtraArgs } from '../spec/component-settings.ts';
@@ -30,7 +31,7 @@ export function serviceOf({ role }: MachineSpec): Service {
 }
 
 export function joinUrl({ endpoint }: ClusterSpec): string {
-  return `https://${endpoint.host}:${SUPERVISOR_PORT}`;
+  return `https://${hostPort(endpoint.host, SUPERVISOR_PORT)}`;
 }
 
 /** The machines that run RKE2. Throws SPEC_UNSUPPORTED for external etcd, MACHINE_NOT_FOUND and USAGE for `names`. */

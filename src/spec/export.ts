@@ -1,3 +1,4 @@
+import { hostPort } from '../core/host-port.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { applicationSettings } from './applications.ts';
 import { withoutValues } from './charts.ts';
@@ -24,7 +25,7 @@ export function clusterFileText(spec: ClusterSpec): string {
     spec: {
       adopted: spec.adopted,
       kubernetesVersion: spec.kubernetesVersion,
-      controlPlaneEndpoint: name === undefined ? authority : `${name}:${port}`,
+      controlPlaneEndpoint: name === undefined ? authority : hostPort(name, port),
       previousEndpoints: spec.previousEndpoints?.map(({ authority, type }) => ({ endpoint: authority, type })),
       certSANs: [...spec.certSANs],
       networking: { podSubnet, serviceSubnet, dnsDomain, cni, cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined },

@@ -1,5 +1,6 @@
 // Writes a commented cluster.yaml, and checks it before it returns.
 import { QuorateError } from '../core/errors.ts';
+import { hostPort } from '../core/host-port.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './cidr.ts';
 import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
@@ -104,7 +105,7 @@ spec:
   # Version of all machines. Upgrade one minor version at a time.
   kubernetesVersion: ${scalar(options.kubernetesVersion ?? DEFAULT_KUBERNETES_VERSION)}
   # ${endpointComment(options)}
-${isLocal ? `  # The machines are in its /24, on a bridge of this host, which has the .1.\n` : ''}  controlPlaneEndpoint: ${vip}:${DEFAULTS.port}
+${isLocal ? `  # The machines are in its /24, on a bridge of this host, which has the .1.\n` : ''}  controlPlaneEndpoint: ${hostPort(vip, DEFAULTS.port)}
   # More names and addresses for the API servers' certificates.
   certSANs: [${sans}]
   # These must not overlap networks that the machines use. Pod networks: docs/guides/pod-networks.md

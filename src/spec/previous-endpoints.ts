@@ -1,4 +1,6 @@
 // Old endpoints that still work, and what quorate's load balancer serves because of them.
+
+import { hostPort } from '../core/host-port.ts';
 import { parseIPv4 } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
 import { splitEndpoint } from './syntax.ts';
@@ -24,7 +26,7 @@ export function resolvePreviousEndpoint(entry: PreviousEndpointEntry, defaults: 
   const { host, port = DEFAULTS.port } = splitEndpoint(typeof entry === 'string' ? entry : entry.endpoint);
   const isApiServer = defaults.machineAddresses.includes(host) || port === defaults.takenPort;
   const type = typeof entry !== 'string' ? entry.type : isApiServer ? 'external' : defaults.type;
-  return { host, port, authority: `${host}:${port}`, type };
+  return { host, port, authority: hostPort(host, port), type };
 }
 
 interface PortsDraft {
@@ -65,7 +67,7 @@ export function servedAddresses({ endpoint, loadBalancer, previousEndpoints = []
     .filter(({ type }) => type !== 'external')
     .map(({ host, port }) => ({ vip: parseIPv4(host) === undefined ? current : host, port }));
   const all = [{ vip: current, port: endpoint.port }, ...previous].flatMap(({ vip, port }) =>
-    vip === undefined ? [] : [{ vip, port, authority: `${vip}:${port}` }],
+    vip === undefined ? [] : [{ vip, port, authority: hostPort(vip, port) }],
   );
   return [...new Map(all.map((address) => [address.authority, address])).values()];
 }

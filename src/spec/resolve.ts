@@ -1,4 +1,6 @@
 // From a checked cluster.yaml to the frozen ClusterSpec that all other code reads.
+
+import { hostPort } from '../core/host-port.ts';
 import { assignAddresses, gatewayOf, machineNetworkOf } from './addresses.ts';
 import { applicationSettings } from './applications.ts';
 import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './cidr.ts';
@@ -110,7 +112,7 @@ function directEndpoint(
   const host = written?.host ?? own[0] ?? '';
   const isOwn = loadBalancer.type === 'external' && written?.port === port && own.includes(host);
   if (written !== undefined && !isOwn) return undefined;
-  return { host, port, authority: `${host}:${port}`, url: `https://${host}:${port}`, isDirect: true };
+  return { host, port, authority: hostPort(host, port), url: `https://${hostPort(host, port)}`, isDirect: true };
 }
 
 function resolveEndpoint(spec: ClusterFile['spec']): Endpoint | undefined {
@@ -120,7 +122,7 @@ function resolveEndpoint(spec: ClusterFile['spec']): Endpoint | undefined {
   const isAddress = parseIPv4(written) !== undefined;
   const vip = isAddress ? written : virtualIP;
   const host = vip ?? written;
-  const authority = `${host}:${port}`;
+  const authority = hostPort(host, port);
   const name = host === written ? undefined : written;
   return { host, port, authority, url: `https://${authority}`, vip, name };
 }

@@ -1,5 +1,6 @@
 // The cluster specification: cluster.yaml with all defaults, frozen.
 
+import { hostPort } from '../core/host-port.ts';
 import { memoizeByObject } from '../core/per-object.ts';
 import type { ApplicationSettings } from './applications.ts';
 import type { AddonEntry } from './charts.ts';
@@ -67,7 +68,7 @@ export interface PreviousEndpoint extends Pick<Endpoint, 'host' | 'port' | 'auth
 
 /** The URL for users: with the DNS name, if the cluster has one. */
 export function publicUrl({ host, port, name = host }: Endpoint): string {
-  return `https://${name}:${port}`;
+  return `https://${hostPort(name, port)}`;
 }
 
 export interface CiliumSettings {

@@ -5,6 +5,7 @@ import http, { type ClientRequest, type IncomingMessage, type OutgoingHttpHeader
 import https from 'node:https';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
+import { hostPort } from '../../core/host-port.ts';
 import { proxyAuthorization, proxyFor } from '../../core/proxy.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { decodeText } from '../../core/user-text.ts';
@@ -87,7 +88,7 @@ export function createHttpGetter({
         attempt,
       );
     }
-    const target = `${url.hostname}:${url.port || 443}`;
+    const target = hostPort(url.hostname, url.port || 443);
     const tunnelled = { ...via, method: 'CONNECT', path: target, headers: { host: target, ...credentials } };
     const socket = await tunnel(start(origin, tunnelled), place, attempt);
     const createConnection = () => tls.connect({ socket, servername: url.hostname, secureContext: secureContext(url) });

@@ -4,6 +4,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -159,10 +160,14 @@ export function startPhase({ meta, restored, ca, hasEndpoint, savedDir }: Kubead
         run: async (ctx, { fleet }): Promise<Ready> => {
           const deadlineMs = API_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
           const awaitReady = ({ host, port }: (typeof servers)[number]) =>
-            waitFor(ctx, { condition: `https://${host}:${port} is ready`, deadlineMs, intervalMs: 500 }, async () => {
-              const probe = await probeApiServer(ctx, fleet, { host, port }, ca);
-              return probe.ready ? true : (probe.detail ?? 'no answer');
-            });
+            waitFor(
+              ctx,
+              { condition: `https://${hostPort(host, port)} is ready`, deadlineMs, intervalMs: 500 },
+              async () => {
+                const probe = await probeApiServer(ctx, fleet, { host, port }, ca);
+                return probe.ready ? true : (probe.detail ?? 'no answer');
+              },
+            );
           // The servers first: their faults would otherwise look like the load balancer's.
           for (const server of [...servers, ...(hasEndpoint ? [endpoint] : [])]) await awaitReady(server);
           return { apiReadyAtMs: Date.now() };

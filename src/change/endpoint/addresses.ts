@@ -2,6 +2,7 @@
 import { parse } from 'yaml';
 import { type ApiUser, addressOfUrl } from '../../cluster/kube/api-users.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { findByName } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { apiPortOf, flagOf } from '../../node/layout.ts';
@@ -16,12 +17,13 @@ export function recordedEndpoint({ kube, machines }: Observed): string | undefin
   if (!controlPlaneEndpoint) return undefined;
   const server = Object.values(machines).find(({ facts }) => facts?.layout.apiServer !== undefined);
   const { host, port = apiPortOf(server?.facts?.layout) } = splitEndpoint(controlPlaneEndpoint.toLowerCase());
-  return `${host}:${port}`;
+  return hostPort(host, port);
 }
 
 export function isCurrent({ endpoint }: ClusterSpec, address: string | undefined): boolean {
   return (
-    address === endpoint.authority || (endpoint.name !== undefined && address === `${endpoint.name}:${endpoint.port}`)
+    address === endpoint.authority ||
+    (endpoint.name !== undefined && address === hostPort(endpoint.name, endpoint.port))
   );
 }
 
@@ -52,7 +54,7 @@ export function allControlPlanes(spec: ClusterSpec, { leaving }: Observed): read
 export function apiServerAddresses(observed: Observed, { name, address }: MachineSpec): readonly string[] {
   const facts = observed.machines[name]?.facts;
   const hosts = [address, name, facts?.hostname, facts?.layout.apiServer?.advertiseAddress];
-  return [...new Set(hosts.flatMap((host) => (host ? [`${host}:${apiPortOf(facts?.layout)}`] : [])))];
+  return [...new Set(hosts.flatMap((host) => (host ? [hostPort(host, apiPortOf(facts?.layout))] : [])))];
 }
 
 /** Addresses that clients should leave. An unknown one, such as a local proxy, is the owner's choice. */
@@ -147,7 +149,7 @@ export function fixOf({ endpoint: { host, port } }: ClusterSpec, { name, manager
   if (isHelm && name.startsWith('cilium')) return `set k8sServiceHost=${host},k8sServicePort=${port} in ${manager}`;
   if (isHelm && name === 'kubernetes-services-endpoint')
     return `set kubernetesServiceEndpoint.host=${host},kubernetesServiceEndpoint.port=${port} in ${manager}`;
-  return `change it to ${host}:${port} in ${manager}`;
+  return `change it to ${hostPort(host, port)} in ${manager}`;
 }
 
 /** `a, b, c and 4 more` */

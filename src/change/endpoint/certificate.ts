@@ -3,6 +3,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { readServingFacts } from '../../cluster/observe/served.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -106,7 +107,7 @@ async function extend(ctx: Context, fleet: Fleet, seen: SeenMachine, ca: KeyPair
 export async function awaitOwnCertificate(ctx: Context, fleet: Fleet, { machine, facts }: SeenMachine): Promise<void> {
   const { layout, certificates } = facts;
   if (layout.components['kube-apiserver']?.pid === undefined) return;
-  const target = `${layout.apiServer?.bindAddress ?? machine.address}:${apiPortOf(layout)}`;
+  const target = hostPort(layout.apiServer?.bindAddress ?? machine.address, apiPortOf(layout));
   const expected = { names: namesOf(fleet.spec), ca: certificates[layout.caFile] };
   const condition = `the API server on ${machine.name} presents a certificate for ${fleet.spec.endpoint.host}`;
   await waitFor(ctx, { condition, deadlineMs: RELOAD_DEADLINE_MS, intervalMs: 1_000 }, () =>

@@ -3,6 +3,7 @@ import { addressOfUrl } from '../../cluster/kube/api-users.ts';
 import { readNodeHeartbeat } from '../../cluster/kube/read.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf } from '../../node/layout.ts';
@@ -48,7 +49,7 @@ function stepsOf(
   const { machine, facts } = seen;
   const own = apiServerAddresses(observed, machine);
   const { apiServer } = facts.layout;
-  const local = apiServer && `https://${apiServer.bindAddress ?? machine.address}:${apiPortOf(facts.layout)}`;
+  const local = apiServer && `https://${hostPort(apiServer.bindAddress ?? machine.address, apiPortOf(facts.layout))}`;
   return kubeconfigsOf(facts).flatMap((file) => {
     const { path, url, reader, movingFrom } = file;
     const address = addressOfUrl(url) ?? '';

@@ -4,6 +4,7 @@ import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { shellQuote } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf } from '../../node/layout.ts';
@@ -93,7 +94,9 @@ async function hostObstacles(
     ...(member ? [ETCD_CLIENT_PORT, ETCD_PEER_PORT] : []),
   ];
   for (const port of ports) {
-    if (['*', '0.0.0.0', '[::]', '127.0.0.1', address].some((place) => lines.includes(`listens ${place}:${port}`)))
+    if (
+      ['*', '0.0.0.0', '[::]', '127.0.0.1', address].some((place) => lines.includes(`listens ${hostPort(place, port)}`))
+    )
       add(`port ${port} is in use`, `stop the process that this shows: ss -ltnp sport = :${port}`);
   }
   return found;

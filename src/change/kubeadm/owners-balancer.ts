@@ -1,5 +1,6 @@
 // The owner's load balancer, when control planes join. quorate changes none of its existing files.
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { apiPortOf } from '../../node/layout.ts';
@@ -17,7 +18,7 @@ const ATTEMPTS = 40;
 /** For the plan. Undefined if the load balancer is quorate's. */
 export function backendAdvice(spec: ClusterSpec, machines: readonly MachineSpec[], port: number): string | undefined {
   if (isOurs(spec, 'balancer') || machines.length === 0) return undefined;
-  const backends = machines.map(({ address }) => `${address}:${port}`).join(' and ');
+  const backends = machines.map(({ address }) => hostPort(address, port)).join(' and ');
   return `the load balancer at ${spec.endpoint.authority} needs ${backends} as ${machines.length === 1 ? 'a backend' : 'backends'}, with a health check of /readyz`;
 }
 
@@ -82,7 +83,7 @@ export async function verifyBackend(
   const { exitCode } = await fleet
     .machine(machine.name)
     .exec(ctx, ['sh', '-c', VERIFY_SCRIPT, 'verify', ...args], options);
-  const backend = `${machine.address}:${apiPortOf(layout)}`;
+  const backend = hostPort(machine.address, apiPortOf(layout));
   if (exitCode === 0) ctx.emit('note', { text: `the load balancer at ${authority} sends connections to ${backend}` });
   else
     ctx.emit('warning', {

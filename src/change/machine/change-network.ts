@@ -14,6 +14,7 @@ import { readNodes } from '../../cluster/kube/read.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { firstLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
@@ -143,7 +144,7 @@ async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promi
   await waitFor(ctx, { condition, deadlineMs: REACHED_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const address = await healthAddress(await tools.kube(ctx), name);
     if (address === undefined) return 'the agent has no health endpoint yet';
-    const url = `http://${address}:${CILIUM_HEALTH_PORT}/hello`;
+    const url = `http://${hostPort(address, CILIUM_HEALTH_PORT)}/hello`;
     const timeouts = ['--connect-timeout', String(scaled(3)), '--max-time', String(scaled(5))];
     const argv = ['curl', '-s', '-o', '/dev/null', '--noproxy', '*', ...timeouts, url];
     const unreachable = await mapLimit(witnesses, WITNESSES, async (witness) => {

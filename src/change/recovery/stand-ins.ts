@@ -7,6 +7,7 @@ import { readSurvivor, type SurvivingMember } from '../../cluster/etcd/survivors
 import { quorum } from '../../cluster/quorum.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { waitFor } from '../../core/wait.ts';
 import { readArch } from '../../machines/commands.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -170,14 +171,14 @@ function flagsOf(
   { member, peerPort, clientPort }: StandIn,
 ): readonly string[] {
   const entries = members.flatMap(({ id, name, peerURLs }) => peerURLs.map((url) => `${name || id}=${url}`));
-  const client = `https://${address}:${clientPort}`;
+  const client = `https://${hostPort(address, clientPort)}`;
   return [
     `--name=${member.name}`,
     `--data-dir=${STAND_IN_DATA_DIR}/${member.name}`,
     `--initial-cluster=${entries.join(',')}`,
     '--initial-cluster-state=existing',
     `--initial-advertise-peer-urls=${member.peerURLs.join(',')}`,
-    `--listen-peer-urls=https://${address}:${peerPort}`,
+    `--listen-peer-urls=https://${hostPort(address, peerPort)}`,
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
     ...['cert-file', 'peer-cert-file'].map((flag) => `--${flag}=${STAND_IN_DIR}/${member.name}.crt`),

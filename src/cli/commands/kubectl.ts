@@ -11,6 +11,7 @@ import { type ApiRoute, apiRouteTo } from '../../cluster/kube/api-route.ts';
 import { findApi, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { withoutProxy } from '../../core/proxy.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -38,7 +39,7 @@ export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly st
   try {
     const kubeconfig = join(dir, 'config');
     const { host, port, servername } = await routeOf(ctx, openFleet(ctx, spec));
-    const text = await kubeconfigText(ctx, spec, `https://${host}:${port}`, servername);
+    const text = await kubeconfigText(ctx, spec, `https://${hostPort(host, port)}`, servername);
     await writeFile(kubeconfig, text, { mode: 0o600 });
     const addresses = [spec.endpoint.host, ...spec.machines.map(({ address }) => address)];
     const env = { KUBECONFIG: kubeconfig, ...withoutProxy(addresses) };

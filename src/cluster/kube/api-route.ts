@@ -2,6 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
@@ -39,7 +40,7 @@ const knownOf = memoizeByObject<Fleet, Known>(() => ({ ways: new Map() }));
 export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Address): Promise<ApiRoute> {
   if (!(await needsTunnel(ctx, fleet)) && !(await isInternalName(fleet, host))) return { host, port };
   const { ways } = knownOf(fleet);
-  const key = `${host}:${port}`;
+  const key = hostPort(host, port);
   const way = ways.get(key) ?? findWay(ctx, fleet, { host, port });
   ways.set(key, way);
   // The next caller tries again.
@@ -77,7 +78,12 @@ async function probeDirectAccess(ctx: Context, { spec, controlPlanes }: Fleet): 
   const places = controlPlanes.map(({ address }) => ({ host: address, port }));
   if (await anyWorks(ctx, DIRECT_MS, places, (own, place) => probeTcp(place, own.signal))) return false;
   const isServed = await anyWorks(ctx, OVER_SSH_MS, controlPlanes, (own, machine) =>
-    machine.exec(own, ['socat', '-u', 'OPEN:/dev/null', `TCP:${machine.address}:${port},connect-timeout=${scaled(2)}`]),
+    machine.exec(own, [
+      'socat',
+      '-u',
+      'OPEN:/dev/null',
+      `TCP:${hostPort(machine.address, port)},connect-timeout=${scaled(2)}`,
+    ]),
   );
   return isServed ? true : undefined;
 }

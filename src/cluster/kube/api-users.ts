@@ -1,5 +1,6 @@
 // The objects through which new nodes, kube-proxy and the pod network find the API without its Service.
 import type { V1DaemonSet, V1Deployment, V1ObjectMeta, V1PodSpec } from '@kubernetes/client-node';
+import { hostPort } from '../../core/host-port.ts';
 import type { Workload } from './ca-bundle.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import { listKind } from './list.ts';
@@ -126,11 +127,11 @@ export const SERVER_LINE = /^(\s*server:\s*["']?)(https:\/\/[^\s"']+)/m;
 export function addressOfUrl(url: string | undefined): string | undefined {
   if (url === undefined || !URL.canParse(url)) return undefined;
   const { hostname, port } = new URL(url);
-  return `${hostname}:${port || 443}`;
+  return hostPort(hostname, port || 443);
 }
 
 function addressInData(data: Readonly<Record<string, string | undefined>>): string | undefined {
-  if (data[HOST_VARIABLE]) return `${data[HOST_VARIABLE]}:${data[PORT_VARIABLE] || 443}`;
+  if (data[HOST_VARIABLE]) return hostPort(data[HOST_VARIABLE], data[PORT_VARIABLE] || 443);
   return addressOfUrl(SERVER_LINE.exec(data.kubeconfig ?? data['kubeconfig.conf'] ?? '')?.[2]);
 }
 

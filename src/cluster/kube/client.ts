@@ -4,6 +4,7 @@ import tls from 'node:tls';
 import type { KubeConfig, KubernetesObject, KubernetesObjectApi } from '@kubernetes/client-node';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { Semaphore } from '../../core/semaphore.ts';
 import { abortError, sleep } from '../../core/wait.ts';
@@ -55,7 +56,9 @@ export async function createKubeClient(
   const cluster = config.getCurrentCluster();
   if (!cluster) throw new QuorateError('KUBE_FAILED', 'the kubeconfig on the control plane names no current cluster');
   const isOverSsh = way?.servername !== undefined;
-  const reached = isOverSsh ? { server: `https://${way.host}:${way.port}`, tlsServerName: way.servername } : { server };
+  const reached = isOverSsh
+    ? { server: `https://${hostPort(way.host, way.port)}`, tlsServerName: way.servername }
+    : { server };
   config.clusters = config.clusters.map((entry) => (entry.name === cluster.name ? { ...entry, ...reached } : entry));
   let agent: https.Agent | undefined;
   const configuration = library.createConfiguration({

@@ -1,5 +1,6 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -43,7 +44,7 @@ export async function awaitKube(
 /** A client of one address of the API, whether it is ready or not. */
 export async function connectTo(ctx: Context, fleet: Fleet, kubeconfig: string, address: Address): Promise<KubeClient> {
   const way = await apiRouteTo(ctx, fleet, address);
-  return createKubeClient(ctx, kubeconfig, `https://${address.host}:${address.port}`, way);
+  return createKubeClient(ctx, kubeconfig, `https://${hostPort(address.host, address.port)}`, way);
 }
 
 async function connectWith(

@@ -4,6 +4,7 @@ import net, { type AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Address } from './connects.ts';
@@ -18,7 +19,7 @@ export interface Tunnel {
 export async function openTunnel(ctx: Context, machines: readonly Machine[], target: Address): Promise<Tunnel> {
   // The tunnel outlives the current step, so it must not use that step's signal. Clients close their connections.
   const own: Context = { ...ctx, signal: new AbortController().signal };
-  const argv = ['socat', '-', `TCP:${target.host}:${target.port},nodelay,connect-timeout=${scaled(5)}`];
+  const argv = ['socat', '-', `TCP:${hostPort(target.host, target.port)},nodelay,connect-timeout=${scaled(5)}`];
   let order = machines;
   let failure: string | undefined;
   const open = async (): Promise<Duplex | undefined> => {

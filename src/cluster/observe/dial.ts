@@ -1,6 +1,7 @@
 // The connections that one node tries, in one command.
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { shellJoin } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { renderScript } from '../../node/script.ts';
@@ -89,7 +90,7 @@ async function run(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<Dia
   }
 }
 
-const urlOf = ({ address }: MachineSpec): string => `http://${address}:${KUBELET_PORT}/`;
+const urlOf = ({ address }: MachineSpec): string => `http://${hostPort(address, KUBELET_PORT)}/`;
 const addressOf = ({ ip }: DnsPod): string => `${ip}/${DNS_PORT}`;
 
 function kubeletPaths({ from, kubelets }: DialRequest, records: TunnelRecords): readonly ProbedConnection[] {

@@ -2,6 +2,7 @@
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { renderScript } from '../../node/script.ts';
@@ -55,7 +56,15 @@ async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAcce
   const { cni, apiServiceIP, dnsDomain } = fleet.spec.networking;
   // Where policies are enforced, they would drop probes sent from a user's pod and attribute the drops to that pod.
   const when = cni === 'flannel' ? 'always' : 'fallback';
-  const argv = ['sh', '-c', SERVICES_SCRIPT, 'use', when, `${apiServiceIP}:443`, `kubernetes.default.svc.${dnsDomain}`];
+  const argv = [
+    'sh',
+    '-c',
+    SERVICES_SCRIPT,
+    'use',
+    when,
+    hostPort(apiServiceIP, 443),
+    `kubernetes.default.svc.${dnsDomain}`,
+  ];
   try {
     const { stdout, stderr } = await fleet.machine(node).exec(ctx, argv, { timeoutMs: 20_000 });
     const attempts = stdout.split('\n').flatMap(parseAttempt).map(withoutLoopback);

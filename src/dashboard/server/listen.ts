@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { serve } from '@hono/node-server';
 import { QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { makeKeys } from './access.ts';
 import { type DashboardDependencies, dashboardApp } from './app.ts';
 
@@ -42,7 +43,7 @@ export async function startDashboard(
     if (port === undefined && codeOf(error) === 'EADDRINUSE') return listen(0);
     throw cannotListen(address, port ?? DASHBOARD_PORT, error);
   });
-  const urlOf = (host: string) => `http://${host}:${portOf(server)}/?token=${keys.token}`;
+  const urlOf = (host: string) => `http://${hostPort(host, portOf(server))}/?token=${keys.token}`;
   const [first, ...others] = urlHosts(address);
   return {
     url: urlOf(first),
@@ -85,7 +86,7 @@ const codeOf = (error: unknown) => (error as NodeJS.ErrnoException).code;
 
 function cannotListen(address: string, port: number, cause: unknown): QuorateError {
   const why = codeOf(cause) === 'EADDRINUSE' ? 'the port is already in use' : (cause as Error).message;
-  return new QuorateError('DASHBOARD_PORT_TAKEN', `cannot listen on ${address}:${port}: ${why}`, { cause });
+  return new QuorateError('DASHBOARD_PORT_TAKEN', `cannot listen on ${hostPort(address, port)}: ${why}`, { cause });
 }
 
 export const LOOPBACK = '127.0.0.1';

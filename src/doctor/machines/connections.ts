@@ -1,6 +1,7 @@
 // Connections between machines: which ones to try, and which were answered.
 import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import type { InspectionRequest } from '../../cluster/observe/inspect-host.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { kernelModules } from '../../node/kernel-settings.ts';
 import { differsIn } from '../../spec/local-differences.ts';
@@ -85,7 +86,7 @@ function targetsOf(spec: ClusterSpec, from: MachineSpec): readonly Target[] {
   const targets = spec.machines.flatMap((to) =>
     to.name === from.name
       ? []
-      : portsBetween(spec, from, to).map((port) => ({ to: to.name, port, target: `${to.address}:${port}` })),
+      : portsBetween(spec, from, to).map((port) => ({ to: to.name, port, target: hostPort(to.address, port) })),
   );
   return targets.slice(0, MAX_TARGETS);
 }

@@ -1,5 +1,6 @@
 // What machines need beyond the cluster: proxies and mirrors of registries.
 import type { ConnectFailure } from '../../cluster/observe/inspect-host.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { proxyFor } from '../../core/proxy.ts';
 import { proxyVariables } from '../../node/proxy.ts';
 import { apiRootOf } from '../../spec/registries.ts';
@@ -28,7 +29,7 @@ export function egressTargets(spec: ClusterSpec, machine: MachineSpec): readonly
 }
 
 function outside(what: string, { protocol, hostname, port }: URL): readonly Outside[] {
-  return [{ what, target: `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}` }];
+  return [{ what, target: hostPort(hostname, port || (protocol === 'https:' ? 443 : 80)) }];
 }
 
 const WHY: Readonly<Record<ConnectFailure, string>> = {

@@ -1,6 +1,7 @@
 // Registers and sets in the Kubernetes API: ConfigMaps that clients write and read through the virtual IP.
 import type tls from 'node:tls';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { DRILL_NAMESPACE } from '../../node/addons/cilium/default-deny.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
@@ -66,7 +67,7 @@ export function apiClient(
 ): Client {
   const target = { host, port, secureContext };
   if (connection === 'new') return connectionPerRequestClient(dialTls(target), host);
-  return sharedConnectionClient(`https://${host}:${port}`, dialTls({ ...target, alpn: ['h2'] }));
+  return sharedConnectionClient(`https://${hostPort(host, port)}`, dialTls({ ...target, alpn: ['h2'] }));
 }
 
 /** `api-write-*`, `api-read-*`: what every client of the cluster sees. */

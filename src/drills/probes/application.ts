@@ -4,6 +4,7 @@ import type { V1Pod, V1Service } from '@kubernetes/client-node';
 import { applyObject, type KubeClient } from '../../cluster/kube/client.ts';
 import { isReady } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
 import { GATEWAY_LABELS, GATEWAY_NAME, GATEWAY_NAMESPACE } from '../../node/addons/gateway.ts';
@@ -121,7 +122,7 @@ export async function prepareApplication(ctx: Context, tools: ProbeTools, kind: 
     const reply = await client.ask({ method: 'GET', path: HEALTH_PATH }, OPERATION_DEADLINE_MS);
     client.close();
     if (reply.kind === 'answer' && reply.status === 200) return true;
-    return `${found.address}:${found.port}: ${reply.kind === 'none' ? reply.error : `HTTP ${reply.status}`}`;
+    return `${hostPort(found.address, found.port)}: ${reply.kind === 'none' ? reply.error : `HTTP ${reply.status}`}`;
   });
   return application as Application;
 }

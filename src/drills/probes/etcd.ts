@@ -5,6 +5,7 @@ import { LARGE_REQUEST_OPTIONS } from '../../cluster/etcd/deadline.ts';
 import { etcdctl, queryAnyMember, toHex } from '../../cluster/etcd/etcdctl.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../../cluster/etcd/hash-kv.ts';
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
@@ -80,7 +81,7 @@ export function connectToMember(ctx: Context, fleet: Fleet, name: string, access
   const { secureContext, members } = access;
   const { hostname: host, port, origin } = new URL(members.get(name)?.localUrl ?? '');
   return http2Link(origin, async (deadlineMs) => {
-    const tunnel = await fleet.machine(name).open(ctx, ['socat', '-', `TCP:${host}:${port},nodelay`]);
+    const tunnel = await fleet.machine(name).open(ctx, ['socat', '-', `TCP:${hostPort(host, port)},nodelay`]);
     const target = { host, port: Number(port), secureContext, alpn: ['h2'], socket: tunnel };
     try {
       const connection = await dialTls(target)(deadlineMs);

@@ -2,6 +2,7 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -96,7 +97,7 @@ function dialInside(ctx: Context, machine: Machine, { clusterIp, port }: Service
     const timer = setTimeout(() => late.abort(), deadlineMs);
     const own = { ...ctx, signal: AbortSignal.any([ctx.signal, late.signal]) };
     try {
-      return await machine.open(own, ['socat', '-', `TCP:${clusterIp}:${port},nodelay`]);
+      return await machine.open(own, ['socat', '-', `TCP:${hostPort(clusterIp, port)},nodelay`]);
     } finally {
       clearTimeout(timer);
     }
@@ -111,7 +112,7 @@ function insideClient(ctx: Context, machine: Machine, { clusterIp, port }: Servi
   let reason = 'no connection to the machine yet';
   let count = 0;
   const start = () =>
-    followLines(ctx, machine, ['sh', '-c', askScript, 'ask', `${clusterIp}:${port}`, HEALTH_PATH], {
+    followLines(ctx, machine, ['sh', '-c', askScript, 'ask', hostPort(clusterIp, port), HEALTH_PATH], {
       line: (text) => {
         const [id = '', status = '0'] = text.split(' ');
         const answer: Reply = { kind: 'answer', status: Number(status), body: '' };

@@ -1,5 +1,6 @@
 // HAProxy in front of the API servers, configured as an administrator would do it by hand.
 import type { Context } from '../../core/context.ts';
+import { hostPort } from '../../core/host-port.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
@@ -32,7 +33,7 @@ backend control-planes
     option httpchk GET /readyz
     http-check expect status 200
     default-server check check-ssl verify none inter 1s fall 2 rise 2 on-marked-down shutdown-sessions
-${servers.map(({ name, address }) => `    server ${name} ${address}:${API_SERVER_PORT}\n`).join('')}`;
+${servers.map(({ name, address }) => `    server ${name} ${hostPort(address, API_SERVER_PORT)}\n`).join('')}`;
 }
 
 /** Starts HAProxy on the load balancer with this configuration. */

@@ -1,5 +1,6 @@
 // Backups that control planes make by themselves (ADR 0012).
 import { imageReference } from '../../artifacts/catalog.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';
 import { certificatePath, keyPath } from '../../pki/names.ts';
@@ -103,7 +104,7 @@ function ownPaths(spec: ClusterSpec, machine: MachineSpec): Readonly<Record<stri
   const client = isExternal ? 'apiserver-etcd-client' : 'etcd/healthcheck-client';
   return {
     etcd_image: imageReference('etcd', spec.kubernetesVersion),
-    etcd_endpoints: hosts.map((host) => `https://${host}:${ETCD_CLIENT_PORT}`).join(' '),
+    etcd_endpoints: hosts.map((host) => `https://${hostPort(host, ETCD_CLIENT_PORT)}`).join(' '),
     etcd_cacert: certificatePath('etcd/ca'),
     etcd_cert: certificatePath(client),
     etcd_key: keyPath(client),

@@ -1,5 +1,6 @@
 // The load balancer for the API servers: TCP passthrough at the virtual IP.
 
+import { hostPort } from '../../core/host-port.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { HAPROXY_METRICS_PORT } from '../../spec/ports.ts';
@@ -70,7 +71,7 @@ function haproxyMetrics({ monitoring }: ClusterSpec, { address }: MachineSpec): 
   return `
 frontend metrics
     mode http
-    bind ${address}:${HAPROXY_METRICS_PORT}
+    bind ${hostPort(address, HAPROXY_METRICS_PORT)}
     timeout client 10s
     http-request use-service prometheus-exporter if { path /metrics }
     http-request return status 404
@@ -130,7 +131,7 @@ function backendSection(spec: ClusterSpec, facts: MachineFacts): string {
   const status = isOurs(spec, 'control-plane') ? '200' : '200,401';
   const caFile = isOurs(spec, 'pki') ? certificatePath('ca') : facts.layout.caFile;
   const servers = controlPlanes(spec).map(
-    ({ name, address }) => `    server ${name} ${address}:${apiServerPortOf(spec)}`,
+    ({ name, address }) => `    server ${name} ${hostPort(address, apiServerPortOf(spec))}`,
   );
   const { readyzIntervalMs } = checkTimings(spec);
   const [comment, action] = hasOneServer(spec)

@@ -1,5 +1,7 @@
 // Controller manager and scheduler only listen on 127.0.0.1. These sockets forward their ports from the machine's
 // address, where Prometheus reads metrics. TLS and authorization stay with the programs.
+
+import { hostPort } from '../../core/host-port.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
@@ -27,7 +29,7 @@ function passOn(name: string, section: 'controllerManager' | 'scheduler', port: 
     },
     files: [
       textFile(unitPath(`${unit}.service`), () => serviceUnit(name, socket, port), { restarts: socket }),
-      textFile(unitPath(socket), ({ machine }: NodeInput) => socketUnit(name, `${machine.address}:${port}`)),
+      textFile(unitPath(socket), ({ machine }: NodeInput) => socketUnit(name, hostPort(machine.address, port))),
     ],
     units: [socket],
     change: 'in place',

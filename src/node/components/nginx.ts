@@ -1,6 +1,7 @@
 // NGINX as the load balancer: TCP passthrough at the virtual IP. The open-source version notices a dead API server
 // only when a client's connection fails, and keeps using one that is not ready. HAProxy asks /readyz beforehand.
 
+import { hostPort } from '../../core/host-port.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import {
@@ -79,7 +80,7 @@ ${serverBlock(spec)}
 
 function upstreamBlock(spec: ClusterSpec): string {
   const servers = controlPlanes(spec).map(
-    ({ address }) => `        server ${address}:${API_SERVER_PORT} max_fails=2 fail_timeout=3s;\n`,
+    ({ address }) => `        server ${hostPort(address, API_SERVER_PORT)} max_fails=2 fail_timeout=3s;\n`,
   );
   return `    upstream kube_apiserver {
         # Connections live for hours: what counts is how many each server has. One that returns is filled first.

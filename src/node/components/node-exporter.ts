@@ -1,5 +1,6 @@
 // The node exporter is a systemd service, because it has to report machines whose kubelet or API server is down.
 import { nodeExporter } from '../../artifacts/catalog.ts';
+import { hostPort } from '../../core/host-port.ts';
 import { NODE_EXPORTER_PORT } from '../../spec/ports.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
@@ -77,7 +78,7 @@ function quoted(argument: string): string {
 /** The description includes the version, so that a new binary changes the unit and restarts it. */
 function exporterUnit({ spec, machine }: NodeInput): string {
   const flags = [
-    `--web.listen-address=${machine.address}:${NODE_EXPORTER_PORT}`,
+    `--web.listen-address=${hostPort(machine.address, NODE_EXPORTER_PORT)}`,
     '--collector.disable-defaults',
     ...COLLECTORS.map((name) => `--collector.${name}`),
     `--collector.textfile.directory=${MACHINE_METRICS_DIR}`,

@@ -1,6 +1,8 @@
 // Lets a control plane bypass a load balancer that does not support hairpin connections. This serves everything
 // that uses the endpoint there: kube-proxy, flannel, Cilium, kubectl. The kubelet, the controller manager and the
 // scheduler have the address of their own API server anyway.
+
+import { hostPort } from '../../core/host-port.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
@@ -32,7 +34,7 @@ export const localApiServerRouting: Component = {
 
 function script({ spec, machine }: NodeInput): string {
   return renderScript(preferOwnServer, {
-    OWN_SERVER: `${machine.address}:${API_SERVER_PORT}`,
+    OWN_SERVER: hostPort(machine.address, API_SERVER_PORT),
     ENDPOINT_HOST: spec.endpoint.host,
     ENDPOINT_PORT: spec.endpoint.port,
     AUTHORITY_PATH: certificatePath('ca'),

@@ -1,4 +1,6 @@
 // Renewal without quorate: the machines that hold CA keys renew their own certificates before they expire.
+
+import { hostPort } from '../../core/host-port.ts';
 import { expectedCertificates } from '../../pki/expected.ts';
 import { certificatePath, PKI_DIR } from '../../pki/names.ts';
 import { RENEW_BELOW_DAYS, URGENT_BELOW_DAYS } from '../../pki/problems.ts';
@@ -84,7 +86,7 @@ function renewEnvironment({ spec, machine, facts: { layout } }: NodeInput): stri
   // Machines of role etcd neither hold the cluster CA nor run an API server.
   const planes = machine.role === 'control-plane' ? sorted(controlPlanes(spec)) : [];
   return `PORTS="${ports.join(' ')}"
-API_SERVERS="${planes.map(({ address }) => `${address}:${apiPort}`).join(' ')}"
+API_SERVERS="${planes.map(({ address }) => hostPort(address, apiPort)).join(' ')}"
 HAS_MEMBER="${PLACEMENTS.members.has(spec, machine) ? 'yes' : ''}"
 `;
 }

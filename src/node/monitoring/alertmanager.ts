@@ -1,6 +1,7 @@
 // Alertmanager: two replicas that share notifications and silences.
 import { createHash } from 'node:crypto';
 import { isMap, isSeq, parseDocument } from 'yaml';
+import { hostPort } from '../../core/host-port.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type KubeObject, toYaml } from '../object.ts';
 import { ALERTMANAGER_PORT, MONITORING_NAMESPACE, monitoringServiceIps } from './names.ts';
@@ -54,7 +55,7 @@ export function alertmanagerObjects(spec: ClusterSpec, digest: string): readonly
       `--config.file=${CONFIG_DIR}/alertmanager.yml`,
       `--storage.path=${DATA_DIR}`,
       `--cluster.advertise-address=$(POD_IP):${GOSSIP_PORT}`,
-      `--cluster.peer=${peersDnsName(spec, NAME)}:${GOSSIP_PORT}`,
+      `--cluster.peer=${hostPort(peersDnsName(spec, NAME), GOSSIP_PORT)}`,
       '--log.level=warn',
     ],
     env: [{ name: 'POD_IP', valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } }],

@@ -1,4 +1,6 @@
 // Prometheus: two independent replicas, each with its own history.
+
+import { hostPort } from '../../core/host-port.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from '../addons/rbac.ts';
 import { type KubeObject, toYaml } from '../object.ts';
@@ -66,7 +68,7 @@ export function prometheusConfig(spec: ClusterSpec): object {
       alertmanagers: [
         // Every replica, and a fixed address for when DNS fails. Duplicates count once.
         replicaDiscovery(spec, 'alertmanager', ALERTMANAGER_PORT),
-        { static_configs: [{ targets: [`${alertmanager}:${ALERTMANAGER_PORT}`] }] },
+        { static_configs: [{ targets: [hostPort(alertmanager, ALERTMANAGER_PORT)] }] },
       ],
     },
     scrape_configs: scrapeConfigs(spec),

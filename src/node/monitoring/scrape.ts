@@ -1,4 +1,6 @@
 // What Prometheus scrapes. Targets are static, so it needs neither an API server nor DNS.
+
+import { hostPort } from '../../core/host-port.ts';
 import {
   API_SERVER_PORT,
   CONTROLLER_MANAGER_PORT,
@@ -79,7 +81,7 @@ export function machineJobs(spec: ClusterSpec): readonly ScrapeConfig[] {
 function targets(machines: readonly MachineSpec[], port: number): object {
   return {
     static_configs: machines.map(({ name, zone, address }) => ({
-      targets: [`${address}:${port}`],
+      targets: [hostPort(address, port)],
       labels: { instance: name, ...(zone === undefined ? {} : { zone }) },
     })),
   };

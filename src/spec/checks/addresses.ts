@@ -1,3 +1,4 @@
+import { hostPort } from '../../core/host-port.ts';
 import { cidrContains, formatCidr, formatIPv4, parseIPv4 } from '../cidr.ts';
 import { FIRST_MACHINE_OFFSET, VIP_OFFSET } from '../defaults.ts';
 import { PORTS_IN_USE } from '../ports.ts';
@@ -16,11 +17,11 @@ export function* checkEndpoint(view: SpecView): Iterable<Finding> {
     yield invalid(
       ENDPOINT_FIELD,
       `port ${port} in spec.controlPlaneEndpoint is not within 1-65535`,
-      `write: controlPlaneEndpoint: ${host}:6443`,
+      `write: controlPlaneEndpoint: ${hostPort(host, 6443)}`,
     );
   } else if (PORTS_IN_USE.has(port)) {
     const message = `port ${port} in spec.controlPlaneEndpoint is used by another control plane component`;
-    yield invalid(ENDPOINT_FIELD, message, `write: controlPlaneEndpoint: ${host}:6443`);
+    yield invalid(ENDPOINT_FIELD, message, `write: controlPlaneEndpoint: ${hostPort(host, 6443)}`);
   }
   yield* checkVirtualIP(view, host);
   if (vip !== undefined) {
@@ -72,7 +73,9 @@ function* checkVip(view: SpecView, vip: string): Iterable<Finding> {
   if (special === undefined || special === 'the virtual IP') return;
   const free = formatIPv4((view.machineNetwork?.first ?? 0) + VIP_OFFSET);
   const example =
-    view.vipPath === VIRTUAL_IP_FIELD ? `virtualIP: ${free}` : `controlPlaneEndpoint: ${free}:${view.endpoint?.port}`;
+    view.vipPath === VIRTUAL_IP_FIELD
+      ? `virtualIP: ${free}`
+      : `controlPlaneEndpoint: ${hostPort(free, view.endpoint?.port)}`;
   yield invalid(view.vipPath, `the virtual IP ${vip} is ${special}`, `write, for example: ${example}`);
 }
 

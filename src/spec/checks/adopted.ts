@@ -1,4 +1,6 @@
 // The checks of a file with spec.adopted. It describes a running cluster, so a weak design is only a warning.
+
+import { hostPort } from '../../core/host-port.ts';
 import { DEFAULTS } from '../defaults.ts';
 import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
 import { isMap, ownValue } from '../values.ts';
@@ -79,7 +81,7 @@ function* checkOwnBalancer(view: SpecView): Iterable<Finding> {
   yield invalid(
     ENDPOINT_FIELD,
     `quorate's load balancer cannot use port ${endpoint.port}: kubeadm's API servers listen on it at every address`,
-    `write: controlPlaneEndpoint: ${endpoint.host}:${DEFAULTS.adoptedPort}; for a load balancer of your own, write: loadBalancer: { type: external }`,
+    `write: controlPlaneEndpoint: ${hostPort(endpoint.host, DEFAULTS.adoptedPort)}; for a load balancer of your own, write: loadBalancer: { type: external }`,
   );
 }
 

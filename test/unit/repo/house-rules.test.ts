@@ -50,6 +50,11 @@ describe('house rules', () => {
     expect(offenders(/(apt-get|apt|dnf|brew) install\b/, code)).toEqual([]);
   });
 
+  it('a host and a port are joined by hostPort, which gives an IPv6 address its brackets', () => {
+    const code = sourcesBelow('src').filter(({ path }) => path.endsWith('.ts'));
+    expect(offenders(/\$\{[^}]*(address|host|ip)[^}]*\}:\$\{[^}]*port/i, code)).toEqual([]);
+  });
+
   it('there are no default exports and no enums', () => {
     // Vitest loads its configuration and its reporters by their default export.
     const ours = FILES.filter(({ path }) => !/vitest\.config|test\/reporter/.test(path));

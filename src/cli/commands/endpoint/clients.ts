@@ -1,6 +1,7 @@
 import { Argument } from 'commander';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
+import { hostPort } from '../../../core/host-port.ts';
 import { ENDPOINT, splitEndpoint } from '../../../spec/syntax.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { endpointClients } from '../../operations/endpoint-clients.ts';
@@ -32,7 +33,7 @@ export async function run(
 
 function checked(address: string): string {
   const { host, port = 0 } = splitEndpoint(address);
-  if (ENDPOINT.test(address) && port >= 1 && port <= 65535) return `${host}:${port}`;
+  if (ENDPOINT.test(address) && port >= 1 && port <= 65535) return hostPort(host, port);
   throw new QuorateError('USAGE', `"${address}" is not host:port`, {
     hint: 'for example: quorate endpoint clients 10.87.0.10:6443',
   });

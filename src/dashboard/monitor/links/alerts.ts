@@ -1,6 +1,7 @@
 // Alerts of the cluster's Prometheus, queried from a control plane so that neither the API nor DNS is needed.
 
 import type { Context } from '../../../core/context.ts';
+import { hostPort } from '../../../core/host-port.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { monitoringServiceIps, PROMETHEUS_PORT } from '../../../node/monitoring/names.ts';
@@ -23,7 +24,7 @@ done
 
 /** Opens a stream that answers each line with Prometheus's alerts. Throws the errors of Machine.open. */
 export function openAlerts(ctx: Context, spec: ClusterSpec, machine: Machine) {
-  const url = `http://${monitoringServiceIps(spec).prometheus}:${PROMETHEUS_PORT}/api/v1/alerts`;
+  const url = `http://${hostPort(monitoringServiceIps(spec).prometheus, PROMETHEUS_PORT)}/api/v1/alerts`;
   return machine.open(ctx, ['sh', '-c', SCRIPT, 'quorate-alerts', url]);
 }
 

@@ -8,6 +8,7 @@ import { apiIdentity } from '../../../cluster/kube/identity.ts';
 import type { ApiProbe } from '../../../cluster/kube/probe.ts';
 import { COMPONENT_LEASES } from '../../../cluster/kube/read.ts';
 import type { Context } from '../../../core/context.ts';
+import { hostPort } from '../../../core/host-port.ts';
 import { scaled } from '../../../core/time-factor.ts';
 import { type Dial, dialTls } from '../../../drills/probes/http1.ts';
 import { type PingTimeouts, sharedConnectionClient } from '../../../drills/probes/http2.ts';
@@ -68,7 +69,7 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   const ask = (host: string, port: number, question: HttpRequest): Promise<Reply> => {
     if (identity === undefined) return Promise.resolve(notSent('no credentials yet'));
     const dial = dialApi(ctx, fleet, { host, port }, identity);
-    const client = clients.get(host) ?? sharedConnectionClient(`https://${host}:${port}`, dial, pings());
+    const client = clients.get(host) ?? sharedConnectionClient(`https://${hostPort(host, port)}`, dial, pings());
     clients.set(host, client);
     return client.ask(question, scaled(DEADLINE_MS));
   };

@@ -1,4 +1,6 @@
 // Settings that a component accepts but that conflict with the cluster. Only warnings: they may be intended.
+
+import { hostPort } from '../../../core/host-port.ts';
 import { cidrContains, nthAddress, parseCidr, parseIPv4 } from '../../cidr.ts';
 import { DEFAULTS } from '../../defaults.ts';
 import { assignment } from '../../fixes.ts';
@@ -170,7 +172,7 @@ function* checkKubeProxy({ spec, machines }: SpecView): Iterable<Finding> {
     if (written === undefined || Number(written) === port) continue;
     const path = ['spec', 'kubeProxy', field];
     const message = `quorate's firewall and checks expect this server of kube-proxy on port ${port}`;
-    yield warning(path, message, `write: ${assignment(path, `${host}:${port}`)}`);
+    yield warning(path, message, `write: ${assignment(path, hostPort(host, port))}`);
   }
   const written = wordsOf(spec.kubeProxy?.nodePortAddresses);
   const networks = written.flatMap((text) => parseCidr(text) ?? []);
