@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
-.PHONY: help setup setup-tests setup-aws up down status check test test-all list-tests test-vm test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-aws up down status check test test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -36,7 +36,7 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 test: setup-tests ## run check, then test the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check browser balancers main
 
-test-all: setup-tests setup-aws ## run all suites except test-vm, skipping those that passed for this commit; takes hours (root)
+test-all: setup-tests setup-aws ## run all suites except test-vm and test-arm64, skipping those that passed for this commit; takes hours (root)
 	@$(TEST) --resume check browser balancers main $(SUITES)
 
 # For .github/workflows/nightly.yml.
@@ -46,6 +46,10 @@ list-tests:
 test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debian's own kernel; run it alone; KVM=1 uses KVM (root)
 	@sh scripts/setup-host.sh vm
 	@QUORATE_TEST_KVM=$(KVM) $(TEST) vm
+
+test-arm64: node_modules/.ready ## binaries and images for arm64 machines, under qemu-user; adds arm64 to this host's apt (root)
+	@sh scripts/setup-host.sh arm64
+	@$(TEST) arm64
 
 test-aws: setup-aws ## the Terraform module with OpenTofu and the AWS provider, against an emulator of AWS (root)
 	@$(TEST) aws

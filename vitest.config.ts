@@ -96,6 +96,7 @@ const PROJECTS: readonly TestProjectInlineConfiguration[] = [
     },
   },
   onOwnMachines('adopt'),
+  onOwnMachines('arm64'),
   onOwnMachines('assess'),
   onOwnMachines('aws'),
   onOwnMachines('balancers'),

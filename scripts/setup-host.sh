@@ -1,7 +1,7 @@
 #!/bin/sh
-# Installs the Debian packages that this host lacks: `setup-host.sh` for a cluster on this host, with `tests` or `vm` also
-# for those tests, with `aws` only for those. Without root it only names them. A unit test compares the first list with
-# what quorate looks for.
+# Installs the Debian packages that this host lacks: `setup-host.sh` for a cluster on this host, with `tests`, `vm` or
+# `arm64` also for those tests, with `aws` only for those. Without root it only names them. A unit test compares the first
+# list with what quorate looks for.
 set -eu
 
 # A program on the PATH, or a file, and the package that has it.
@@ -20,6 +20,7 @@ pkg-config           pkg-config
 /etc/ssl/certs/ca-certificates.crt ca-certificates
 '
 tests='
+busybox              busybox
 chromium             chromium
 nmap                 nmap
 rclone               rclone
@@ -33,6 +34,12 @@ dnsmasq              dnsmasq-base
 mke2fs               e2fsprogs
 ssh                  openssh-client
 '
+arm64='
+qemu-aarch64         qemu-user
+aarch64-linux-gnu-gcc gcc-aarch64-linux-gnu
+/usr/aarch64-linux-gnu/include/stdio.h libc6-dev-arm64-cross
+/usr/lib/aarch64-linux-gnu/libseccomp.a libseccomp-dev:arm64
+'
 aws='
 ip                   iproute2
 unshare              util-linux
@@ -45,8 +52,9 @@ case ${1:-cluster} in
   cluster) needs=$cluster ;;
   tests) needs=$cluster$tests ;;
   vm) needs=$cluster$vm ;;
+  arm64) needs=$cluster$arm64 ;;
   aws) needs=$aws ;;
-  *) echo "usage: setup-host.sh [tests|vm|aws]" >&2; exit 2 ;;
+  *) echo "usage: setup-host.sh [tests|vm|arm64|aws]" >&2; exit 2 ;;
 esac
 
 missing=$(printf '%s' "$needs" | while read -r what package; do
@@ -73,6 +81,7 @@ for name in HTTP_PROXY HTTPS_PROXY NO_PROXY; do
   eval "value=\${$name:-}"
   [ -z "$value" ] || export "$(echo $name | tr '[:upper:]' '[:lower:]')=$value"
 done
+case $missing in *:arm64*) dpkg --add-architecture arm64 ;; esac
 apt-get update -q
 # shellcheck disable=SC2086 # one argument a package
 apt-get install -y -q --no-install-recommends $missing

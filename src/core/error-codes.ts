@@ -379,7 +379,7 @@ export const ERRORS = {
   BUNDLE_UNFIT: {
     family: 'artifact',
     meaning: 'a bundle is incomplete, or was built for another architecture',
-    hint: 'create it on a host with the same architecture: quorate artifacts bundle DIR',
+    hint: 'create it for the architectures of the machines: quorate artifacts bundle DIR --arch amd64,arm64',
   },
   BUNDLE_UNTRUSTED: {
     family: 'artifact',

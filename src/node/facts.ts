@@ -102,6 +102,10 @@ export interface MachineFacts {
   readonly interface: string;
   /** IPv4 addresses, including the virtual IP while the machine holds it. */
   readonly addresses: readonly string[];
+  /** The global IPv6 addresses of `interface`. */
+  readonly addresses6?: readonly string[];
+  /** Interfaces on which the kernel has learnt an IPv6 default route from a router. */
+  readonly advertisedInterfaces?: readonly string[];
   /** Lower bound of the offset from the operator's clock, milliseconds. Positive: ahead. */
   readonly clockSkewMs: number;
   /** The ids of user and group `etcd`, if both exist. */

@@ -19,6 +19,16 @@ const NETWORK = [
   '-net.bridge.bridge-nf-call-iptables = 1',
 ];
 
+const IPV6 = ['# Pods and Services are routed in IPv6 too.', 'net.ipv6.conf.all.forwarding = 1'];
+
+/** Only for these interfaces: a pod must not become the machine's router. With slashes, a name may have dots. */
+function keepAdvertisements(interfaces: readonly string[]): readonly string[] {
+  return interfaces.flatMap((name) => [
+    `# With forwarding, the kernel would drop the default route that a router advertises on ${name}.`,
+    `-net/ipv6/conf/${name}/accept_ra = 2`,
+  ]);
+}
+
 /** Otherwise systemd would apply its default rp_filter to Cilium's interfaces too. */
 const CILIUM = [
   '# Cilium sends packets of pods past the routes that the kernel would check.',
@@ -56,20 +66,21 @@ const KUBELET = [
   'kernel.keys.root_maxbytes = 25000000',
 ];
 
-function sysctlLines(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
+function sysctlLines(spec: ClusterSpec, machine: MachineSpec, advertised: readonly string[] = []): readonly string[] {
   const usesNginx = ownBalancerType(spec) === 'nginx' && balancerHosts(spec).some(({ name }) => name === machine.name);
   const isProtected = (machine.kubelet?.protectKernelDefaults ?? spec.kubelet?.protectKernelDefaults) === true;
   return [
     ...CONNECTIONS,
     ...(isNode(machine) ? NETWORK : []),
+    ...(machine.address6 === undefined ? [] : [...keepAdvertisements(advertised), ...IPV6]),
     ...(isNode(machine) && spec.networking.cni === 'cilium' ? CILIUM : []),
     ...(isNode(machine) && isProtected ? KUBELET : []),
     ...(usesNginx ? NGINX : []),
   ];
 }
 
-export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec): string {
-  return `${['# Written by quorate.', ...sysctlLines(spec, machine)].join('\n')}\n`;
+export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec, advertised?: readonly string[]): string {
+  return `${['# Written by quorate.', ...sysctlLines(spec, machine, advertised)].join('\n')}\n`;
 }
 
 /** Skips keys with wildcards. */
@@ -122,6 +133,7 @@ const SET_IN_NAMESPACE: readonly string[] = [
 /** The script that saves settings and raises limits on a machine, or without one on the host of local machines. */
 export function prepareKernelScript(machine?: MachineSpec): string {
   const changed = [...Object.keys(MINIMUM_SYSCTLS), ...SET_BY_COMPONENTS, ...(machine ? SET_IN_NAMESPACE : [])];
+  if (machine?.address6 !== undefined) changed.push(...Object.keys(valuesOf(IPV6)));
   const minimums = machine === undefined || isNode(machine) ? Object.entries(MINIMUM_SYSCTLS) : [];
   return renderScript(prepareKernel, {
     CHANGED_SETTINGS: [...new Set(changed)].join(' '),
@@ -131,7 +143,7 @@ export function prepareKernelScript(machine?: MachineSpec): string {
 
 /** What an observation reads of the kernel, for any machine of any cluster. */
 export const OBSERVED_SYSCTLS: readonly string[] = Object.keys({
-  ...valuesOf([...CONNECTIONS, ...NETWORK, ...NGINX, ...KUBELET]),
+  ...valuesOf([...CONNECTIONS, ...NETWORK, ...IPV6, ...NGINX, ...KUBELET]),
   ...MINIMUM_SYSCTLS,
 });
 export const OBSERVED_MODULES: readonly string[] = [

@@ -4,6 +4,7 @@ import { hostPort } from '../core/host-port.ts';
 import { caBundleDigest } from '../pki/inspect.ts';
 import { certificatePath, ENCRYPTION_CONFIG_PATH, keyPath, PKI_DIR, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
 import { MIN_SHUTDOWN_DELAY_SECONDS, SHUTDOWN_DELAY_FLAG, shutdownDelaySeconds } from '../spec/balancer-timing.ts';
+import { serviceSubnets } from '../spec/dual-stack.ts';
 import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
 import { admissionConfig, auditPolicy, configuredPlugins } from './api-server-config.ts';
@@ -114,7 +115,7 @@ function kubeadmFlags(spec: ClusterSpec): Flags {
     'service-account-issuer': `https://kubernetes.default.svc.${spec.networking.dnsDomain}`,
     'service-account-key-file': SA_PUB_PATH,
     'service-account-signing-key-file': SA_KEY_PATH,
-    'service-cluster-ip-range': spec.networking.serviceSubnet,
+    'service-cluster-ip-range': serviceSubnets(spec.networking),
   };
 }
 

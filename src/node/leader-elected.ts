@@ -4,6 +4,7 @@ import { imageReference } from '../artifacts/catalog.ts';
 import { caBundleDigest, certificatesIn } from '../pki/inspect.ts';
 import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../pki/names.ts';
 import { SIGNING_CERTIFICATE_PATH } from '../pki/rotation.ts';
+import { podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { deepMerge } from '../spec/values.ts';
@@ -153,9 +154,9 @@ function controllerManagerFlags(spec: ClusterSpec, facts: MachineFacts): Flags {
   return {
     ...kubeconfigFlags(CONTROLLER_MANAGER_CONF),
     'allocate-node-cidrs': 'true',
-    'cluster-cidr': spec.networking.podSubnet,
+    'cluster-cidr': podSubnets(spec.networking),
     'cluster-name': spec.name,
-    'service-cluster-ip-range': spec.networking.serviceSubnet,
+    'service-cluster-ip-range': serviceSubnets(spec.networking),
     'client-ca-file': certificatePath('ca'),
     'requestheader-client-ca-file': certificatePath('front-proxy-ca'),
     'cluster-signing-cert-file': signingCertificate(facts),

@@ -1,4 +1,6 @@
 // nftables: how quorate replaces a table, and masquerading for pod egress.
+
+import { isDualStack } from '../spec/dual-stack.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Replaces the table in one transaction. The declaration lets `delete` succeed if there is none yet. */
@@ -15,13 +17,23 @@ ${body}}
 
 /** Traffic that leaves the pod network gets the machine's address. */
 export function masqueradeRules(spec: ClusterSpec): string {
-  const pods = spec.networking.podSubnet;
+  const { podSubnet, podSubnetV6 } = spec.networking;
+  const ipv6 = podSubnetV6 === undefined ? '' : masquerade('ip6', podSubnetV6, 'ff00::/8');
+  return masquerade('ip', podSubnet, '224.0.0.0/4') + ipv6;
+}
+
+/** nftables' names for the address families of pods and Services. */
+export function tableFamilies(spec: ClusterSpec): readonly string[] {
+  return isDualStack(spec) ? ['ip', 'ip6'] : ['ip'];
+}
+
+function masquerade(family: string, pods: string, multicast: string): string {
   return replaceTable(
-    'ip',
+    family,
     'quorate_masquerade',
     `    chain postrouting {
         type nat hook postrouting priority srcnat; policy accept;
-        ip saddr ${pods} ip daddr != { ${pods}, 224.0.0.0/4 } masquerade fully-random
+        ${family} saddr ${pods} ${family} daddr != { ${pods}, ${multicast} } masquerade fully-random
     }
 `,
   );

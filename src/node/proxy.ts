@@ -2,6 +2,7 @@
 // packages, and backups go to their bucket. Kubelets need none: they only talk to containerd, the API and pods.
 import { shellQuote } from '../core/text.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../spec/cidr.ts';
+import { podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Undefined without proxies. */
@@ -34,7 +35,7 @@ function directHosts({ networking, endpoint, machines, proxy }: ClusterSpec): re
     return address !== undefined && network !== undefined && cidrContains(network, address);
   });
   return [
-    ...['localhost', '127.0.0.0/8', networking.podSubnet, networking.serviceSubnet, ...networks],
+    ...['localhost', '127.0.0.0/8', podSubnets(networking), serviceSubnets(networking), ...networks],
     ...(isCovered ? [] : [endpoint.host]),
     ...['.svc', `.${networking.dnsDomain}`, ...(proxy?.noProxy ?? [])],
   ];

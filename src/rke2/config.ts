@@ -5,6 +5,7 @@ import { hostPort } from '../core/host-port.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { kubeletLabels, nodeTaints } from '../node/node-labels.ts';
 import type { ExtraArgs } from '../spec/component-settings.ts';
+import { nodeAddresses, podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
 import { type ClusterSpec, isNode, type MachineSpec, type Networking } from '../spec/types.ts';
 
 export const CONFIG_DIRECTORY = '/etc/rancher/rke2';
@@ -63,7 +64,7 @@ export function rke2Config(spec: ClusterSpec, machine: MachineSpec, profile?: Rk
     server: joinUrl(spec),
     'token-file': `${CONFIG_DIRECTORY}/token`,
     'node-name': machine.name,
-    'node-ip': machine.address,
+    'node-ip': nodeAddresses(machine),
     ...(service === 'server' ? serverFields(spec) : {}),
     'node-label': orAbsent(labels),
     'node-taint': orAbsent(taintsOf(machine)),
@@ -77,8 +78,8 @@ function serverFields({ endpoint, certSANs, networking, ...spec }: ClusterSpec):
   return {
     'tls-san': [...new Set([endpoint.host, ...certSANs])],
     cni: POD_NETWORKS[networking.cni],
-    'cluster-cidr': networking.podSubnet,
-    'service-cidr': networking.serviceSubnet,
+    'cluster-cidr': podSubnets(networking),
+    'service-cidr': serviceSubnets(networking),
     'cluster-domain': networking.dnsDomain,
     'kube-apiserver-arg': flagsOf(spec.apiServer?.extraArgs),
     'kube-controller-manager-arg': flagsOf(spec.controllerManager?.extraArgs),

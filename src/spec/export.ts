@@ -2,6 +2,7 @@ import { hostPort } from '../core/host-port.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { applicationSettings } from './applications.ts';
 import { withoutValues } from './charts.ts';
+import { podSubnets, serviceSubnets } from './dual-stack.ts';
 import type { ClusterSpec, MachineSpec } from './types.ts';
 
 const MIB = 2 ** 20;
@@ -12,9 +13,9 @@ const MIB = 2 ** 20;
  */
 export function clusterFileText(spec: ClusterSpec): string {
   const { authority, port, name, vip } = spec.endpoint;
-  const { dnsDomain, cni, cilium, podSubnetV6, serviceSubnetV6 } = spec.networking;
-  const podSubnet = [spec.networking.podSubnet, podSubnetV6 ?? []].flat().join(',') || undefined;
-  const serviceSubnet = [spec.networking.serviceSubnet, serviceSubnetV6 ?? []].flat().join(',');
+  const { dnsDomain, cni, cilium } = spec.networking;
+  const podSubnet = podSubnets(spec.networking) || undefined;
+  const serviceSubnet = serviceSubnets(spec.networking);
   const { schedule, retention, recipients, directory, s3 } = spec.etcd.snapshots;
   const { enabled, alertmanagerConfig, runbookBaseURL } = spec.monitoring;
   const { featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy } = spec;
@@ -79,10 +80,10 @@ function bucketOf({
 }
 
 function machineOf(machine: MachineSpec) {
-  const { name, role, zone, address, providerID, labels, taints, kubelet, local, ssh, fake } = machine;
+  const { name, role, zone, address, address6, providerID, labels, taints, kubelet, local, ssh, fake } = machine;
   const sorted = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
   return {
-    ...{ name, role, zone, address, providerID },
+    ...{ name, role, zone, address, address6, providerID },
     labels: sorted.length === 0 ? undefined : Object.fromEntries(sorted),
     taints: taints.length === 0 ? undefined : taints.map(({ key, value, effect }) => ({ key, value, effect })),
     kubelet,

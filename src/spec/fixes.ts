@@ -1,6 +1,6 @@
 // Suggests a replacement for an invalid value, close to what the author meant.
 import { writeYaml } from '../core/yaml.ts';
-import { CIDR_PATTERN, IPV4_PATTERN } from './cidr.ts';
+import { DUAL_STACK_PATTERN, IPV4_PATTERN, splitFamilies } from './cidr.ts';
 import { type JsonSchema, schemaAt } from './json-schema.ts';
 import type { SpecPath } from './problem.ts';
 import { testedRelease } from './releases.ts';
@@ -91,9 +91,11 @@ export function formatFix(path: SpecPath, value: unknown): string {
   const schema = schemaAt(path);
   const text = typeof value === 'string' ? corrected(schema, value) : undefined;
   if (!text) return exampleFix(path);
-  const picksOne = [IPV4_PATTERN.source, CIDR_PATTERN.source].includes(schema?.pattern ?? '');
+  const picksOne = [IPV4_PATTERN.source, DUAL_STACK_PATTERN.source].includes(schema?.pattern ?? '');
   const parts = picksOne ? String(value).split(/[\s,]+/) : [];
-  const others = parts.filter((part) => part !== '' && !part.split(/[/:]/).includes(text) && part !== text);
+  const others = parts.filter(
+    (part) => part !== '' && !part.split(/[/:]/).includes(text) && !text.split(',').includes(part),
+  );
   return withDroppedFields(`write: ${assignment(path, text)}`, others);
 }
 
@@ -110,8 +112,13 @@ const CORRECTIONS: ReadonlyMap<string, (text: string) => string | undefined> = n
   [KUBERNETES_VERSION.source, testedRelease],
   // 10.87.0.10/24, 10.87.0.10:6443
   [IPV4_PATTERN.source, (text) => text.split(/[\s,/:]+/).find((part) => IPV4_PATTERN.test(part))],
-  // The IPv4 network of a dual-stack pair.
-  [CIDR_PATTERN.source, (text) => text.split(/[\s,]+/).find((part) => CIDR_PATTERN.test(part))],
+  [
+    DUAL_STACK_PATTERN.source,
+    (text) =>
+      Object.values(splitFamilies(text.replace(/\s+/g, ',')))
+        .filter(Boolean)
+        .join(),
+  ],
   [REGISTRY_PREFIX.source, toRegistryPrefix],
   [MIRROR_URL.source, toMirrorUrl],
   [PROXY_URL.source, toProxyUrl],

@@ -6,10 +6,19 @@ import { applicationSettings } from './applications.ts';
 import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './cidr.ts';
 import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
+import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
 import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
-import type { CiliumSettings, ClusterSpec, DriverKind, Endpoint, MachineSpec, Networking } from './types.ts';
+import {
+  type CiliumSettings,
+  type ClusterSpec,
+  type DriverKind,
+  type Endpoint,
+  isNode,
+  type MachineSpec,
+  type Networking,
+} from './types.ts';
 import { withVPrefix } from './versions.ts';
 
 /** Fills in everything that can be derived. Only for files without problems. */
@@ -48,6 +57,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       // Copied to each control plane, so that labels and taints follow from the machine alone.
       machines: spec.machines.map((machine, index) => ({
         ...resolveMachine(machine, addresses[index] ?? ''),
+        address6: resolveAddress6(spec, machine, addresses[index] ?? ''),
         takesWorkloads: (machine.role === 'control-plane' && spec.allowSchedulingOnControlPlanes) || undefined,
       })),
       security: spec.security,
@@ -84,9 +94,9 @@ function resolveNetworking(networking: ClusterFile['spec']['networking']): Netwo
     ...networking,
     ...{
       podSubnet: pods.v4 ?? '',
-      podSubnetV6: pods.v6,
+      podSubnetV6: parseCidr6(pods.v6)?.network,
       serviceSubnet: services.v4 ?? '',
-      serviceSubnetV6: services.v6,
+      serviceSubnetV6: parseCidr6(services.v6)?.network,
     },
     cilium: networking.cni === 'cilium' ? resolveCilium(networking.cilium) : undefined,
     apiServiceIP: (cidr && nthAddress(cidr, 1)) ?? '',
@@ -125,6 +135,11 @@ function resolveEndpoint(spec: ClusterFile['spec']): Endpoint | undefined {
   const authority = hostPort(host, port);
   const name = host === written ? undefined : written;
   return { host, port, authority, url: `https://${authority}`, vip, name };
+}
+
+function resolveAddress6(spec: ClusterFile['spec'], machine: MachineFile, address: string): string | undefined {
+  if (!isNode(machine) || spec.adopted || !splitFamilies(spec.networking.podSubnet ?? '').v6) return undefined;
+  return machine.ssh === undefined ? localAddress6(address) : canonicalIPv6(machine.address6 ?? '');
 }
 
 function driverOf(machine: MachineFile): DriverKind {

@@ -4,7 +4,7 @@
 import * as z from 'zod';
 import { MAX_TIME_FACTOR } from '../core/time-factor.ts';
 import { MIN_SHUTDOWN_DELAY_SECONDS } from './balancer-timing.ts';
-import { DUAL_STACK_PATTERN, IPV4_PATTERN } from './cidr.ts';
+import { IPV4_PATTERN } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
 import { adopted } from './schema/adopted.ts';
 import { applications } from './schema/applications.ts';
@@ -25,12 +25,12 @@ import * as syntax from './syntax.ts';
 const networking = z.strictObject({
   podSubnet: fieldDocs(
     cidr().default(DEFAULTS.podSubnet),
-    'Pod CIDR. Each node gets a /24 of this network.',
+    'Pod CIDR. Each node gets a /24 of this network. For dual stack, add a comma and an IPv6 network, of which each node gets a /64.',
     '10.42.0.0/16',
   ),
   serviceSubnet: fieldDocs(
     cidr().default(DEFAULTS.serviceSubnet),
-    'Service CIDR, from /12 to /28. The first address is the API, and the tenth is the cluster DNS.',
+    'Service CIDR, from /12 to /28. The first address is the API, and the tenth is the cluster DNS. For dual stack, add a comma and an IPv6 network from /108 to /124.',
     '10.43.0.0/16',
   ),
   dnsDomain: fieldDocs(z.string().default(DEFAULTS.dnsDomain), 'DNS domain of Services and pods.', 'cluster.local'),
@@ -182,9 +182,6 @@ export const clusterSchema = z.strictObject({
   spec: fieldDocs(spec, 'Specification of the cluster.', { kubernetesVersion: 'v1.37.3' }),
 });
 
-const dualStack = () =>
-  patternString(DUAL_STACK_PATTERN, 'is not an IPv4 network, or a pair of IPv4 and IPv6 networks');
-
 /** For files with spec.adopted: it accepts what kubeadm accepts. */
 export const adoptedSchema = clusterSchema.extend({
   spec: spec.extend({
@@ -193,8 +190,8 @@ export const adoptedSchema = clusterSchema.extend({
     networking: networking
       .extend({
         // A pod network can assign addresses without it.
-        podSubnet: dualStack().optional(),
-        serviceSubnet: dualStack().default(DEFAULTS.adoptedServiceSubnet),
+        podSubnet: cidr().optional(),
+        serviceSubnet: cidr().default(DEFAULTS.adoptedServiceSubnet),
         cni: networking.shape.cni.unwrap().default('none'),
       })
       .prefault({}),

@@ -1,5 +1,6 @@
 // First part of the checks: the type and form of every value. Translates zod's issues to messages with a fix.
 import type * as z from 'zod';
+import { DUAL_STACK_PATTERN } from './cidr.ts';
 import type { SpecDocument } from './document.ts';
 import { assignment, exampleFix, formatFix, removalFix, typeFix } from './fixes.ts';
 import { findFieldPaths, schemaAt } from './json-schema.ts';
@@ -79,6 +80,11 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
     return [
       unsupported(path, `${name} ${formatValue(value)} is IPv6, ${IPV6_UNSUPPORTED}`, formatFix(path, String(value))),
     ];
+  }
+  if (schemaAt(path)?.pattern === DUAL_STACK_PATTERN.source && hasIPv6(String(value)) && !String(value).includes('.')) {
+    const pair = `${schemaAt(path)?.default},${String(value)}`;
+    const message = `${name} has no IPv4 network, and IPv6-only clusters are not supported`;
+    return [unsupported(path, message, `for dual stack, write: ${path.at(-1)}: "${pair}"`)];
   }
   switch (issue.code) {
     case 'invalid_type':

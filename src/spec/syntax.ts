@@ -1,6 +1,6 @@
 // The syntax of values in cluster.yaml. Patterns also go to the JSON Schema, so they have no lookahead.
 import { isIP, isIPv6 } from 'node:net';
-import { CIDR_PATTERN, IPV4_PATTERN } from './cidr.ts';
+import { IPV4_PATTERN } from './cidr.ts';
 
 /** RFC 1123 label (kubernetes.io, "Object Names and IDs"). */
 export const LABEL_NAME: RegExp = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
@@ -116,9 +116,7 @@ export function toNoProxy(text: string): string {
 
 /** Patterns of fields with addresses. */
 export const ADDRESS_PATTERNS: ReadonlySet<string> = new Set(
-  [IPV4_PATTERN, CIDR_PATTERN, ENDPOINT, STORE_URL, REGISTRY_PREFIX, MIRROR_URL, PROXY_URL, NO_PROXY].map(
-    ({ source }) => source,
-  ),
+  [IPV4_PATTERN, ENDPOINT, STORE_URL, REGISTRY_PREFIX, MIRROR_URL, PROXY_URL, NO_PROXY].map(({ source }) => source),
 );
 
 export const IPV6_UNSUPPORTED = 'which this release does not support';

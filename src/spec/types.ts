@@ -27,6 +27,8 @@ export interface MachineSpec {
   readonly zone?: string;
   /** The IPv4 address for other machines. */
   readonly address: string;
+  /** Of a node in a dual-stack cluster. */
+  readonly address6?: string;
   /** The cloud's ID of the machine, for spec.providerID of its node. */
   readonly providerID?: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -93,7 +95,7 @@ export interface Networking {
   /** Empty if an adopted cluster has none. */
   readonly podSubnet: string;
   readonly serviceSubnet: string;
-  /** The IPv6 halves of an adopted dual-stack cluster. */
+  /** The IPv6 halves of a dual-stack cluster. */
   readonly podSubnetV6?: string;
   readonly serviceSubnetV6?: string;
   readonly dnsDomain: string;

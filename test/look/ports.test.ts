@@ -1,35 +1,14 @@
 // Scans of all ports find what the manual lists. This host is the neighbour: in the network, but not in the cluster.
 import { createSocket } from 'node:dgram';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { page, section } from '../helpers/pages.ts';
 import { ADDRESSES, addressOf, mustOnMachine } from '../support/cli.ts';
 import { useSharedCluster } from '../support/health.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { openPorts, processIn } from '../support/port-scan.ts';
+import { CONTROL_PLANE, documented, INSIDER, NEIGHBOUR, openPorts, processIn } from '../support/port-scan.ts';
 import { until } from '../support/wait.ts';
 import { removeWorkload, startWorkload } from '../support/workload.ts';
 
 useSharedCluster();
-
-/** The rows that apply to every cluster. */
-const ROWS = section(page('docs/get-started/requirements.md'), 'Ports')
-  .text.split('\n')
-  .map((line) => line.split('|').map((cell) => cell.trim()))
-  .flatMap(([, ports = '', , on = '', openTo = '', onlyWith]) => (onlyWith === '' ? [{ ports, on, openTo }] : []));
-
-const NEIGHBOUR = ['everyone'];
-const INSIDER = [...NEIGHBOUR, 'the cluster'];
-const CONTROL_PLANE = [...INSIDER, 'control planes and etcd members'];
-
-function documented(machine: string, client: readonly string[], protocol = 'tcp'): readonly number[] {
-  const roles = machine.startsWith('cp') ? ['nodes', 'control planes', 'etcd members'] : ['nodes'];
-  return ROWS.filter(
-    ({ ports, on, openTo }) => ports.endsWith(protocol) && roles.includes(on) && client.includes(openTo),
-  )
-    .flatMap(({ ports }) => ports.match(/\d+/g) ?? [])
-    .map(Number)
-    .sort((a, b) => a - b);
-}
 
 const networkOf = async (machine: string, program: string) =>
   processIn(await mustOnMachine(machine, `readlink /proc/$(pgrep -n -x ${program})/ns/net`));

@@ -2,9 +2,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { loadAgnhost } from '../support/image.ts';
 import { kubeconfigPath } from '../support/kubectl.ts';
-import { compileSpecs, listSpecs, runSpec } from './upstream/program.ts';
+import { compileSpecs, listSpecs, runSpec } from '../support/upstream/program.ts';
 
-const program = await compileSpecs();
+const program = await compileSpecs('network/netpol');
 const specs = await listSpecs(program);
 
 /** Cilium's ipBlock selects no pods (policy-cidr-match-mode), so its own CI leaves these out as well. */

@@ -9,8 +9,8 @@ export const AGNHOST = `registry.k8s.io/e2e-test-images/agnhost:${AGNHOST_VERSIO
 export const loadAgnhost = (): Promise<void> => loadAgnhostOnto(CLUSTER_FILE, WORKERS);
 
 /** The same for another cluster. */
-export async function loadAgnhostOnto(file: string, workers: readonly string[]): Promise<void> {
-  const archive = await artifactPath('agnhost');
+export async function loadAgnhostOnto(file: string, workers: readonly string[], from?: string): Promise<void> {
+  const archive = from ?? (await artifactPath('agnhost'));
   for (const worker of workers) {
     const images = ['machine', 'exec', '-f', file, worker, '--', 'ctr', '-n', 'k8s.io', 'images'];
     const { stdout } = await mustRun([...images, 'list', '-q', `name==${AGNHOST}`]);

@@ -4,6 +4,7 @@ import { lacksNetwork } from '../../cluster/kube/without-network.ts';
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { ClusterRecord } from '../../node/cluster-record.ts';
+import { isDualStack } from '../../spec/dual-stack.ts';
 import type { ClusterSpec, Networking } from '../../spec/types.ts';
 import { MAX_CLUSTERS, MAX_CLUSTERS_KEY } from '../../spec/upstream/cilium.ts';
 import type { FieldChange } from './guard.ts';
@@ -18,7 +19,7 @@ export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChan
   const { cni: is, cilium } = spec.networking;
   if (was === is) return settingChanges(spec.networking, kube.record);
   if (was === 'none' && kube.nodes.every(lacksNetwork)) return [];
-  if (was !== 'flannel' || is !== 'cilium') {
+  if (was !== 'flannel' || is !== 'cilium' || isDualStack(spec)) {
     const why =
       was === 'cilium' && is === 'flannel'
         ? 'every node has migrated to Cilium, and flannel would enforce no NetworkPolicy; build a new cluster, and move the workloads'

@@ -12,6 +12,7 @@ import { findByName } from '../../core/per-object.ts';
 import { describeForeign, foreignFix } from '../../machines/foreign.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
 import { splitFamilies } from '../../spec/cidr.ts';
+import { parseCidr6, podSubnets, serviceSubnets } from '../../spec/dual-stack.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.ts';
@@ -115,6 +116,12 @@ interface Built {
   readonly networking?: { readonly podSubnet?: string; readonly serviceSubnet?: string; readonly dnsDomain?: string };
 }
 
+/** kubeadm also accepts IPv6 first, and every spelling of it. */
+function asResolved(subnets = ''): string | undefined {
+  const { v4, v6 } = splitFamilies(subnets);
+  return v4 && [v4, parseCidr6(v6)?.network ?? []].flat().join();
+}
+
 function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const text = observed.kube?.clusterConfiguration;
   if (text === undefined) return [];
@@ -131,14 +138,14 @@ function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
     ),
     ...compare(
       'spec.networking.podSubnet',
-      splitFamilies(built?.podSubnet ?? '').v4,
-      networking.podSubnet,
+      asResolved(built?.podSubnet),
+      podSubnets(networking),
       'nodes and pods have addresses in this subnet',
     ),
     ...compare(
       'spec.networking.serviceSubnet',
-      splitFamilies(built?.serviceSubnet ?? '').v4,
-      networking.serviceSubnet,
+      asResolved(built?.serviceSubnet),
+      serviceSubnets(networking),
       'Services and the API server certificate have addresses in this subnet',
     ),
     ...compare('spec.networking.dnsDomain', built?.dnsDomain, networking.dnsDomain, 'tokens and pods contain it'),
@@ -162,10 +169,11 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
     const now = findByName(spec.machines, old.name);
     if (now === undefined || hasLeft(observed, old)) return [];
     const isRetired = phases.some(({ retires }) => retires === old.name);
-    return (['address', 'role', 'driver'] as const).flatMap((field) => {
-      if (now[field] === old[field] || (field === 'address' && isRetired)) return [];
+    return (['address', 'address6', 'role', 'driver'] as const).flatMap((field) => {
+      const [was, is] = [old[field], now[field]];
+      if (!was || !is || was === is || (field.startsWith('address') && isRetired)) return [];
       const reason = field === 'address' ? 'certificates, firewalls and etcd members contain it' : why;
-      return [{ field: `${field} of ${old.name}`, was: old[field], is: now[field], why: reason }];
+      return [{ field: `${field} of ${old.name}`, was, is, why: reason }];
     });
   });
   if (record.etcdTopology === spec.etcd.topology) return machines;

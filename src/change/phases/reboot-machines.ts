@@ -152,7 +152,7 @@ function rebootStep(
         ? await explainEarlyStop(ctx, tools.fleet, name).catch(() => [])
         : []),
     ],
-    run: (ctx, tools) => rebootMachine(ctx, tools, machine, settings, observed.machines[machine.name]?.facts?.os),
+    run: (ctx, tools) => rebootMachine(ctx, tools, machine, settings, seen.machines[name]?.facts?.os),
   };
 }
 

@@ -164,6 +164,7 @@ export const podsReachable: Condition = reached(
       other === undefined
         ? `${machine} is cut off from pods on ${others}`
         : `${machine} and ${other} do not reach each other's pods`;
+    if (unanswered.every(({ isIPv6 }) => isIPv6)) return `${what} over IPv6`;
     if (unanswered.every(({ cause }) => cause === undefined)) return what;
     const { why, command } = diagnoseConnectivity(spec, found);
     return `${what}: ${why}; next: ${command}`;

@@ -1,4 +1,6 @@
 // Nodes of clusters whose owner installs the pod network (networking.cni: none).
+
+import { podSubnets } from '../../spec/dual-stack.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { ObservedNode } from './types.ts';
@@ -23,5 +25,5 @@ export function nodesWithoutNetwork(spec: ClusterSpec, nodes: readonly ObservedN
 /** Describes what the owner has to install, to follow the word "install". */
 export function networkToInstall(spec: ClusterSpec): string {
   if (!isOurs(spec, 'pod-network')) return "the cluster's pod network there";
-  return `a CNI plugin such as Cilium or Calico, with the pod CIDR ${spec.networking.podSubnet}`;
+  return `a CNI plugin such as Cilium or Calico, with the pod CIDR ${podSubnets(spec.networking)}`;
 }

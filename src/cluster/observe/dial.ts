@@ -108,6 +108,6 @@ function podPaths({ from, pods }: DialRequest, records: TunnelRecords): readonly
     const answered = (where: string) =>
       has('reached', where, addressOf(pod)) || (!pod.isReady && has('refused', where, addressOf(pod)));
     const answer = answered(place) ? 'reached' : answered('machine') ? 'pods-only' : 'silent';
-    return { from, to: pod.node, what: 'pod', answer };
+    return { from, to: pod.node, what: 'pod', answer, isIPv6: pod.ip.includes(':') || undefined };
   });
 }

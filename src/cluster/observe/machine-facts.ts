@@ -116,7 +116,6 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
   const lines = (kind: string) => of(kind).flatMap(([line]) => (line ? [line] : []));
   const facts = Object.fromEntries(of('fact').map(([name = '', value = '']) => [name, value]));
   const number = (name: string) => Number(facts[name] ?? 0);
-  const addresses = of('address').map(([name = '', cidr = '']) => ({ name, ip: cidr.split('/')[0] ?? '' }));
   return {
     hostname: facts.hostname ?? '',
     os: { id: facts['os-id'] ?? '', versionId: facts['os-version'] ?? '', name: facts['os-name'] ?? '' },
@@ -130,8 +129,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     cgroup: facts.cgroup === 'v2' ? 'v2' : 'v1',
     hasCapSysResource: ((BigInt(`0x${facts.capabilities || '0'}`) >> CAP_SYS_RESOURCE) & 1n) === 1n,
     nofileHard: facts.nofile === 'unlimited' ? 1_048_576 : number('nofile'),
-    interface: addresses.find(({ ip }) => ip === address)?.name ?? '',
-    addresses: addresses.map(({ ip }) => ip).filter((ip) => ip !== '127.0.0.1'),
+    ...networkFacts(of, address),
     clockSkewMs: skewOf(number('now') / 1e6, number(facts.end === undefined ? 'now' : 'end') / 1e6, at),
     ...etcdUserOf(of('etcd-user')[0]),
     files: parseFiles(of('stat'), of('sum')),
@@ -291,4 +289,19 @@ export function parseBackends(lines: readonly string[]): Record<string, string> 
     (row) => row.length > status && row[backend] === CHECKED && !['FRONTEND', 'BACKEND'].includes(row[name] ?? ''),
   );
   return Object.fromEntries(servers.map((row) => [row[name] ?? '', row[status] ?? '']));
+}
+
+function networkFacts(
+  of: (kind: string) => readonly (readonly string[])[],
+  address: string,
+): Pick<MachineFacts, 'interface' | 'addresses' | 'addresses6' | 'advertisedInterfaces'> {
+  const listed = (kind: string) => of(kind).map(([name = '', cidr = '']) => ({ name, ip: cidr.split('/')[0] ?? '' }));
+  const addresses = listed('address');
+  const own = addresses.find(({ ip }) => ip === address)?.name ?? '';
+  return {
+    interface: own,
+    addresses: addresses.map(({ ip }) => ip).filter((ip) => ip !== '127.0.0.1'),
+    addresses6: listed('address6').flatMap(({ name, ip }) => (name === own ? ip : [])),
+    advertisedInterfaces: [...new Set(of('advertised').flat())].sort(),
+  };
 }

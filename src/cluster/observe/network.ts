@@ -4,6 +4,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { podNetworkOf } from '../../node/cni.ts';
+import { isDualStack } from '../../spec/dual-stack.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isReady } from '../kube/pods.ts';
@@ -27,6 +28,7 @@ export interface ProbedConnection {
   readonly what: 'kubelet' | 'pod' | 'tunnel';
   /** pods-only: only the pods are blocked; the machine itself gets through. unchecked: `from` could not probe. */
   readonly answer: 'reached' | 'silent' | 'pods-only' | 'unchecked';
+  readonly isIPv6?: true;
   /** Set for a tunnel that does not respond. */
   readonly cause?: TunnelFailureCause;
   /** The machine where the cause is, if known. */
@@ -66,7 +68,9 @@ export async function inspectNetwork(
     [...names].map((from) => ({
       from,
       kubelets: planes.has(from) ? nodes : [],
-      pods: dns.filter(({ node }) => node !== from && names.has(node)).slice(0, PODS_EACH),
+      pods: dns
+        .filter(({ node }) => node !== from && names.has(node))
+        .slice(0, PODS_EACH * (isDualStack(spec) ? 2 : 1)),
       ...tunnelsTo(from, pairs.get(from) ?? []),
     })),
   );
@@ -97,9 +101,9 @@ async function readDnsPods(kube: KubeClient): Promise<readonly DnsPod[]> {
   return pods.items.flatMap((pod) => {
     const { metadata, spec, status } = pod;
     const isThere = status?.phase === 'Running' && metadata?.deletionTimestamp === undefined;
-    return isThere && spec?.nodeName && status?.podIP
-      ? [{ node: spec.nodeName, ip: status.podIP, isReady: isReady(pod) }]
-      : [];
+    const node = spec?.nodeName;
+    if (!isThere || !node || !status?.podIP) return [];
+    return (status.podIPs ?? [{ ip: status.podIP }]).map(({ ip }) => ({ node, ip, isReady: isReady(pod) }));
   });
 }
 

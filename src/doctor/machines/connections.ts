@@ -2,6 +2,7 @@
 import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import type { InspectionRequest } from '../../cluster/observe/inspect-host.ts';
 import { hostPort } from '../../core/host-port.ts';
+import { addonPorts } from '../../node/addons/catalogue.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { kernelModules } from '../../node/kernel-settings.ts';
 import { differsIn } from '../../spec/local-differences.ts';
@@ -29,13 +30,18 @@ const MAX_TARGETS = 200;
 /** Only the cluster knows which of its two ports Cilium uses, so machines are asked for both. */
 function udpPorts(spec: ClusterSpec): readonly string[] {
   const second = spec.networking.cni === 'cilium' ? [SECOND_VXLAN_PORT] : [];
-  return [...new Set([...podNetworkOf(spec).tunnelPorts(spec), ...second])].map((port) => `${port}/udp`);
+  return [...new Set([...podNetworkOf(spec).tunnelPorts(spec), ...second, ...addonPorts(spec, 'udp')])].map(
+    (port) => `${port}/udp`,
+  );
 }
 
 /** False for the tunnel port that this cluster does not use. */
 export function isPortUsed({ spec, observed }: MachineCheckInput, port: string): boolean {
   const found = withPreviousNetwork(spec, observed);
-  return !port.endsWith('/udp') || podNetworkOf(found).tunnelPorts(found).includes(Number.parseInt(port, 10));
+  return (
+    !port.endsWith('/udp') ||
+    [...podNetworkOf(found).tunnelPorts(found), ...addonPorts(spec, 'udp')].includes(Number.parseInt(port, 10))
+  );
 }
 
 /** Ports of the cluster on a machine: `6443/tcp`. */
@@ -46,6 +52,7 @@ function neededPorts(spec: ClusterSpec, machine: MachineSpec): readonly string[]
   const tcp = [
     ...(isNode(machine) ? [KUBELET_PORT, KUBE_PROXY_METRICS_PORT, KUBE_PROXY_HEALTH_PORT] : []),
     ...(isNode(machine) ? (podNetworkOf(spec).internalPorts?.(spec) ?? []) : []),
+    ...(isNode(machine) ? addonPorts(spec, 'tcp') : []),
     ...(isPlane ? [API_SERVER_PORT, CONTROLLER_MANAGER_PORT, SCHEDULER_PORT] : []),
     ...(has(etcdMachines(spec)) ? [ETCD_CLIENT_PORT, ETCD_PEER_PORT, ETCD_METRICS_PORT] : []),
     ...(isBalancer ? [spec.endpoint.port] : []),

@@ -1,6 +1,8 @@
 // Each machine must be a separate host, with its own address.
 import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
 import { describeForeign, foreignFix } from '../../machines/foreign.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineSpec } from '../../spec/types.ts';
 import { type MachineCheck, type MachineProblem, type ReachableMachine, reachableMachines } from './types.ts';
 
 export const identityCheck: MachineCheck = {
@@ -46,7 +48,7 @@ export const addressCheck: MachineCheck = {
   find: (question) =>
     reachableMachines(question).flatMap(({ machine, facts, isNew }) => {
       const others = otherAddresses(question.spec, facts);
-      if (others === undefined) return [];
+      if (others === undefined) return address6Problems(machine, facts);
       return [
         {
           machine: machine.name,
@@ -59,6 +61,14 @@ export const addressCheck: MachineCheck = {
       ];
     }),
 };
+
+function address6Problems({ name, address6 }: MachineSpec, facts: MachineFacts): readonly MachineProblem[] {
+  const { addresses6 = [] } = facts;
+  if (address6 === undefined || facts.interface === '' || addresses6.includes(address6)) return [];
+  const what = `does not have ${address6} on ${facts.interface}; it has ${addresses6.join(', ') || 'no global IPv6 address'}`;
+  const fix = `add the address to the network configuration of ${name}, or correct address6 in cluster.yaml`;
+  return [{ machine: name, state: 'failed', what, fix }];
+}
 
 /** change/engine/guard.ts refuses such machines, too. */
 export const foreignClusterCheck: MachineCheck = {

@@ -43,6 +43,14 @@ export function networkEnv(spec: ClusterSpec, machine: MachineSpec): string {
   return `ADDRESS=${machine.address}\nPREFIX_LENGTH=${prefixLength}\nGATEWAY=${gateway}\n`;
 }
 
+/** The default route has no gateway: this host forwards no IPv6. */
+function ipv6DropIn(address: string): string {
+  return `[Service]
+ExecStartPost=ip -6 address replace ${address}/64 dev host0 nodad
+ExecStartPost=ip -6 route replace default dev host0
+`;
+}
+
 /**
  * Writes to `upper`, the writable layer of the root. The machine id never changes: journals, VRRP and Kubernetes use
  * it.
@@ -58,6 +66,8 @@ export async function writeGuestFiles(spec: ClusterSpec, machine: MachineSpec, u
   await write('etc/hostname', `${machine.name}\n`);
   await write('etc/hosts', hostsFile(spec));
   await write('etc/quorate/network.env', networkEnv(spec, machine));
+  if (machine.address6 !== undefined)
+    await write('etc/systemd/system/quorate-boot.service.d/ipv6.conf', ipv6DropIn(machine.address6));
   // A symlink means that the machine runs its own resolver.
   const isLink = await readlink(join(upper, 'etc/resolv.conf')).catch(() => undefined);
   if (isLink === undefined) await write('etc/resolv.conf', await hostResolvers(spec));

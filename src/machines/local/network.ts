@@ -4,6 +4,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { exists, readdirOrEmpty } from '../../core/file.ts';
 import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
+import { isDualStack, localAddress6 } from '../../spec/dual-stack.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { ensureNat, hasNat, removeNat } from './firewall.ts';
 import { listLocalClusters } from './records.ts';
@@ -90,6 +91,8 @@ export async function ensureNetwork(ctx: Context, spec: ClusterSpec, bridge: str
   const address = `${gateway}/${prefixLength}`;
   await runCommand(ctx, ['ip', 'address', 'replace', address, 'broadcast', '+', 'dev', bridge]);
   await runCommand(ctx, ['ip', 'link', 'set', bridge, 'up']);
+  if (isDualStack(spec))
+    await runCommand(ctx, ['ip', '-6', 'address', 'replace', `${localAddress6(gateway)}/64`, 'dev', bridge, 'nodad']);
   await ensureNat(ctx, bridge, subnet, [spec.networking.podSubnet, spec.networking.serviceSubnet]);
 }
 

@@ -136,3 +136,8 @@ export function exemptNamespaces(spec: ClusterSpec): readonly string[] {
   const listed = spec.security?.networkPolicy?.exemptNamespaces ?? [];
   return [...new Set(['kube-system', MONITORING_NAMESPACE, DRILL_NAMESPACE, ...own, ...listed])];
 }
+
+/** The ports of nodes on which the cluster's add-ons listen. */
+export function addonPorts(spec: ClusterSpec, protocol: 'tcp' | 'udp'): readonly number[] {
+  return addonsOf(spec).flatMap(({ ports }) => ports?.[protocol] ?? []);
+}

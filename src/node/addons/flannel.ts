@@ -1,5 +1,6 @@
 // flannel: flanneld leases each node's podCIDR and connects the nodes by VXLAN.
 import { imageReference } from '../../artifacts/catalog.ts';
+import { isDualStack } from '../../spec/dual-stack.ts';
 import { VXLAN_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
@@ -14,6 +15,9 @@ const CONFIG_DIR = '/etc/kube-flannel/';
 /** A stub iptables, last on the PATH, for manually joined nodes without iptables: flanneld only needs a version. */
 const NO_IPTABLES = '#!/usr/bin/echo v1.8.0\n';
 const SYSTEM_DIRS = [...NFT_AND_IPTABLES_DIRS, { name: 'bin', path: '/usr/bin', mountPath: '/usr/bin' }];
+
+/** flanneld would take any IPv6 address of the interface, and the firewall accepts only the node's. */
+const WITH_NODE_IPV6 = ['/usr/bin/sh', '-c', `exec "$0" "$@" "--public-ipv6=\${HOST_IPS#*,}"`];
 
 /** Names as in upstream's kube-flannel.yml. */
 export function flannelObjects(spec: ClusterSpec): readonly KubeObject[] {
@@ -46,6 +50,7 @@ export function flannelObjects(spec: ClusterSpec): readonly KubeObject[] {
 function networkConfiguration(spec: ClusterSpec): string {
   const configuration = {
     Network: spec.networking.podSubnet,
+    ...(isDualStack(spec) ? { EnableIPv6: true, IPv6Network: spec.networking.podSubnetV6 } : {}),
     EnableNFTables: true,
     Backend: { Type: 'vxlan', Port: VXLAN_PORT },
   };
@@ -86,7 +91,7 @@ function container(spec: ClusterSpec): object {
     name: 'kube-flannel',
     image: imageReference('flannel', spec.kubernetesVersion),
     imagePullPolicy: 'IfNotPresent',
-    command: ['/opt/bin/flanneld'],
+    command: [...(isDualStack(spec) ? WITH_NODE_IPV6 : []), '/opt/bin/flanneld'],
     args: [
       '--kube-subnet-mgr',
       // Not the interface of the default route (kubeadm #2275).
@@ -100,6 +105,7 @@ function container(spec: ClusterSpec): object {
     env: [
       { name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
       { name: 'HOST_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } },
+      ...(isDualStack(spec) ? [{ name: 'HOST_IPS', valueFrom: { fieldRef: { fieldPath: 'status.hostIPs' } } }] : []),
       // The endpoint, because flanneld starts before kube-proxy makes the Service reachable.
       { name: 'KUBERNETES_SERVICE_HOST', value: spec.endpoint.host },
       { name: 'KUBERNETES_SERVICE_PORT', value: String(spec.endpoint.port) },

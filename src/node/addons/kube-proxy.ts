@@ -1,6 +1,7 @@
 // kube-proxy, as kubeadm deploys it, in nftables mode.
 import { imageReference } from '../../artifacts/catalog.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
+import { podSubnets } from '../../spec/dual-stack.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { deepMerge } from '../../spec/values.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
@@ -48,7 +49,7 @@ function proxyConfiguration(spec: ClusterSpec): object {
     kind: 'KubeProxyConfiguration',
     mode: 'nftables',
     bindAddress: '0.0.0.0',
-    clusterCIDR: spec.networking.podSubnet,
+    clusterCIDR: podSubnets(spec.networking),
     // 0 leaves the kernel's conntrack limit as it is: a container on a shared kernel may not change it.
     conntrack: { maxPerCore: 0 },
     clientConnection: { kubeconfig: `${CONFIG_DIR}/kubeconfig.conf` },

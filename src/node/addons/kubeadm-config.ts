@@ -1,5 +1,6 @@
 import { imageReference } from '../../artifacts/catalog.ts';
 import { certificatePath, keyPath } from '../../pki/names.ts';
+import { podSubnets, serviceSubnets } from '../../spec/dual-stack.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import { clientURL, etcdExtraFlags } from '../etcd.ts';
 import { apiServerExtraFlags, apiServerExtraMounts } from '../kube-apiserver.ts';
@@ -20,8 +21,8 @@ export function kubeadmClusterConfiguration(spec: ClusterSpec): object {
     imageRepository: 'registry.k8s.io',
     networking: {
       dnsDomain: spec.networking.dnsDomain,
-      podSubnet: spec.networking.podSubnet,
-      serviceSubnet: spec.networking.serviceSubnet,
+      podSubnet: podSubnets(spec.networking),
+      serviceSubnet: serviceSubnets(spec.networking),
     },
     apiServer: {
       certSANs: spec.certSANs,

@@ -1,5 +1,6 @@
 // Kubernetes signs the CSRs for kubelet serving certificates but never approves them. A control plane timer does.
 import { parseIPv4 } from '../../spec/cidr.ts';
+import { groupsOf } from '../../spec/dual-stack.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
@@ -12,8 +13,10 @@ export const APPROVE_PATH = `${SCRIPTS_DIR}/approve-kubelet-serving-certificates
 /** One `name address` line per machine. With a cloud controller manager, the node's public address is appended. */
 export function machineList({ machines, cloud }: ClusterSpec, guests: readonly MachineSpec[] = []): string {
   const hasPublic = cloud?.provider === 'external';
-  const lines = [...machines, ...guests].map(({ name, address, ssh }) => {
+  const lines = [...machines, ...guests].map(({ name, address, address6, ssh }) => {
     const others = [ssh?.host ?? ''].filter((host) => hasPublic && host !== address && parseIPv4(host) !== undefined);
+    // As OpenSSL prints it.
+    if (address6 !== undefined) others.push(groupsOf(address6).join(':').toUpperCase());
     return [name, address, ...others].join(' ');
   });
   lines.sort();

@@ -8,6 +8,7 @@ import {
   KUBELET_SERVER_LINK,
 } from '../../pki/names.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
+import { nodeAddresses } from '../../spec/dual-stack.ts';
 import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../spec/kubelet-values.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
@@ -162,7 +163,7 @@ function kubeletFlagsEnv({ cloud }: ClusterSpec, machine: MachineSpec): string {
   const labels = Object.entries(kubeletLabels(machine)).map(([key, value]) => `${key}=${value}`);
   const flags = [
     `--hostname-override=${machine.name}`,
-    `--node-ip=${machine.address}`,
+    `--node-ip=${nodeAddresses(machine)}`,
     ...(cloud?.provider === 'external' ? ['--cloud-provider=external'] : []),
     ...(labels.length > 0 ? [`--node-labels=${labels.sort().join(',')}`] : []),
   ];

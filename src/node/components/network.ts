@@ -1,6 +1,7 @@
 // Two nftables tables: a firewall, and masquerading for pod egress. They do not depend on kube-proxy's tables.
 import { basename } from 'node:path/posix';
 import { memoizeByObject } from '../../core/per-object.ts';
+import { isDualStack } from '../../spec/dual-stack.ts';
 import {
   CONTROLLER_MANAGER_PORT,
   ETCD_CLIENT_PORT,
@@ -15,7 +16,7 @@ import {
 } from '../../spec/ports.ts';
 import { balancerHosts } from '../../spec/previous-endpoints.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
-import { addonsOf } from '../addons/catalogue.ts';
+import { addonPorts } from '../addons/catalogue.ts';
 import { FLANNEL_NODES, podNetworkOf } from '../cni.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
@@ -28,7 +29,7 @@ import {
   SYSCTL_PATH,
   sysctlSettings,
 } from '../kernel-settings.ts';
-import { replaceTable } from '../masquerade.ts';
+import { replaceTable, tableFamilies } from '../masquerade.ts';
 import { CLUSTER_PATH, FORMER_SETTINGS_PATH, LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
 
 const FIREWALL_PATH = '/etc/quorate/nftables/firewall.nft';
@@ -49,7 +50,11 @@ export const network: Component = {
   files: [
     textFile(KERNEL_MODULES_PATH, modulesFile, EFFECT),
     scriptFile(PREPARE_KERNEL_PATH, ({ machine }) => prepareKernelScript(machine), EFFECT),
-    textFile(SYSCTL_PATH, ({ whole, machine }) => sysctlSettings(whole, machine), EFFECT),
+    textFile(
+      SYSCTL_PATH,
+      ({ whole, machine, facts }) => sysctlSettings(whole, machine, facts.advertisedInterfaces),
+      EFFECT,
+    ),
     textFile(FIREWALL_PATH, ({ whole }) => firewall(whole), EFFECT),
     // Among the first files that a machine gets: it marks the machine as taken.
     textFile(CLUSTER_PATH, ({ spec }) => `${spec.name}\n`),
@@ -76,7 +81,9 @@ function tableDrift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts
   if (tables === undefined) return ['`nft list tables` fails'];
   const wanted = [
     'inet quorate',
-    ...(FLANNEL_NODES.has(spec, machine) && files[MASQUERADE_PATH] !== undefined ? ['ip quorate_masquerade'] : []),
+    ...(FLANNEL_NODES.has(spec, machine) && files[MASQUERADE_PATH] !== undefined
+      ? tableFamilies(spec).map((family) => `${family} quorate_masquerade`)
+      : []),
     ...(hasProxyTable(spec) && startedMs?.['kube-proxy'] !== undefined ? [PROXY_TABLE] : []),
   ];
   const missing = wanted.filter((table) => !tables.includes(table));
@@ -119,7 +126,7 @@ const INTERNAL_PORTS = [
 /** Ports that are closed to everything outside the cluster. */
 function internalPorts(spec: ClusterSpec): string {
   const monitored = spec.monitoring.enabled ? [HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT] : [];
-  const ofAddons = addonsOf(spec).flatMap(({ ports }) => ports?.tcp ?? []);
+  const ofAddons = addonPorts(spec, 'tcp');
   return [...INTERNAL_PORTS, ...monitored, ...ofAddons, ...(podNetworkOf(spec).internalPorts?.(spec) ?? [])].join(', ');
 }
 
@@ -142,14 +149,32 @@ ${balancers.length === 0 ? '' : `${addressSet('load_balancers', balancers)}\n`} 
         ip saddr @etcd_clients tcp dport { ${ETCD_CLIENT_PORT}, ${ETCD_PEER_PORT} } accept
         ip saddr @machines tcp dport { ${internal} } accept
         ip saddr ${spec.networking.podSubnet} tcp dport { ${internal} } accept
-        tcp dport { ${ETCD_CLIENT_PORT}, ${ETCD_PEER_PORT}, ${internal} } counter drop
+${ipv6Rules(spec)}        tcp dport { ${ETCD_CLIENT_PORT}, ${ETCD_PEER_PORT}, ${internal} } counter drop
 ${udpRules(spec)}${balancers.length === 0 ? '' : '        ip protocol vrrp ip saddr != @load_balancers counter drop\n'}    }
 `,
   );
 }
 
+/** Without dual stack, the rules that follow drop all IPv6 packets for these ports. */
+function ipv6Rules(spec: ClusterSpec): string {
+  if (!isDualStack(spec)) return '';
+  const nodes = spec.machines
+    .flatMap(({ address6 }) => address6 ?? [])
+    .sort()
+    .join(', ');
+  const rules = [
+    `ip6 saddr { ${nodes}, ${spec.networking.podSubnetV6} } tcp dport { ${internalPorts(spec)} } accept`,
+    ...udpPorts(spec).map((port) => `ip6 saddr { ${nodes} } udp dport ${port} accept`),
+  ];
+  return rules.map((rule) => `        ${rule}\n`).join('');
+}
+
+function udpPorts(spec: ClusterSpec): readonly number[] {
+  return [...podNetworkOf(spec).tunnelPorts(spec), ...addonPorts(spec, 'udp')];
+}
+
 function udpRules(spec: ClusterSpec): string {
-  return [...podNetworkOf(spec).tunnelPorts(spec), ...addonsOf(spec).flatMap(({ ports }) => ports?.udp ?? [])]
+  return udpPorts(spec)
     .map(
       (port) => `        ip saddr != @machines udp dport ${port} counter drop
         meta nfproto ipv6 udp dport ${port} counter drop
@@ -175,7 +200,10 @@ export function networkUnit(spec: ClusterSpec, machine: MachineSpec): string {
   const masquerades = FLANNEL_NODES.has(spec, machine);
   const more = [
     ...(masquerades
-      ? [`ExecStart=/usr/sbin/nft -f ${MASQUERADE_PATH}\n`, keepListing('ip', 'quorate_masquerade')]
+      ? [
+          `ExecStart=/usr/sbin/nft -f ${MASQUERADE_PATH}\n`,
+          ...tableFamilies(spec).map((family) => keepListing(family, 'quorate_masquerade')),
+        ]
       : []),
     keepListing('inet', 'quorate'),
     ...(isNode(machine) && hasProxyTable(spec) ? [`ExecStartPost=/bin/sh -c '${RESTART_PROXY}'\n`] : []),

@@ -19,8 +19,11 @@ const AWAIT_LEASE_PATH = '/opt/cni/bin/await-flannel';
  * for them: kube-proxy changes the destination later. Without a default route, flannel's device serves as one.
  */
 function conflistUnit({ spec, machine }: NodeInput): string {
-  const { apiServiceIP, serviceSubnet } = spec.networking;
-  const route = `ip route replace ${serviceSubnet} dev flannel.1 src ${machine.address}`;
+  const { apiServiceIP, serviceSubnet, serviceSubnetV6 } = spec.networking;
+  const route = (probe: string, subnet: string, device: string, source = '') =>
+    `ExecStart=-/bin/sh -c 'ip route get ${probe} >/dev/null 2>&1 || [ ! -e /sys/class/net/${device} ] || ip route replace ${subnet} dev ${device} src ${source}'\n`;
+  const ipv6 =
+    serviceSubnetV6 && route(serviceSubnetV6.replace(/\/.*/, ''), serviceSubnetV6, 'flannel-v6.1', machine.address6);
   return `[Unit]
 Description=quorate: CNI configuration from flannel's lease
 StartLimitIntervalSec=0
@@ -28,8 +31,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=oneshot
 ExecStart=${WRITE_CONFLIST_PATH}
-ExecStart=-/bin/sh -c 'ip route get ${apiServiceIP} >/dev/null 2>&1 || [ ! -e /sys/class/net/flannel.1 ] || ${route}'
-`;
+${route(apiServiceIP, serviceSubnet, 'flannel.1', machine.address)}${ipv6 ?? ''}`;
 }
 
 /** Starts flannel-cni.service when flanneld has written its lease. */

@@ -15,4 +15,4 @@ until [ -s "$FLANNEL_LEASE_PATH" ]; do
   tries=$((tries + 1))
 done
 read_lease
-sed "s|\"@MTU@\"|$mtu|; s|@SUBNET@|$subnet|" | "${0%/*}/ptp"
+sed "s|\"@MTU@\"|$mtu|; s|@SUBNET@|$subnet|" | with_ipv6 | "${0%/*}/ptp"

@@ -139,7 +139,12 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   [ -n "$modules" ] && echo @module && modprobe --dry-run --verbose --use-blacklist --all $modules 2>/dev/null
   echo @table; timeout $((10 * TIME_FACTOR)) nft list tables 2>/dev/null && echo listed
   echo @owner; getent passwd etcd; getent group etcd
-  echo @address; ip -o -4 addr show 2>/dev/null
+  echo @address; ip -o addr show 2>/dev/null
+  # With 0, a network manager handles the advertisements itself.
+  echo @advertised
+  ip -6 route show default proto ra 2>/dev/null | while read -r route; do
+    route=${route#* dev } && grep -qsv 0 "$PROC_SYS/net/ipv6/conf/${route%% *}/accept_ra" && echo "${route%% *}"
+  done
   # shellcheck disable=SC2086
   [ -n "$paths" ] && echo @sum && find $paths -xdev -path $skipped -prune -o -type f -exec sha256sum {} +
   echo @sum; on_named -exec sha256sum {} +
@@ -163,9 +168,10 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   kind == "disk" && /^df: \// && !/No such file/ { print "unmeasured\t" substr($0, 5) }
   kind == "module" && sub(/^insmod .*\//, "") && sub(/\.ko.*/, "") { print "unloaded\t" $0 }
   kind == "owner" { split($0, field, ":"); owner = owner "\t" field[3] }
-  kind == "address" { print "address\t" $2 "\t" $4 }
+  kind == "address" && $3 == "inet6" && / scope global/ && !/ dadfailed/ { print "address6\t" $2 "\t" $4 }
+  kind == "address" && $3 == "inet" { print "address\t" $2 "\t" $4 }
   kind == "sum" { print "sum\t" $1 "\t" substr($0, 67) }
-  kind ~ /^(unit|image|pinned|table|haproxy|setting)$/ { print kind "\t" $0 }
+  kind ~ /^(unit|image|pinned|table|haproxy|setting|advertised)$/ { print kind "\t" $0 }
   END { print "etcd-user" owner }'
 
 set --

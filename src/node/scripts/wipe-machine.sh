@@ -148,13 +148,13 @@ $files" || refuse
 
 rm -f /run/netns/cni-*
 for table in 'inet quorate' 'ip quorate_masquerade' 'ip kube-proxy' 'ip6 kube-proxy' 'ip flannel-ipv4' \
-  'ip6 flannel-ipv6' 'ip cni_hostport'; do
+  'ip6 flannel-ipv6' 'ip cni_hostport' 'ip6 cni_hostport' 'ip6 quorate_masquerade'; do
   # shellcheck disable=SC2086 # two words
   nft delete table $table 2>/dev/null
 done
 # Rules of the kubelet, and of kube-proxy in iptables mode.
 drop_rules KUBE-
-for link in cni0 flannel.1; do ip link delete "$link" 2>/dev/null; done
+for link in cni0 flannel.1 flannel-v6.1; do ip link delete "$link" 2>/dev/null; done
 drop_flannel_address
 remove_cilium || refuse
 restore_settings "$FORMER_SETTINGS_PATH"

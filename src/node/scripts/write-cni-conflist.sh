@@ -18,7 +18,7 @@ mkdir -p "$(dirname "$CONFLIST_PATH")"
 # containerd reads every file that ends in .conflist.
 new=$CONFLIST_PATH.new
 # ptp gives each pod its own veth, without a bridge. host-local's leases in /run do not outlive a power failure.
-cat > "$new" <<EOT
+with_ipv6 > "$new" <<EOT
 {
   "cniVersion": "1.0.0",
   "name": "flannel",

@@ -1,6 +1,6 @@
 import { hostPort } from '../../core/host-port.ts';
 import { cidrContains, formatCidr, formatIPv4, parseIPv4 } from '../cidr.ts';
-import { FIRST_MACHINE_OFFSET, VIP_OFFSET } from '../defaults.ts';
+import { DEFAULTS, FIRST_MACHINE_OFFSET, VIP_OFFSET } from '../defaults.ts';
 import { PORTS_IN_USE } from '../ports.ts';
 import { type Finding, invalid } from '../problem.ts';
 import { hasIPv6 } from '../syntax.ts';
@@ -75,7 +75,7 @@ function* checkVip(view: SpecView, vip: string): Iterable<Finding> {
   const example =
     view.vipPath === VIRTUAL_IP_FIELD
       ? `virtualIP: ${free}`
-      : `controlPlaneEndpoint: ${hostPort(free, view.endpoint?.port)}`;
+      : `controlPlaneEndpoint: ${hostPort(free, view.endpoint?.port ?? DEFAULTS.port)}`;
   yield invalid(view.vipPath, `the virtual IP ${vip} is ${special}`, `write, for example: ${example}`);
 }
 

@@ -128,6 +128,7 @@ const RENDERED_OF_MACHINE: readonly RenderedSetting[] = [
   [['labels'], 'use: kubectl label node'],
   [['taints'], 'use: kubectl taint node'],
   [['kubelet'], "use a patch in kubeadm's patches directory"],
+  [['address6'], "the kubelet's --node-ip stays yours"],
   [['providerID'], 'your cloud controller sets it'],
 ];
 

@@ -14,7 +14,7 @@ export const OWNED_CILIUM_KEYS: OwnedNames = {
   ...own('ipv4-native-routing-cidr', 'networking.podSubnet sets this value'),
   ...own('tunnel-protocol tunnel-port route-metric', 'the firewall and health checks expect its VXLAN tunnels'),
   ...own('ipam k8s-require-ipv4-pod-cidr ipv4-range', 'the controller manager gives each node its pod CIDR'),
-  ...own('enable-ipv4 enable-ipv6 k8s-require-ipv6-pod-cidr', 'clusters have IPv4 only'),
+  ...own('enable-ipv4 enable-ipv6 k8s-require-ipv6-pod-cidr', 'networking.podSubnet sets this value'),
   ...own(
     'enable-k8s k8s-kubeconfig-path k8s-api-server-urls k8s-namespace',
     'Cilium runs in kube-system and reaches the API at controlPlaneEndpoint',

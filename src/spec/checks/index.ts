@@ -7,6 +7,7 @@ import { checkAddonList } from './charts.ts';
 import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
+import { checkDualStack, withoutIPv6 } from './dual-stack.ts';
 import { checkDrivers, checkLabelsAndTaints, checkResources } from './machines.ts';
 import { checkDnsNames, checkNames } from './names.ts';
 import { checkNetworks, checkPodSubnet, checkServiceSubnet } from './networks.ts';
@@ -50,5 +51,7 @@ const CHECKS: readonly Check[] = [
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */
 export function checkSemantics(draft: ClusterDraft, today?: string): readonly Finding[] {
   const view = viewOf(draft, today);
-  return view.spec.adopted === undefined ? CHECKS.flatMap((check) => [...check(view)]) : checkAdopted(view);
+  if (view.spec.adopted !== undefined) return checkAdopted(view);
+  const ipv4 = withoutIPv6(view);
+  return [...CHECKS.flatMap((check) => [...check(ipv4)]), ...checkDualStack(view)];
 }

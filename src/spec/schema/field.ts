@@ -1,6 +1,6 @@
 // What the fields of cluster.yaml have in common: a description, an example, and errors that name the right form.
 import * as z from 'zod';
-import { CIDR_PATTERN } from '../cidr.ts';
+import { DUAL_STACK_PATTERN } from '../cidr.ts';
 import * as syntax from '../syntax.ts';
 
 export const fieldDocs = <T extends z.ZodType>(schema: T, description: string, example: unknown): T =>
@@ -15,4 +15,8 @@ export const label = () =>
   );
 export const labelValue = (what: string) =>
   patternString(syntax.LABEL_VALUE, `is not a valid ${what}: at most 63 letters, digits, -, _ and .`);
-export const cidr = () => patternString(CIDR_PATTERN, 'is not an IPv4 network (address/prefix length)');
+export const cidr = () =>
+  patternString(
+    DUAL_STACK_PATTERN,
+    'is not an IPv4 network (address/prefix length), or one with a comma and an IPv6 network',
+  );

@@ -72,6 +72,11 @@ export const machine = z.strictObject({
       'changes the address of others, but a removed one can.',
     '10.87.0.11',
   ),
+  address6: fieldDocs(
+    z.string().optional(),
+    'IPv6 address of a node in a dual-stack cluster, on the interface that has address. Local machines get one by themselves.',
+    '2001:db8::11',
+  ),
   providerID,
   labels: fieldDocs(
     z.record(z.string(), labelValue('label value')).default({}),

@@ -5,10 +5,13 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { updateLock } from '../../../scripts/lock/update.ts';
 import { buildSource } from '../../../src/artifacts/build/index.ts';
+import { bundledArchitectures, lazyBundle } from '../../../src/artifacts/bundle/open.ts';
+import { artifactFile, writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { allArtifacts, requiredArtifacts, withRehearsalPrograms } from '../../../src/artifacts/catalog.ts';
 import { goArch } from '../../../src/artifacts/components.ts';
 import { listArtifacts } from '../../../src/artifacts/list.ts';
 import type { Lock } from '../../../src/artifacts/lock.ts';
+import { ARCHITECTURES, archOf, forArchitectures } from '../../../src/artifacts/platform.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { trustedRoot } from '../../../src/artifacts/signatures/trusted-root.ts';
 import { prefetchArtifacts } from '../../../src/artifacts/stock.ts';
@@ -98,6 +101,24 @@ async function pull(artifacts: readonly Artifact[], registries?: RegistriesSpec)
   const warnings = events.flatMap((event) => (event.code === 'warning' ? [event.data.text] : []));
   return { listed, sources: listed.map(({ source }) => source), warnings };
 }
+
+it('keeps the downloads for a mixed cluster apart, also in a bundle', async () => {
+  const { ctx } = recordingContext();
+  const wanted = forArchitectures(named('kubelet', 'etcdutl', 'pause'), ARCHITECTURES);
+  const cached = await pullArtifacts(ctx, wanted);
+  await writeBundle(ctx, join(dir, 'mixed'), cached.map(artifactFile));
+  vi.stubEnv('QUORATE_CACHE_DIR', join(dir, 'offline'));
+  isReachable = () => false;
+  const bundle = lazyBundle(join(dir, 'mixed'));
+  expect(bundledArchitectures(await bundle(ctx))).toEqual(ARCHITECTURES);
+  const copies = await pullArtifacts(ctx, wanted, { bundle });
+  expect(new Set(copies.map(({ sha256 }) => sha256)).size).toBe(6);
+  for (const { artifact, path } of copies) {
+    const mark = artifact.kind === 'binary' ? `${artifact.name} for ` : '"architecture":"';
+    expect(readFileSync(path, 'latin1')).toContain(mark + archOf(artifact));
+  }
+  expect(compiler.asked).toEqual([]);
+});
 
 describe('the cache after up', () => {
   const label = (kubernetesVersion: string, etcdVersion: string) =>

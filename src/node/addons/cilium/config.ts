@@ -25,7 +25,7 @@ export const BPF_ROOT = '/sys/fs/bpf';
 export const HUBBLE_SOCKET = '/var/run/cilium/hubble.sock';
 
 export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
-  const { podSubnet, cilium } = spec.networking;
+  const { podSubnet, podSubnetV6, cilium } = spec.networking;
   if (cilium === undefined) throw new RangeError('the cluster has another pod network');
   return {
     'cluster-name': cilium.clusterName ?? DEFAULTS.ciliumClusterName,
@@ -34,7 +34,7 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     ipam: 'kubernetes',
     'k8s-require-ipv4-pod-cidr': 'true',
     'enable-ipv4': 'true',
-    'enable-ipv6': 'false',
+    ...ipv6(podSubnetV6),
     'identity-allocation-mode': 'crd',
     // After a change of a pod's labels, its old policies would apply for up to 30 s more.
     'identity-max-jitter': '0s',
@@ -87,6 +87,16 @@ export function environment({ endpoint }: ClusterSpec): readonly object[] {
     { name: 'KUBERNETES_SERVICE_PORT', value: String(endpoint.port) },
     ...http2KeepaliveEnv(),
   ];
+}
+
+function ipv6(podSubnet: string | undefined): Record<string, string> {
+  if (podSubnet === undefined) return { 'enable-ipv6': 'false' };
+  return {
+    'enable-ipv6': 'true',
+    'k8s-require-ipv6-pod-cidr': 'true',
+    'ipv6-native-routing-cidr': podSubnet,
+    'enable-ipv6-masquerade': 'true',
+  };
 }
 
 function routing(settings: CiliumSettings, podSubnet: string): Record<string, string> {

@@ -168,7 +168,7 @@ function* checkPodSecurity(view: SpecView): Iterable<Finding> {
 function* checkKubeProxy({ spec, machines }: SpecView): Iterable<Finding> {
   const ports = { healthzBindAddress: KUBE_PROXY_HEALTH_PORT, metricsBindAddress: KUBE_PROXY_METRICS_PORT };
   for (const [field, port] of Object.entries(ports)) {
-    const [, host, written] = /^(.*[^:]):(\d+)$/.exec(String(spec.kubeProxy?.[field])) ?? [];
+    const [, host = '', written] = /^(.*[^:]):(\d+)$/.exec(String(spec.kubeProxy?.[field])) ?? [];
     if (written === undefined || Number(written) === port) continue;
     const path = ['spec', 'kubeProxy', field];
     const message = `quorate's firewall and checks expect this server of kube-proxy on port ${port}`;

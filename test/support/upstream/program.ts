@@ -1,5 +1,5 @@
-// Compiles Kubernetes' tests of NetworkPolicy from the module of the cluster's version, and runs one at a time.
-import { copyFile, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+// Compiles Kubernetes' end-to-end tests from the module of the cluster's version, and runs one at a time.
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -9,8 +9,8 @@ import { goEnv } from '../../../src/artifacts/build/tools.ts';
 import { buildDir } from '../../../src/artifacts/cache.ts';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { VERSION } from '../../support/cli.ts';
-import { DEADLINE_MS } from '../../support/wait.ts';
+import { VERSION } from '../cli.ts';
+import { DEADLINE_MS } from '../wait.ts';
 
 /** A report of Ginkgo (types.Report), as far as it is read here. */
 interface Report {
@@ -22,16 +22,18 @@ interface Report {
   }[];
 }
 
-/** Returns the path of the program. A few minutes the first time, then seconds. */
-export async function compileSpecs(): Promise<string> {
+/** `folder`: below test/e2e. Returns the path of the program. A few minutes the first time, then seconds. */
+export async function compileSpecs(folder: string): Promise<string> {
   const ctx = silentContext();
   const go = (await findGo(ctx))?.path ?? 'go';
   const lead = projects.kubernetes(VERSION);
-  const directory = buildDir(`network-policy-tests-${VERSION}`);
+  const directory = buildDir(`e2e-${folder.replaceAll('/', '-')}-${VERSION}`);
   await mkdir(directory, { recursive: true });
   const modules = await downloadModules(ctx, go, directory, lead.modules);
   await writeWrapperModule(ctx, go, directory, { lead, projects: [lead], recipes: [] }, modules);
   await copyFile(join(import.meta.dirname, 'specs_test.go'), join(directory, 'specs_test.go'));
+  const wanted = `package specs\n\nimport _ "k8s.io/kubernetes/test/e2e/${folder}"\n`;
+  await writeFile(join(directory, 'wanted_test.go'), wanted);
   const program = join(directory, 'specs');
   // The flags of src/artifacts/build/compile.ts: most packages are in Go's cache with them.
   const flags = ['-trimpath', '-gcflags=all=-dwarf=false', '-ldflags=-s -w'];

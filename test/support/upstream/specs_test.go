@@ -1,4 +1,4 @@
-// Kubernetes' own tests of NetworkPolicy, without the rest of its end-to-end suite.
+// Runs the packages of Kubernetes' end-to-end suite that wanted_test.go imports.
 package specs
 
 import (
@@ -11,7 +11,6 @@ import (
 	"k8s.io/kubernetes/test/e2e/framework"
 	"k8s.io/kubernetes/test/e2e/framework/config"
 	_ "k8s.io/kubernetes/test/e2e/framework/debug/init"
-	_ "k8s.io/kubernetes/test/e2e/network/netpol"
 )
 
 func TestMain(m *testing.M) {
@@ -23,8 +22,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestNetworkPolicy(t *testing.T) {
+func TestSpecs(t *testing.T) {
 	gomega.RegisterFailHandler(framework.Fail)
 	suite, reporter := framework.CreateGinkgoConfig()
-	ginkgo.RunSpecs(t, "NetworkPolicy", suite, reporter)
+	ginkgo.RunSpecs(t, "Kubernetes", suite, reporter)
 }

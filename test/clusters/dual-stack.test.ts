@@ -1,0 +1,77 @@
+// Pods and Services with IPv4 and IPv6, judged by Kubernetes' own tests and by port scans.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { mapLimit } from '../../src/core/concurrency.ts';
+import { mustRun, quorate, VERSION } from '../support/cli.ts';
+import { expectHealthy } from '../support/health.ts';
+import { loadAgnhostOnto } from '../support/image.ts';
+import { documented, NEIGHBOUR, openPorts } from '../support/port-scan.ts';
+import { buildForSuite } from '../support/suite-cluster.ts';
+import { agnhostWithTools } from '../support/upstream/image.ts';
+import { compileSpecs, listSpecs, runSpec } from '../support/upstream/program.ts';
+
+const DIR = mkdtempSync(join(tmpdir(), 'quorate-dual-'));
+const SUBNETS = { podSubnet: '10.42.0.0/16,fd42::/56', serviceSubnet: '10.43.0.0/16,fd43::/112' };
+const ADDRESSES = { cp1: 'fd00:10:160::11', w1: 'fd00:10:160::21', w2: 'fd00:10:160::22' };
+
+function clusterFile(name: string, networking: object): string {
+  const machines = Object.keys(ADDRESSES).map((one) => ({
+    name: one,
+    role: one === 'cp1' ? 'control-plane' : 'worker',
+    local: {},
+  }));
+  const spec = { kubernetesVersion: VERSION, controlPlaneEndpoint: '10.160.0.10:6443', networking, machines };
+  const document = { apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'dual' }, spec };
+  writeFileSync(join(DIR, name), JSON.stringify(document));
+  return join(DIR, name);
+}
+
+afterAll(() => rmSync(DIR, { recursive: true, force: true }));
+
+describe.each(['flannel', 'cilium'])('dual stack with %s', (cni) => {
+  const file = clusterFile(`${cni}.yaml`, { ...SUBNETS, cni });
+  const run = async (...args: readonly string[]) => (await mustRun(['-f', file, ...args])).stdout;
+  beforeAll(() => buildForSuite('dual', file));
+
+  it('needs no second up, and cannot lose a family', async () => {
+    expect(await run('up', '--yes')).toContain('nothing to do');
+    const { stderr } = await quorate(['plan', '-f', clusterFile('single.yaml', { cni })]);
+    expect(stderr).toContain(`podSubnet: ${SUBNETS.podSubnet} to 10.42.0.0/16`);
+  });
+
+  it.each(['cp1', 'w1'] as const)('shows a neighbour no undocumented port of %s over IPv6', async (name) => {
+    // The scan must be able to find a port.
+    await run('machine', 'exec', name, '--', 'systemd-run', 'socat', 'TCP6-LISTEN:7,fork', 'PIPE');
+    const open = await openPorts(ADDRESSES[name]);
+    process.stdout.write(`open on ${name}: ${open}\n`);
+    expect(open.filter((port) => !documented(name, NEIGHBOUR).includes(port))).toEqual([7]);
+  });
+
+  it.runIf(cni === 'flannel')('is unhealthy when only IPv6 is cut, and healthy after a power cut', async () => {
+    await run('machine', 'exec', 'w2', '--', 'ip', 'link', 'set', 'flannel-v6.1', 'down');
+    expect(await quorate(['health', '-f', file])).toMatchObject({
+      exitCode: 7,
+      stdout: expect.stringMatching(/w2.*over\s+IPv6/s),
+    });
+    await run('machine', 'kill', 'w2', '--yes');
+    await run('machine', 'start', 'w2');
+    await expectHealthy(file);
+  });
+
+  it("passes Kubernetes' dual-stack tests", async () => {
+    const [program, kubeconfig] = [await compileSpecs('network'), join(DIR, 'kubeconfig')];
+    writeFileSync(kubeconfig, await run('kubeconfig'), { mode: 0o600 });
+    await loadAgnhostOnto(file, ['w1', 'w2'], await agnhostWithTools(join(DIR, 'agnhost.tar')));
+    // SCTP needs a kernel module that quorate does not load.
+    const specs = (await listSpecs(program)).filter((name) => name.includes('IPv6DualStack') && !name.includes('SCTP'));
+    const attempt = async (name: string) => {
+      const failure = await runSpec(program, name, kubeconfig);
+      process.stdout.write(`${name}: ${failure ?? 'passed'}\n`);
+      return failure === undefined ? [] : [name];
+    };
+    expect(specs.length).toBeGreaterThan(20);
+    expect((await mapLimit(specs, 6, attempt)).flat()).toEqual([]);
+  });
+});
