@@ -211,6 +211,8 @@ function bareFacts(spec: ClusterSpec, machine: MachineSpec): MachineFacts {
     nofileHard: 20_000,
     interface: 'host0',
     addresses: [machine.address],
+    addresses6: [],
+    advertisedInterfaces: [],
     clockSkewMs: 1,
     files: {},
     units: {},

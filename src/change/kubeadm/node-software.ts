@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { dnfInstall } from '../../core/package-hints.ts';
 import { workDir } from '../../core/paths.ts';
 import { createScratchDir } from '../../core/scratch.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -132,7 +133,7 @@ async function hasSameKubernetes(
       const packages = Object.values(programs).flatMap((one) =>
         one.package ? `${one.package.name}-${one.package.version}` : [],
       );
-      const command = `dnf install --disableexcludes=all ${packages.join(' ')}`;
+      const command = dnfInstall(packages, { flags: ['--disableexcludes=all'] });
       throw unfit(host, `it lacks ${name} ${wanted}, and quorate installs no RPM packages`, command);
     }
     if (mine !== undefined && (mine.path !== theirs?.path || mine.package?.name !== theirs.package?.name)) {

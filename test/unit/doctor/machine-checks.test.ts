@@ -138,7 +138,7 @@ describe('the checks of machines', () => {
     [
       'machine-system',
       'failed',
-      /^w1 is mips and this host is/,
+      /^w1 is mips, for which quorate has no binaries/,
       /a host with mips/,
       { facts: { w1: { arch: 'mips' } } },
     ],

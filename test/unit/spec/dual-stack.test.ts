@@ -13,16 +13,17 @@ const overSsh = (...addresses: readonly (string | undefined)[]) =>
   }));
 const fileOf = (networking: object, machines: object = overSsh('2001:db8::1', '2001:DB8:0::2')) =>
   clusterWith({ controlPlaneEndpoint: '10.87.0.10:6443', networking: { ...DUAL, ...networking }, machines });
-const errors = (file: string) => problemsOf(file).flatMap(({ kind, message }) => (kind === 'warning' ? [] : message));
+const errors = (file: ReturnType<typeof fileOf>) =>
+  problemsOf(file).flatMap(({ kind, message }) => (kind === 'warning' ? [] : message));
 
 describe('dual stack', () => {
   it.each([
     [undefined, ['2001:db8::1', '2001:db8::2']],
     [[{ name: 'cp1', role: 'control-plane', local: {} }], ['fd00:10:87::11']],
   ])('gives each node an address, also in the exported file', (machines, addresses) => {
-    const { spec } = parseSpec(fileOf({}, machines), 'cluster.yaml');
+    const { spec } = parseSpec(JSON.stringify(fileOf({}, machines)));
     expect(spec.machines.map(({ address6 }) => address6)).toEqual(addresses);
-    expect(parseSpec(clusterFileText(spec), 'cluster.yaml').spec).toEqual(spec);
+    expect(parseSpec(clusterFileText(spec)).spec).toEqual(spec);
   });
 
   it.each([
@@ -51,7 +52,7 @@ describe('dual stack', () => {
   });
 
   it("keeps a router's advertisements before it forwards", () => {
-    const { spec } = parseSpec(fileOf({}), 'cluster.yaml');
+    const { spec } = parseSpec(JSON.stringify(fileOf({})));
     expect(sysctlSettings(spec, spec.machines[0] ?? expect.fail(), ['eth0.7'])).toMatch(
       /conf\/eth0\.7\/accept_ra = 2\n.*all\.forwarding = 1/s,
     );

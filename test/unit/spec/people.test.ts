@@ -148,9 +148,6 @@ describe('IPv6', () => {
     ...['"[2001:db8::10]:6443"', '[2001:db8::10]:6443', '[2001:db8::10]', '2001:db8::10', '"::1"'].map((endpoint) => ({
       endpoint,
     })),
-    ...['fd00:42::/56', '"10.42.0.0/16,fd00:42::/56"', '[10.42.0.0/16, "fd00:42::/56"]'].map((subnet) => ({
-      spec: `  networking: { podSubnet: ${subnet} }\n`,
-    })),
     { worker: workerWith('address: "fe80::1%eth0"') },
     {
       spec: '  etcd: { snapshots: { s3: { endpoint: "https://[::1]:9000", bucket: backups, credentialsFile: a } } }\n',

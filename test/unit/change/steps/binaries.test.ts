@@ -17,7 +17,7 @@ it('an upgrade that is killed between two programs installs them again, in eithe
   const installed = requiredArtifacts(before).filter((artifact) => artifact.kind === 'binary');
   const stamp = installed.map(({ installPath, version }) => [installPath, { version, sha256: '0' }]);
   host.put(BINARIES_STAMP, JSON.stringify(Object.fromEntries(stamp)));
-  const facts = () => ({ binaries: JSON.parse(host.get(BINARIES_STAMP) ?? '') }) as MachineFacts;
+  const facts = () => ({ arch: 'amd64', binaries: JSON.parse(host.get(BINARIES_STAMP) ?? '') }) as MachineFacts;
   const upload = async (_ctx: unknown, from: string) => {
     if (from !== 'kubelet') throw new Error('killed');
   };
