@@ -139,7 +139,7 @@ describe('the checks of machines', () => {
       'machine-system',
       'failed',
       /^w1 is mips, for which quorate has no binaries/,
-      /a host with mips/,
+      /amd64 or arm64/,
       { facts: { w1: { arch: 'mips' } } },
     ],
     [
