@@ -52,7 +52,11 @@ const balanced: Kind = {
   objects: () => [
     service(BALANCED, { type: 'LoadBalancer', externalTrafficPolicy: 'Local', selector: { app: WORKLOAD } }),
   ],
-  find: async (kube) => announced(kube, await readService(kube, named(BALANCED))),
+  find: async (kube) => {
+    const nodes = new Set((await readyPods(kube, NAMESPACE, { app: WORKLOAD })).map(({ spec }) => spec?.nodeName));
+    if (nodes.size < 2) return 'its pods are not ready on two nodes, so no other node could announce it';
+    return announced(kube, await readService(kube, named(BALANCED)));
+  },
 };
 
 const gateway: Kind = {

@@ -54,12 +54,8 @@ export function workloadObjects(spec: ClusterSpec, image?: string): readonly Kub
  */
 function deployment(spec: ClusterSpec, image: string | undefined): KubeObject {
   const machines = workloadMachines(spec).length;
-  const spread = (topologyKey: string) => ({
-    labelSelector: { matchLabels: LABELS },
-    maxSkew: 1,
-    topologyKey,
-    whenUnsatisfiable: 'ScheduleAnyway',
-  });
+  // One pod for each node also covers the zones. A constraint for zones would stop all spreading on nodes without one.
+  const podAffinityTerm = { labelSelector: { matchLabels: LABELS }, topologyKey: 'kubernetes.io/hostname' };
   const onPlanes = ['CriticalAddonsOnly', 'node-role.kubernetes.io/control-plane'].map((key) => ({
     key,
     operator: 'Exists',
@@ -75,7 +71,9 @@ function deployment(spec: ClusterSpec, image: string | undefined): KubeObject {
         metadata: { labels: LABELS },
         spec: {
           ...workloadPod(spec, image),
-          topologySpreadConstraints: [spread('kubernetes.io/hostname'), spread('topology.kubernetes.io/zone')],
+          affinity: {
+            podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm }] },
+          },
           ...(machines === 0 ? { tolerations: onPlanes } : {}),
         },
       },
