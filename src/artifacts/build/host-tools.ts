@@ -1,10 +1,12 @@
 // Programs of this host that images contain, with the libraries that they are linked with.
-import { realpath, stat } from 'node:fs/promises';
+import { copyFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
 import { aptInstall } from '../../core/package-hints.ts';
+import { makeStagingDir, mapDiskFullError } from '../cache.ts';
 import { fileEntry, type TarEntry } from '../oci.ts';
 
 /** Programs of this host that images may contain. */
@@ -32,10 +34,12 @@ export async function hostToolEntries(ctx: Context, name: string): Promise<reado
     });
   }
   const { stdout } = await runCommand(ctx, ['ldd', path], { env: { LC_ALL: 'C' } });
+  // Copies, because an upgrade of this host can replace a library while the image's binaries are compiled.
+  const staging = await makeStagingDir(`host-tool-${name}`);
   return await Promise.all(
-    [path, ...linkedLibraries(stdout)].map(async (linked) => {
-      // Stores the link's target under the name of the link.
-      const source = await realpath(linked);
+    [path, ...linkedLibraries(stdout)].map(async (linked, index) => {
+      const source = join(staging, String(index));
+      await mapDiskFullError(source, () => copyFile(linked, source));
       return fileEntry(linked.slice(1), source, (await stat(source)).size, 0o755);
     }),
   );
