@@ -9,6 +9,7 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { messageOf } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
 import type { Result, Session } from '../command.ts';
 import { kubeconfigPaths, readKubeconfigs } from '../kubeconfig/user-context.ts';
@@ -69,8 +70,12 @@ export async function withEndpointClients(
   report: ChangeReport,
   result: Result,
 ): Promise<Result> {
-  if (spec.previousEndpoints === undefined && !report.phases.some(({ id }) => id === MOVE_PHASE_ID)) return result;
+  const isMoving = spec.previousEndpoints !== undefined || report.phases.some(({ id }) => id === MOVE_PHASE_ID);
+  // A first endpoint has no previous one, and the run that moved the clients may have been killed before its list.
+  const mayHaveMoved = report.changes > 0 && !isOurs(spec, 'control-plane') && !spec.endpoint.isDirect;
+  if (!isMoving && !mayHaveMoved) return result;
   const found = await endpointClients(session, spec);
+  if (!isMoving && found.clients.length === 0) return result;
   return {
     ...result,
     data: { ...report, endpointClients: found },
