@@ -4,7 +4,7 @@ import { imageReference } from '../artifacts/catalog.ts';
 import { caBundleDigest, certificatesIn } from '../pki/inspect.ts';
 import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../pki/names.ts';
 import { SIGNING_CERTIFICATE_PATH } from '../pki/rotation.ts';
-import { podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
+import { isDualStack, podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { deepMerge } from '../spec/values.ts';
@@ -103,7 +103,7 @@ export function controllerManagerExtraFlags(spec: ClusterSpec): Flags {
   const own = {
     ...leaderElectionFlags(spec),
     ...API_REQUESTS,
-    'node-cidr-mask-size': String(NODE_CIDR_MASK_SIZE),
+    [isDualStack(spec) ? 'node-cidr-mask-size-ipv4' : 'node-cidr-mask-size']: String(NODE_CIDR_MASK_SIZE),
     // CIS 1.3.1 asks for a value. This is upstream's: a lower one deletes logs of finished pods sooner.
     'terminated-pod-gc-threshold': '12500',
     ...(grace === undefined ? {} : { 'node-monitor-grace-period': grace }),
