@@ -4,7 +4,7 @@ import { openTunnel } from '../cluster/kube/tunnel.ts';
 import { type BackgroundProcess, inBackground } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { exists } from '../core/file.ts';
+import { hasProcFilesystem } from '../core/process.ts';
 import { waitFor } from '../core/wait.ts';
 import { readArch } from '../machines/commands.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -32,7 +32,7 @@ export async function chooseRehearsalMachine(
   fleet: Fleet,
   wanted?: string,
 ): Promise<RehearsalMachine | undefined> {
-  if (wanted === undefined && isLinuxHost() && (await exists('/proc/self/stat'))) return undefined;
+  if (wanted === undefined && isLinuxHost() && hasProcFilesystem()) return undefined;
   if (wanted !== undefined && !fleet.controlPlanes.includes(fleet.machine(wanted))) {
     throw new QuorateError('USAGE', `${wanted} is not a control plane, and must not get the CA keys in a backup`, {
       hint: `use: --on ${fleet.controlPlanes[0]?.name}`,

@@ -1,6 +1,7 @@
 // Identifies processes by their start, because process ids are reused. Linux has /proc for that, and macOS has ps.
 import { execFile } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { mkdir, readFile, readlink, symlink } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -134,4 +135,9 @@ async function hostId(): Promise<string> {
   await symlink(randomUUID(), path).catch(() => {});
   const identity = `${hostname()} ${await readlink(path)}`;
   return createHash('sha256').update(identity).digest('hex').slice(0, 36);
+}
+
+/** False on macOS, and on a Linux that hides /proc. */
+export function hasProcFilesystem(): boolean {
+  return existsSync(`${HOST.proc}/self/stat`);
 }

@@ -58,6 +58,7 @@ export function fakeHost(setup: HostSetup = {}): Host {
     return { exitCode: 0, stdout: commands[known] ?? '', stderr: '' };
   };
   return {
+    hasProc: true,
     isRoot: setup.isRoot ?? true,
     env: {},
     read: async (path) => files[path] || undefined,

@@ -42,6 +42,7 @@ const CONFLICTS: readonly Conflict[] = [
 export const networkServicesCheck: HostCheck = {
   id: 'network-services',
   title: "no service interferes with the cluster's network",
+  onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     if (!(await hostsClusterMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
     const active: Conflict[] = [];

@@ -8,6 +8,7 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { exists, findProgram } from '../../core/file.ts';
+import { hasProcFilesystem } from '../../core/process.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 
@@ -21,6 +22,7 @@ export interface HostCommandResult {
 /** Methods throw only ABORTED. */
 export interface Host {
   readonly isRoot: boolean;
+  readonly hasProc: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Undefined if the file cannot be read. */
   read(path: string): Promise<string | undefined>;
@@ -41,6 +43,7 @@ export function thisHost(): Host {
   const network = releaseNetwork({ pausesMs: [] });
   return {
     isRoot: process.getuid?.() === 0,
+    hasProc: hasProcFilesystem(),
     env: process.env,
     read: (path) => readFile(path, 'utf8').catch(() => undefined),
     run: runQuietly,

@@ -74,6 +74,7 @@ export async function runHostCheck(ctx: Context, check: HostCheck, question: Hos
 
 async function answer(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostFinding> {
   if (check.onlyLocal && !isLocal(question.spec)) return skipped('only for local machines');
+  if (check.onlyLinux && !question.host.hasProc && !isLocal(question.spec)) return skipped('only on Linux');
   try {
     return await check.run(ctx, question);
   } catch (error) {

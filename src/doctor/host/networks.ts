@@ -24,6 +24,7 @@ function rangesOf(spec: ClusterSpec): readonly Range[] {
 export const subnetCheck: HostCheck = {
   id: 'subnets',
   title: "the cluster's subnets are free on this host",
+  onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     const routes = await readRoutes(ctx, host);
     if (!routes) return unchecked('`ip` is not installed');
@@ -71,6 +72,7 @@ function isOwnBridge(route: HostNetwork, { machineNetwork }: ClusterSpec): boole
 export const defaultRouteCheck: HostCheck = {
   id: 'default-route',
   title: 'machines can reach other networks',
+  onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     const routes = await readRoutes(ctx, host);
     if (!routes) return unchecked('`ip` is not installed');
@@ -90,6 +92,7 @@ export const defaultRouteCheck: HostCheck = {
 export const vipCheck: HostCheck = {
   id: 'vip',
   title: 'the virtual IP is not in use',
+  onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     const { vip, port } = spec.endpoint;
     if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');
@@ -159,6 +162,7 @@ async function signOfLife(ctx: Context, host: Host, address: string, port: numbe
 export const portCheck: HostCheck = {
   id: 'ports',
   title: "the endpoint's port is free",
+  onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     if (isLocal(spec)) return ok('local machines have their own ports');
     if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');

@@ -112,6 +112,7 @@ export const cpuCheck: HostCheck = {
 export const swapCheck: HostCheck = {
   id: 'swap',
   title: 'swap is off',
+  onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     if (!(await hostsClusterMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
     const table = await host.read('/proc/swaps');

@@ -179,6 +179,7 @@ export const resolverCheck: HostCheck = {
 export const hostnameCheck: HostCheck = {
   id: 'hostname',
   title: "this host's own name resolves",
+  onlyLinux: true,
   run: async (_ctx, { host }) => {
     const name = ((await host.read('/proc/sys/kernel/hostname')) ?? '').trim();
     if (name === '') return unchecked('/proc/sys/kernel/hostname has no value');

@@ -32,6 +32,8 @@ export interface HostCheck {
   readonly title: string;
   /** The check applies only to local machines. */
   readonly onlyLocal?: boolean;
+  /** The check reads /proc, or runs Linux's tools. */
+  readonly onlyLinux?: boolean;
   run(ctx: Context, question: HostCheckInput): Promise<HostFinding>;
 }
 
