@@ -83,7 +83,7 @@ describe('a changed endpoint', () => {
         `a client at ${addressOf(1)}`,
       ]);
       const ending = await planOf(await fileWith(OTHER_IP));
-      expect(ending.phases[0]?.steps[0]?.warnings).toEqual([
+      expect(ending.phases.find(({ id }) => id === 'serve-endpoint')?.steps[0]?.warnings).toEqual([
         `${FIRST} stops working, and is still used by a client at ${addressOf(1)}`,
       ]);
     });
