@@ -51,7 +51,9 @@ export async function listSpecs(program: string): Promise<readonly string[]> {
 /** Why a test failed; undefined when it passed. */
 export async function runSpec(program: string, name: string, kubeconfig: string): Promise<string | undefined> {
   const focus = `--ginkgo.focus=${name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`;
-  const { SpecReports } = await report(program, [focus, `--kubeconfig=${kubeconfig}`, '--provider=skeleton']);
+  // Some tests wait until every node without these taints takes pods.
+  const taints = '--non-blocking-taints=node-role.kubernetes.io/control-plane,CriticalAddonsOnly';
+  const { SpecReports } = await report(program, [focus, taints, `--kubeconfig=${kubeconfig}`, '--provider=skeleton']);
   const [own] = SpecReports.filter((spec) => nameOf(spec) === name);
   return own?.State === 'passed' ? undefined : `${own?.State ?? 'not run'}: ${own?.Failure?.Message ?? ''}`;
 }
