@@ -85,6 +85,8 @@ it.each(required.filter((one) => one.kind === 'image'))('image $name', async (ar
   const { image, binaries } = recipesOfImage(artifact);
   for (const [index, { binary, path }] of image.files.entries())
     await expectVersion(binary, join(root, path), binaries[index]?.version ?? expect.fail(), root);
-  if (artifact.name === 'kube-proxy') await expectVersion('nft', join(root, 'usr/sbin/nft'), 'nftables v', root);
+  // qemu-user has no netfilter. Once nft asks for its socket, it has loaded all its libraries.
+  if (artifact.name === 'kube-proxy')
+    expect(await emulated(join(root, 'usr/sbin/nft'), ['--version'], root)).toMatch(/nftables v|Netlink socket/);
   if (artifact.name === 'busybox') expect(await emulated(join(root, 'bin/busybox'), [])).toContain('BusyBox v');
 });

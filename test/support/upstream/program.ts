@@ -53,7 +53,13 @@ export async function runSpec(program: string, name: string, kubeconfig: string)
   const focus = `--ginkgo.focus=${name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`;
   // Some tests wait until every node without these taints takes pods.
   const taints = '--non-blocking-taints=node-role.kubernetes.io/control-plane,CriticalAddonsOnly';
-  const { SpecReports } = await report(program, [focus, taints, `--kubeconfig=${kubeconfig}`, '--provider=skeleton']);
+  const { SpecReports } = await report(program, [
+    focus,
+    taints,
+    '--num-nodes=2',
+    `--kubeconfig=${kubeconfig}`,
+    '--provider=skeleton',
+  ]);
   const [own] = SpecReports.filter((spec) => nameOf(spec) === name);
   return own?.State === 'passed' ? undefined : `${own?.State ?? 'not run'}: ${own?.Failure?.Message ?? ''}`;
 }
