@@ -75,8 +75,9 @@ export async function joinCgroupArgv({ networking }: ClusterSpec, leader: number
 /**
  * Only a child process enters the PID namespace. A direct child of nsenter(1) would never be reaped after init stops it
  * at shutdown, and the machine would hang; a shell waits for its child. On a terminal, Ctrl-C reaches only the command.
+ * The operator's PATH may name no directory that the machine has.
  */
-const AS_CHILD: readonly string[] = ['/bin/sh', '-c', 'trap : INT QUIT; "$@"; exit $?', 'sh'];
+const AS_CHILD: readonly string[] = ['/bin/sh', '-c', 'PATH=/usr/bin:/bin; trap : INT QUIT; "$@"; exit $?', 'sh'];
 
 /**
  * Ends the command when the shell on this host dies, because that shell's signals do not reach the machine. The kernel

@@ -5,7 +5,7 @@ describe('a command inside a machine', () => {
   it('enters all namespaces with a clean environment, and ends when its outside does', () => {
     expect(nsenterArgv(4711, ['kubectl', 'get', 'nodes'], { env: { KUBECONFIG: '/x' }, cwd: '/tmp' }).join(' ')).toBe(
       'nsenter --target 4711 --mount --uts --ipc --net --pid --cgroup --root --wd --no-fork ' +
-        `/bin/sh -c trap : INT QUIT; "$@"; exit $? sh env -i -C /tmp ` +
+        `/bin/sh -c PATH=/usr/bin:/bin; trap : INT QUIT; "$@"; exit $? sh env -i -C /tmp ` +
         'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root USER=root LANG=C.UTF-8 KUBECONFIG=/x ' +
         `setpriv --pdeathsig TERM /bin/sh -c [ "$PPID" != 1 ] && exec timeout --kill-after=5 0 "$@" sh kubectl get nodes`,
     );
