@@ -96,6 +96,8 @@ function ipv6(podSubnet: string | undefined): Record<string, string> {
     'k8s-require-ipv6-pod-cidr': 'true',
     'ipv6-native-routing-cidr': podSubnet,
     'enable-ipv6-masquerade': 'true',
+    // With the link-local default, a pod gets no UDP reply from itself through a Service. RFC 6666 reserves this one.
+    'ipv6-service-loopback-address': '100::1',
   };
 }
 
