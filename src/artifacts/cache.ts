@@ -2,7 +2,7 @@
 // FILE.json, which is written last.
 import { chmod, chown, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { writeAtomic } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';

@@ -1,6 +1,6 @@
 // The lock file: digests of upstream's files and images, which `make lock` has verified. Entries are optional.
 import { readFileSync } from 'node:fs';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import builtIn from './lock.json' with { type: 'json' };
 

@@ -1,6 +1,6 @@
 // What a backup is (ADR 0012): an encrypted tar, and a label beside it. Control planes write them (backup.sh); the
 // functions here read the label and meta.json and compare them.
-import { z } from 'zod';
+import * as z from 'zod';
 import { QuorateError } from '../core/errors.ts';
 import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
 

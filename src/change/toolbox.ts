@@ -22,7 +22,8 @@ export interface Toolbox {
   kube(ctx: Context): Promise<KubeClient>;
   /** Returns a few seconds sooner than `kube`, for steps that retry requests to a starting API server. */
   startingKube(ctx: Context): Promise<KubeClient>;
-  observe(ctx: Context, parts?: readonly ObservedPart[]): Promise<Observed>;
+  /** `machines`: those to inspect, by default all. */
+  observe(ctx: Context, parts?: readonly ObservedPart[], machines?: Fleet['machines']): Promise<Observed>;
   /**
    * Checks the quorum gate again, for a step that has waited since the first check. `what` names the action in errors.
    */

@@ -1,7 +1,7 @@
 // The cluster's record of its machines and versions. It shows which machines, labels and taints were dropped from
 // cluster.yaml, and which version a rollback returns to.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { MAX_CLUSTERS_KEY } from '../spec/upstream/cilium.ts';
 import { isOlder } from '../spec/versions.ts';

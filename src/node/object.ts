@@ -13,7 +13,15 @@ export interface KubeObject {
   readonly [field: string]: unknown;
 }
 
+/** By their JSON. A plan renders the same files in several phases and for many machines, and YAML is slow to write. */
+const written = new Map<string, string>();
+const MOST_WRITTEN = 200;
+
 /** Keys are sorted, so equal content has equal digests. */
 export function toYaml(value: unknown): string {
-  return writeYaml(value, { sortKeys: true });
+  const key = JSON.stringify(value);
+  const text = written.get(key) ?? writeYaml(value, { sortKeys: true });
+  if (written.size >= MOST_WRITTEN) written.clear();
+  written.set(key, text);
+  return text;
 }

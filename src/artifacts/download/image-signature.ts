@@ -1,5 +1,5 @@
 // Finds the signatures that a registry keeps beside an image, and looks for upstream's among them.
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { throwIfAborted } from '../../core/wait.ts';

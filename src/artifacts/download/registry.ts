@@ -1,6 +1,6 @@
 // One repository of a container registry (OCI distribution specification). Manifests and blobs are checked by digest.
 import { createHash } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { lockMismatchError } from '../lock.ts';
 import type { Descriptor } from '../oci.ts';

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { writeAtomic } from '../../core/atomic-file.ts';
 import { cacheDir } from '../../core/paths.ts';
 import { mapDiskFullError } from '../cache.ts';

@@ -4,7 +4,7 @@ import { dsse, X509Certificate } from '@sigstore/core';
 import { toTrustMaterial } from '@sigstore/verify';
 // The library's Verifier needs a transparency log entry, which Kubernetes does not publish with its binaries.
 import { verifyCertificate } from '@sigstore/verify/dist/key/index.js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../core/errors.ts';
 import type { KeylessSigner } from './signers.ts';
 import { trustedRoot } from './trusted-root.ts';

@@ -1,5 +1,5 @@
 // The fields of a recording. Every object passes through here, from the API or from a file: other fields are dropped.
-import { z } from 'zod';
+import * as z from 'zod';
 import { type Kind, type Kinds, RECORDING_VERSION, type Recording } from '../recording.ts';
 
 const text = z.string();

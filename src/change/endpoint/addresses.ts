@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { type ApiUser, addressOfUrl } from '../../cluster/kube/api-users.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { hostPort } from '../../core/host-port.ts';
-import { findByName } from '../../core/per-object.ts';
+import { findByName, memoizeByObject } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { apiPortOf, flagOf } from '../../node/layout.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -12,13 +12,13 @@ import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/ty
 import { isJoining } from '../kubeadm/machines.ts';
 
 /** controlPlaneEndpoint of kubeadm-config, as host:port. It is changed last, so it names the endpoint being left. */
-export function recordedEndpoint({ kube, machines }: Observed): string | undefined {
+export const recordedEndpoint: (observed: Observed) => string | undefined = memoizeByObject(({ kube, machines }) => {
   const { controlPlaneEndpoint } = (parse(kube?.clusterConfiguration ?? '') ?? {}) as { controlPlaneEndpoint?: string };
   if (!controlPlaneEndpoint) return undefined;
   const server = Object.values(machines).find(({ facts }) => facts?.layout.apiServer !== undefined);
   const { host, port = apiPortOf(server?.facts?.layout) } = splitEndpoint(controlPlaneEndpoint.toLowerCase());
   return hostPort(host, port);
-}
+});
 
 export function isCurrent({ endpoint }: ClusterSpec, address: string | undefined): boolean {
   return (

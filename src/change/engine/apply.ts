@@ -52,7 +52,7 @@ export async function applyPhases(
     const needed = phase.needs ?? [];
     // Observe missing parts first: an unobserved part would look as if it were down.
     if (!needed.every((part) => parts?.includes(part)) || parts === undefined) {
-      observed = await observe(ctx, fleet, { parts: needed });
+      observed = await observe(ctx, fleet, { parts: needed, machines: parts && observed.machines });
       parts = needed;
       refuseSplit(observed);
       // The API may have been down when the plan was made.

@@ -46,8 +46,10 @@ export async function checkQuorumGate(
 }
 
 async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'observe'>): Promise<Observed> {
+  // Workers have no part in the quorum, and there may be hundreds.
+  const servers = tools.fleet.machines.filter(({ role }) => role !== 'worker');
   for (let attempt = 1; ; attempt++) {
-    const observed = await tools.observe(ctx, ['etcd', 'kube']);
+    const observed = await tools.observe(ctx, ['etcd', 'kube'], servers);
     const { leader } = clusterView(tools.fleet.spec, observed);
     if (leader !== undefined || attempt >= scaled(ETCD_ATTEMPTS)) return observed;
     await sleep(ETCD_PAUSE_MS, ctx);

@@ -12,9 +12,9 @@ import type { Toolbox } from '../toolbox.ts';
 export const denyByDefault: Phase = {
   id: 'deny-by-default',
   title: 'Deny connections that no policy allows',
+  appliesTo: deniesByDefault,
   needs: ['kube'],
   plan: (spec, observed) => {
-    if (!deniesByDefault(spec)) return [];
     const steps = policySteps(spec, observed);
     if (observed.kube === undefined) return steps;
     const why = 'cluster.yaml has security.networkPolicy';

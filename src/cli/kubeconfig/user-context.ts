@@ -2,7 +2,7 @@
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { expandHome } from '../../core/paths.ts';
 import { readUserText } from '../../core/user-text.ts';

@@ -1,6 +1,6 @@
 // What quorate has done with an entry of spec.addons. It is kept in the cluster, for other operators and for backups.
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { z } from 'zod';
+import * as z from 'zod';
 import { QuorateError } from '../../core/errors.ts';
 import { parseJson } from '../../core/text.ts';
 import type { KubeObject } from '../../node/object.ts';

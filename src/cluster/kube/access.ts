@@ -3,7 +3,7 @@
 // the permissions, and a later certificate of the same user does not restore them.
 import { randomBytes } from 'node:crypto';
 import type { V1ClusterRoleBinding, V1RoleBinding } from '@kubernetes/client-node';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { clusterRoleBinding } from '../../node/addons/rbac.ts';

@@ -7,11 +7,12 @@ import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { Semaphore } from '../../core/semaphore.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { abortError, sleep } from '../../core/wait.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { ApiRoute } from './api-route.ts';
 
-type Library = typeof import('@kubernetes/client-node');
+type Library = typeof import('./library.ts');
 type Configuration = ReturnType<Library['createConfiguration']>;
 
 /** quorate's name in managedFields, so that server-side apply knows whose fields are whose. */
@@ -22,10 +23,10 @@ export const FIELD_MANAGER = 'quorate';
  */
 const REQUEST_TIMEOUT_MS = 15_000;
 /**
- * Over SSH each connection is a session, and sshd allows ten at once. A limit on the HTTP agent would reuse
- * connections, which node-fetch treats as broken.
+ * Over SSH each connection is a session, and sshd allows ten at once. A limit on the HTTP agent would hand a
+ * connection on before node-fetch has finished with it.
  */
-const REQUESTS_OVER_SSH = 4;
+const FEW_CONNECTIONS = 4;
 
 /** A connection to one API server address, with one identity. */
 export interface KubeClient {
@@ -50,7 +51,7 @@ export async function createKubeClient(
   way?: ApiRoute,
 ): Promise<KubeClient> {
   // Loaded on demand: it is most of the bundle, and half of the commands never need it.
-  const library = await import('@kubernetes/client-node');
+  const library = await import('./library.ts');
   const config = new library.KubeConfig();
   config.loadFromString(kubeconfig);
   const cluster = config.getCurrentCluster();
@@ -76,7 +77,7 @@ export async function createKubeClient(
       },
     ],
   });
-  const requests = new Semaphore(isOverSsh ? REQUESTS_OVER_SSH : Number.POSITIVE_INFINITY);
+  const requests = new Semaphore(isOverSsh ? FEW_CONNECTIONS : Number.POSITIVE_INFINITY);
   let isBroken = false;
   return {
     server,
@@ -96,13 +97,32 @@ export async function createKubeClient(
   };
 }
 
-/**
- * The library creates an agent per request. A shared agent parses the certificates once and resumes TLS sessions.
- * Connections are still not reused, so none survives a failover.
- */
+/** Only requests that follow each other at once share a connection, so none is left over from before a failover. */
+const IDLE_CONNECTION_MS = 100;
+
+/** The library creates an agent per request. A shared agent parses the certificates once, and saves TLS handshakes. */
 function withIdentity(agent: https.Agent): https.Agent {
-  if (agent instanceof https.Agent) agent.options.secureContext = tls.createSecureContext(agent.options);
-  return agent;
+  if (!(agent instanceof https.Agent)) return agent;
+  agent.options.secureContext = tls.createSecureContext(agent.options);
+  agent.on('free', (socket: tls.TLSSocket) => socket.setTimeout(scaled(IDLE_CONNECTION_MS)));
+  return Object.assign(agent, { keepAlive: true });
+}
+
+/** The client for a burst of small requests. All at once, each would need a connection and a TLS handshake. */
+export function overFewConnections(kube: KubeClient): KubeClient {
+  const requests = new Semaphore(FEW_CONNECTIONS);
+  let failure: unknown;
+  const request: KubeClient['request'] = async (what, work) => {
+    // The queued requests would time out one after another.
+    if (failure !== undefined) throw failure;
+    try {
+      return await kube.request(what, work);
+    } catch (error) {
+      if (hasCode(error, 'API_UNREACHABLE')) failure = error;
+      throw error;
+    }
+  };
+  return { ...kube, request: (what, work) => requests.use({}, () => request(what, work)) };
 }
 
 /** As often as client-go (k8s.io/client-go rest/request.go, maxRetries). */

@@ -22,6 +22,7 @@ import { readEtcd } from '../etcd/etcdctl.ts';
 import { placeMembers } from '../etcd/placement.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
+import { overFewConnections } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type ApiProbe, probeApiServer } from '../kube/probe.ts';
 import { readKube } from '../kube/read.ts';
@@ -53,6 +54,8 @@ export interface ObserveOptions {
   readonly inspections?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
   readonly nextBoot?: boolean;
+  /** The machines of an observation that has just been made, so that they are not inspected again. */
+  readonly machines?: Observed['machines'];
 }
 
 /** Throws only ABORTED. */
@@ -60,7 +63,7 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
   const takenAtMs = Date.now();
   const { etcd: planned, monitoring, registries } = fleet.spec;
   const [machines, hostPrepared, bucketFiles, registryAccess, alertmanagerConfig] = await Promise.all([
-    observeMachines(ctx, fleet, options),
+    options.machines ?? observeMachines(ctx, fleet, options),
     fleet.provider?.isHostPrepared(ctx, fleet.spec) ?? true,
     observeBucketFiles(planned.snapshots.s3),
     registries && observeRegistryAccess(ctx, registries),
@@ -257,7 +260,7 @@ async function observeKube(
     try {
       const client = await connectKube(ctx, fleet);
       const [kube, charts] = await Promise.all([
-        readKube(client, fleet.spec),
+        readKube(overFewConnections(client), fleet.spec),
         fleet.spec.addons && observeCharts(ctx, client, fleet.spec),
       ]);
       return { kube: withMachineNames(fleet.spec, kube, machines), ...(charts && { charts }) };

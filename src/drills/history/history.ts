@@ -1,7 +1,7 @@
 // What was done to a cluster, and what clients saw: one JSON record a line, written during a drill and never changed.
 // Every verdict is computed from it, and can be computed again (`quorate drill check`). Times are milliseconds since
 // the start of the history, by the monotonic clock of the recording host.
-import { z } from 'zod';
+import * as z from 'zod';
 import { OUTCOMES } from '../../assess/findings.ts';
 import { QuorateError } from '../../core/errors.ts';
 

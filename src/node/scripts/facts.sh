@@ -113,6 +113,22 @@ rules=$(timeout $((10 * TIME_FACTOR)) nft -t list chain ip kube-proxy services 2
   case $rules in *vmap*) ;; *) printf 'altered\tip kube-proxy\n' ;; esac
 for path in $(installed_programs); do [ -x "$path" ] || printf 'deleted\t%s\n' "$path"; done
 
+# systemd takes as long for a unit that does not exist as for any other, and a worker has few of them.
+show_units() {
+  known=
+  for unit; do
+    # A running unit has the first link, even if its file was deleted.
+    for file in "/run/systemd/units/invocation:$unit" /run/systemd/*/"$unit" "/etc/systemd/system/$unit" \
+      "/usr/lib/systemd/system/$unit" "/lib/systemd/system/$unit" "/usr/local/lib/systemd/system/$unit"; do
+      if [ -e "$file" ] || [ -L "$file" ]; then known="$known $unit" && continue 2; fi
+    done
+    printf 'Id=%s\nActiveState=inactive\n\n' "$unit"
+  done
+  # shellcheck disable=SC2086 # a list
+  [ -z "$known" ] || systemctl show "$UTC_TIMESTAMPS" \
+    -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload $known 2>/dev/null
+}
+
 DF='df -k --output=file,size,avail,itotal,iavail,target'
 # The directory, or the one in which the first backup will create it. A network file system may never answer.
 backup_disk() {
@@ -149,8 +165,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   [ -n "$paths" ] && echo @sum && find $paths -xdev -path $skipped -prune -o -type f -exec sha256sum {} +
   echo @sum; on_named -exec sha256sum {} +
   echo @unit
-  systemctl show "$UTC_TIMESTAMPS" \
-    -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload "$@" 2>/dev/null
+  show_units "$@"
   [ -S /run/containerd/containerd.sock ] && command -v ctr >/dev/null && echo @image &&
     timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null && echo @pinned &&
     timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q "labels.\"$PINNED_LABEL\"==pinned" 2>/dev/null

@@ -1,0 +1,23 @@
+// The parts of the Kubernetes client that quorate uses. The bundler drops the others, which take long to load.
+export {
+  AdmissionregistrationV1Api,
+  ApiextensionsV1Api,
+  ApiregistrationV1Api,
+  AppsV1Api,
+  CertificatesV1Api,
+  CoordinationV1Api,
+  CoreV1Api,
+  CustomObjectsApi,
+  createConfiguration,
+  DiscoveryV1Api,
+  Exec,
+  KubeConfig,
+  KubernetesObjectApi,
+  NetworkingV1Api,
+  PatchStrategy,
+  RbacAuthorizationV1Api,
+  ServerConfiguration,
+  setHeaderMiddleware,
+  setHeaderOptions,
+  VersionApi,
+} from '@kubernetes/client-node';
