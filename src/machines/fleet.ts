@@ -57,3 +57,8 @@ export function createFleet(
     provider: first && driverOf(first.driver).provider,
   };
 }
+
+/** Stretches the pause of a poll whose cost grows with the number of machines, so that its load stays the same. */
+export function pauseFor({ machines }: Pick<Fleet, 'machines'>, pauseMs: number): number {
+  return pauseMs * Math.max(1, machines.length / 7);
+}

@@ -1,6 +1,6 @@
 // Upgrades one node with kubeadm: drains it, changes it, waits until it works, and rolls back if it does not.
 import { uncordonNode } from '../../cluster/kube/cordon.ts';
-import { readNodes } from '../../cluster/kube/read.ts';
+import { named, readNodes } from '../../cluster/kube/read.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -125,7 +125,7 @@ async function upgradeMachine(ctx: Context, tools: Toolbox, upgrade: Upgrade): P
 /** Returns whether the owner has cordoned the node. */
 async function drain(ctx: Context, tools: Toolbox, { machine, title, isDrained }: Upgrade): Promise<boolean> {
   const { name } = machine;
-  const isOwnersCordon = cordonOf(await readNodes(await tools.kube(ctx)), machine) === 'owner';
+  const isOwnersCordon = cordonOf(await readNodes(await tools.kube(ctx), named(machine.name)), machine) === 'owner';
   if (!isDrained) return isOwnersCordon;
   await keepDns(ctx, tools, name);
   await cordonAndDrain(ctx, tools, name, isOwnersCordon);

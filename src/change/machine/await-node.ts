@@ -2,7 +2,7 @@
 
 import { readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { readKubeState, readNodeHeartbeat } from '../../cluster/kube/read.ts';
+import { readNodeHeartbeat, readNodeState } from '../../cluster/kube/read.ts';
 import type { KubeState } from '../../cluster/kube/types.ts';
 import { awaitsNetwork } from '../../cluster/kube/without-network.ts';
 import type { Context } from '../../core/context.ts';
@@ -66,7 +66,7 @@ export async function waitUntilHealthy(ctx: Context, tools: Toolbox, wanted: Hea
     }
     if (wanted.pods === undefined && wanted.kubelet === undefined) return true;
     const kube = await tools.kube(ctx);
-    const state = await readKubeState(kube);
+    const state = await readNodeState(kube, wanted.machine);
     refuseCrashes(state);
     const problem = kubelet === undefined ? undefined : await kubeletProblem(kube, wanted.machine, kubelet);
     return missing(tools.fleet.spec, wanted, state) ?? problem ?? true;
@@ -113,7 +113,7 @@ async function kubeletProblem(
 function missing(
   spec: ClusterSpec,
   { machine, pods = {}, kubelet }: HealthyState,
-  state: KubeState,
+  state: Pick<KubeState, 'nodes' | 'staticPods'>,
 ): string | undefined {
   for (const [name, digest] of Object.entries(pods)) {
     const pod = state.staticPods[`${name}-${machine}`];

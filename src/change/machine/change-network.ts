@@ -10,7 +10,7 @@ import {
   podName,
   podsOnNode,
 } from '../../cluster/kube/pods.ts';
-import { readNodes } from '../../cluster/kube/read.ts';
+import { named, readNodes } from '../../cluster/kube/read.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
@@ -46,7 +46,7 @@ export async function changeNetwork(
   change: { readonly from: ManagedPodNetwork; readonly to: ManagedPodNetwork },
 ): Promise<void> {
   const { name } = machine;
-  const cordon = cordonOf(await readNodes(await tools.kube(ctx)), machine);
+  const cordon = cordonOf(await readNodes(await tools.kube(ctx), named(machine.name)), machine);
   await cordonAndDrain(ctx, tools, name, cordon === 'owner');
   const work = async () => {
     try {

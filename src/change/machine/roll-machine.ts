@@ -2,7 +2,7 @@
 
 import { componentVersions } from '../../artifacts/catalog.ts';
 import { uncordonNode } from '../../cluster/kube/cordon.ts';
-import { readNodes } from '../../cluster/kube/read.ts';
+import { named, readNodes } from '../../cluster/kube/read.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
@@ -130,11 +130,12 @@ async function drainIfNeeded(
   const { spec, observed, machine } = input;
   if (!movesPods(input, change, reset)) return cordonOf(observed.kube?.nodes, machine) === 'change';
   // A user may have cordoned the node since the plan was made.
-  const cordon = cordonOf(await readNodes(await tools.kube(ctx)), machine);
-  await cordonAndDrain(ctx, tools, machine.name, cordon === 'owner');
+  const cordon = cordonOf(await readNodes(await tools.kube(ctx), named(machine.name)), machine);
+  const { evicted } = await cordonAndDrain(ctx, tools, machine.name, cordon === 'owner');
   const disruption = disruptionOf(spec, machine, change);
   // Another member may have failed while pods moved.
-  if (disruption !== undefined) await tools.checkQuorumGate(ctx, titleOf(input, change), disruption);
+  if (disruption !== undefined && evicted.length > 0)
+    await tools.checkQuorumGate(ctx, titleOf(input, change), disruption);
   return cordon !== 'owner';
 }
 
@@ -180,10 +181,11 @@ async function applyOrRollBack(
 /** No kubelet may be newer than any API server. Throws VERSION_SKEW. */
 export async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox, spec: ClusterSpec): Promise<void> {
   const wanted = parseVersion(spec.kubernetesVersion);
-  const planes = new Set(controlPlanes(spec).map(({ name }) => name));
-  const old = (await readNodes(await tools.kube(ctx))).filter(({ name, version }) => {
+  const kube = await tools.kube(ctx);
+  const nodes = await Promise.all(controlPlanes(spec).map(({ name }) => readNodes(kube, named(name))));
+  const old = nodes.flat().filter(({ version }) => {
     const runs = parseVersion(version);
-    return planes.has(name) && wanted !== undefined && runs !== undefined && compareVersions(runs, wanted) < 0;
+    return wanted !== undefined && runs !== undefined && compareVersions(runs, wanted) < 0;
   });
   if (old.length === 0) return;
   const names = old.map(({ name, version }) => `${name} (${version})`).join(', ');

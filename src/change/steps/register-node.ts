@@ -2,19 +2,22 @@
 import type { V1Pod } from '@kubernetes/client-node';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { deletePod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
-import { readNodes } from '../../cluster/kube/read.ts';
+import { named, readNodes } from '../../cluster/kube/read.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
+import { type Fleet, pauseFor } from '../../machines/fleet.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
-/** Registering takes seconds, on a busy host a minute. */
-export const REGISTER_DEADLINE_MS = 180_000;
+/** Registering takes seconds, on a busy host a minute. All nodes of a new cluster register at once. */
+export function registrationWait(fleet: Fleet): { readonly deadlineMs: number; readonly intervalMs: number } {
+  return { deadlineMs: 180_000 + 3_000 * fleet.machines.length, intervalMs: pauseFor(fleet, 700) };
+}
 
 export function registerSteps({ kube, machines }: Observed, { name }: MachineSpec): readonly Step[] {
   const facts = machines[name]?.facts;
@@ -61,15 +64,15 @@ async function register(ctx: Context, tools: Toolbox, name: string): Promise<voi
 /** Throws WAIT_TIMED_OUT. */
 export async function awaitNode(
   ctx: Context,
-  tools: Pick<Toolbox, 'startingKube'>,
+  tools: Pick<Toolbox, 'fleet' | 'startingKube'>,
   name: string,
 ): Promise<ObservedNode | undefined> {
   const condition = `node ${name} has registered`;
   let found: ObservedNode | undefined;
-  await waitFor(ctx, { condition, deadlineMs: REGISTER_DEADLINE_MS, intervalMs: 300 }, async () => {
-    const nodes = await readNodes(await tools.startingKube(ctx));
+  await waitFor(ctx, { condition, ...registrationWait(tools.fleet) }, async () => {
+    const nodes = await readNodes(await tools.startingKube(ctx), named(name));
     found = nodes.find((node) => node.name === name);
-    return found === undefined ? `registered so far: ${nodes.map((node) => node.name).join(', ') || 'none'}` : true;
+    return found === undefined ? 'the API has no such node' : true;
   });
   return found;
 }

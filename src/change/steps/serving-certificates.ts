@@ -12,7 +12,7 @@ import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import { SERVING_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { REGISTER_DEADLINE_MS } from './register-node.ts';
+import { registrationWait } from './register-node.ts';
 
 /** Gets kubelets their serving certificates at once; the control planes' timer would take a minute. */
 export function servingCertificateSteps(spec: ClusterSpec, observed: Observed): Step[] {
@@ -44,7 +44,7 @@ async function approveAll(
 ): Promise<void> {
   const condition = 'every kubelet has its serving certificate';
   let missing = waiting.map(({ name }) => name);
-  await waitFor(ctx, { condition, deadlineMs: REGISTER_DEADLINE_MS, intervalMs: 500 }, async () => {
+  await waitFor(ctx, { condition, ...registrationWait(tools.fleet) }, async () => {
     const kube = await tools.startingKube(ctx);
     const requests = await readRequests(kube);
     const refusal = requests.some(isOpen)

@@ -5,11 +5,11 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Emit } from '../../core/events.ts';
 import { scaled, type Timeout, unscaled } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
-import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
+import { type Fleet, pauseFor, withLeavingMachines } from '../../machines/fleet.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
-import type { KubeClient } from '../kube/client.ts';
+import { type KubeClient, overFewConnections } from '../kube/client.ts';
 import { awaitKube } from '../kube/connect.ts';
 import { workloadProblems } from '../kube/pod-trouble.ts';
 import { readKubeState } from '../kube/read.ts';
@@ -80,7 +80,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
       const leftMs = startMs + scaled(deadlineMs) - Date.now();
       if (kube === undefined || kube.isBroken())
         kube = await awaitKube(ctx, fleet, unscaled(Math.min(scaled(API_WAIT_MS), leftMs)));
-      const state = await readKubeState(kube, spec);
+      const state = await readKubeState(overFewConnections(kube), spec);
       const workloads = isLate() ? await workloadProblems(kube, state.workloads) : {};
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);
       const observed = {
@@ -106,14 +106,15 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   const probe = async () => {
     health = undefined;
     const pending = seen === undefined ? await askApi() : [];
-    if (pending.length > 0 && Date.now() - observedAtMs < API_WAIT_MS) return describeConditions(pending);
+    if (pending.length > 0 && Date.now() - observedAtMs < pauseFor(fleet, API_WAIT_MS))
+      return describeConditions(pending);
     health = await observeAll();
     refuseLostMembers(spec, health.observed);
     return health.failed.length === 0 || describeConditions(health.failed);
   };
   const own = truthful(ctx, () => health);
   try {
-    await waitFor(own, { condition, deadlineMs, successes, intervalMs: 500, isFinal }, probe);
+    await waitFor(own, { condition, deadlineMs, successes, intervalMs: pauseFor(fleet, 500), isFinal }, probe);
   } catch (error) {
     // The timeout of the whole command is not a health result.
     if (!hasCode(error, 'WAIT_TIMED_OUT', 'ETCD_MEMBER_LOST') || ctx.signal.aborted) throw error;

@@ -13,7 +13,7 @@ import { drainActionFor, evictPod, podName, podsOnNode } from './pods.ts';
 export const DRAIN_DEADLINE_MS = 600_000;
 
 /** kubectl retries a blocked eviction after 5 s, and polls for deleted pods every second. */
-const PAUSE_MS = 2_000;
+const PAUSE_MS = 1_000;
 /** Concurrent evictions. A node has a few dozen pods (the kubelet's default limit is 110). */
 const PARALLEL = 8;
 /** Most pods shown in a progress line. The error lists all of them. */
@@ -27,7 +27,7 @@ export interface DrainOptions {
   readonly force?: boolean;
   /** Returns once every eviction is accepted, without waiting until the pods are gone. */
   readonly skipWait?: boolean;
-  /** Poll interval in milliseconds. Default 2000. */
+  /** Poll interval in milliseconds. Default 1000. */
   readonly pauseMs?: number;
   /** Selects the pods to evict. Default: all pods that a drain evicts. */
   readonly only?: (pod: V1Pod) => boolean;

@@ -52,17 +52,34 @@ export async function readKubeState(kube: KubeClient, spec?: ClusterSpec): Promi
     leases,
     workloads,
     dnsNodes: dnsPods.filter(isReady).map(nodeOf),
-    staticPods: Object.fromEntries(
-      planePods
-        .filter(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined)
-        .map((pod) => [pod.metadata?.name ?? '', toStaticPod(pod)]),
-    ),
+    staticPods: staticPodsOf(planePods),
   };
 }
 
-/** Every Node object. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readNodes(kube: KubeClient): Promise<ObservedNode[]> {
-  const nodes = await kube.request('list nodes', () => kube.api(kube.library.CoreV1Api).listNode());
+/** One node, if it has registered, and its static pods. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readNodeState(kube: KubeClient, name: string): Promise<Pick<KubeState, 'nodes' | 'staticPods'>> {
+  const [nodes, pods] = await Promise.all([
+    readNodes(kube, named(name)),
+    readSystemPods(kube, CONTROL_PLANE_LABEL, `spec.nodeName=${name}`),
+  ]);
+  return { nodes, staticPods: staticPodsOf(pods) };
+}
+
+function staticPodsOf(pods: readonly V1Pod[]): KubeState['staticPods'] {
+  const mirrors = pods.filter(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined);
+  return Object.fromEntries(mirrors.map((pod) => [pod.metadata?.name ?? '', toStaticPod(pod)]));
+}
+
+interface Selector {
+  readonly fieldSelector?: string;
+}
+
+/** For steps that run once for each machine: listing all nodes there would grow with the square of their number. */
+export const named = (name: string): Selector => ({ fieldSelector: `metadata.name=${name}` });
+
+/** Every Node object, or those selected. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readNodes(kube: KubeClient, selector: Selector = {}): Promise<ObservedNode[]> {
+  const nodes = await kube.request('list nodes', () => kube.api(kube.library.CoreV1Api).listNode(selector));
   return nodes.items.map(toNode);
 }
 
@@ -96,7 +113,7 @@ export async function readNodeHeartbeat(kube: KubeClient, node: string): Promise
 async function readConfigMap(kube: KubeClient, name: string): Promise<Record<string, string> | undefined> {
   const core = kube.api(kube.library.CoreV1Api);
   const maps = await kube.request(`read ${name}`, () =>
-    core.listNamespacedConfigMap({ namespace: 'kube-system', fieldSelector: `metadata.name=${name}` }),
+    core.listNamespacedConfigMap({ namespace: 'kube-system', ...named(name) }),
   );
   return maps.items[0]?.data;
 }
@@ -107,10 +124,10 @@ const DNS_LABEL = 'k8s-app=kube-dns';
 const CONTROL_PLANE_LABEL = 'tier=control-plane';
 
 /** Takes a selector because kube-system also has DaemonSet pods, one or more for every node. */
-async function readSystemPods(kube: KubeClient, labelSelector: string): Promise<V1Pod[]> {
+async function readSystemPods(kube: KubeClient, labelSelector: string, fieldSelector?: string): Promise<V1Pod[]> {
   const core = kube.api(kube.library.CoreV1Api);
   const pods = await kube.request(`list system pods with ${labelSelector}`, () =>
-    core.listNamespacedPod({ namespace: 'kube-system', labelSelector }),
+    core.listNamespacedPod({ namespace: 'kube-system', labelSelector, fieldSelector }),
   );
   return pods.items;
 }

@@ -2,7 +2,7 @@
 import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';
-import type { MachineSpec } from '../../spec/types.ts';
+import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
 import type { CgroupLayout, HostFacts } from './host-facts.ts';
 
 /** The parent of all groups that quorate makes. */
@@ -45,22 +45,32 @@ function systemdTrees(cgroup: CgroupLayout): readonly string[] {
  * CPU weight of all machines together. With the default of 1024 (v1) or 100 (v2), five machines would share the CPU of
  * a single shell, and a busy host would look like a failing cluster.
  */
-const SHARES_OF_ALL = {
-  v1: { file: 'cpu.shares', value: '4096' },
-  v2: { file: 'cpu.weight', value: '400' },
-} as const;
+const WEIGHT_OF_ALL = 400;
+const USUAL_WEIGHT = 100;
+/** Dozens of workers with the usual weight would starve etcd and keepalived. */
+const WEIGHT_OF_WORKERS = 400;
+
+/** In the unit of cgroup v2. Undefined for the usual weight. */
+export function cpuWeightOf(spec: ClusterSpec, { role }: MachineSpec): number | undefined {
+  const share = Math.ceil(WEIGHT_OF_WORKERS / machinesOf(spec, 'worker').length);
+  return role === 'worker' && share < USUAL_WEIGHT ? share : undefined;
+}
+
+function setWeight({ cgroup }: HostFacts, group: string, weight = USUAL_WEIGHT): Promise<void> {
+  const [file, value] = cgroup.version === 'v2' ? ['cpu.weight', weight] : ['cpu.shares', Math.round(weight * 10.24)];
+  return writeFile(join(group, file), String(value)).catch(ignoreMissing);
+}
 
 /** Makes the machine's groups and sets its limits. Idempotent. */
-export async function createCgroups(facts: HostFacts, cluster: string, machine: MachineSpec): Promise<void> {
-  for (const group of managedCgroups(facts, cluster, machine.name)) {
+export async function createCgroups(facts: HostFacts, spec: ClusterSpec, machine: MachineSpec): Promise<void> {
+  for (const group of managedCgroups(facts, spec.name, machine.name)) {
     await mkdir(group, { recursive: true });
     if (facts.cgroup.version === 'v2') await delegateControllers(facts.cgroup.root, group);
     else await inheritCpuset(group);
     for (const { file, value } of cgroupLimitFiles(facts.cgroup.version, machine.local ?? {}))
       await writeFile(join(group, file), value).catch(ignoreMissing);
-    const { file, value } = SHARES_OF_ALL[facts.cgroup.version];
-    for (const parent of [dirname(group), dirname(dirname(group))])
-      await writeFile(join(parent, file), value).catch(ignoreMissing);
+    await setWeight(facts, group, cpuWeightOf(spec, machine));
+    for (const parent of [dirname(group), dirname(dirname(group))]) await setWeight(facts, parent, WEIGHT_OF_ALL);
   }
 }
 

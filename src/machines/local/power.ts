@@ -8,7 +8,15 @@ import { scaled } from '../../core/time-factor.ts';
 import { formatDuration, sleep, throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../systemd.ts';
-import { allCgroups, createCgroups, killCgroups, removeCgroups, signalQuietly, unitName } from './cgroups.ts';
+import {
+  allCgroups,
+  cpuWeightOf,
+  createCgroups,
+  killCgroups,
+  removeCgroups,
+  signalQuietly,
+  unitName,
+} from './cgroups.ts';
 import { unmountLeftovers } from './disk.ts';
 import { writeGuestFiles } from './guest-files.ts';
 import { readHostFacts } from './host-facts.ts';
@@ -62,9 +70,10 @@ async function launch(
   const layout = machineLayout(spec.name, machine.name);
   const facts = await readHostFacts();
   await writeGuestFiles(spec, machine, layout.upper);
-  await createCgroups(facts, spec.name, machine);
+  await createCgroups(facts, spec, machine);
+  const cpuWeight = cpuWeightOf(spec, machine);
   try {
-    await runCommand(ctx, startArgv({ facts, cluster: spec.name, machine, layout, bridge, lowerDirs }));
+    await runCommand(ctx, startArgv({ facts, cluster: spec.name, machine, layout, bridge, lowerDirs, cpuWeight }));
   } catch (cause) {
     if (hasCode(cause, 'ABORTED')) throw cause;
     const message = `machine ${machine.name} could not be started: ${messageOf(cause)}`;

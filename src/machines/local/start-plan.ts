@@ -16,6 +16,7 @@ interface StartInput {
   readonly bridge: string;
   /** Read-only layers of the root, topmost first. */
   readonly lowerDirs: readonly string[];
+  readonly cpuWeight?: number;
 }
 
 /** logind gives the kubelet 20 s for its pods. */
@@ -48,7 +49,7 @@ function escapeForSystemd(argument: string): string {
   return argument.split('$').join('$$');
 }
 
-function unitProperties({ facts, machine, layout }: StartInput): readonly string[] {
+function unitProperties({ facts, machine, layout, cpuWeight }: StartInput): readonly string[] {
   const { memoryBytes, cpus } = machine.local ?? {};
   const isV2 = facts.cgroup.version === 'v2';
   return [
@@ -63,6 +64,7 @@ function unitProperties({ facts, machine, layout }: StartInput): readonly string
     `StandardError=append:${layout.console}`,
     ...(isV2 && memoryBytes !== undefined ? [`MemoryMax=${memoryBytes}`] : []),
     ...(isV2 && cpus !== undefined ? [`CPUQuota=${Math.round(cpus * 100)}%`] : []),
+    ...(isV2 && cpuWeight !== undefined ? [`CPUWeight=${cpuWeight}`] : []),
   ];
 }
 
