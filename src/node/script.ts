@@ -31,6 +31,7 @@ import removeCilium from './scripts/lib/remove-cilium.sh';
 import renew from './scripts/lib/renew.sh';
 import setDataAside from './scripts/lib/set-data-aside.sh';
 import standIns from './scripts/lib/stand-ins.sh';
+import stopProgram from './scripts/lib/stop-program.sh';
 import unmount from './scripts/lib/unmount.sh';
 
 /** Three heartbeats may be lost on a poor connection before another operator may take the lock. */
@@ -73,6 +74,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   renew,
   'set-data-aside': setDataAside,
   'stand-ins': standIns,
+  'stop-program': stopProgram,
   unmount,
 };
 

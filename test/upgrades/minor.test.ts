@@ -126,7 +126,7 @@ describe(`${FROM} to ${TO}`, () => {
       const run = start(['up', '--yes', '-f', file, '-o', 'plain']);
       let isSent = false;
       run.all.on('data', (chunk: Buffer) => {
-        if (isSent || !chunk.toString().includes(`kube-apiserver of ${victim}`)) return;
+        if (isSent || !chunk.toString().includes(`kube-apiserver on ${victim}`)) return;
         isSent = true;
         void quorate(['machine', 'kill', victim, '--yes', '-f', file]);
       });

@@ -1,11 +1,14 @@
 // Changes the components of a running machine in a safe order.
 
+import { basename, dirname } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
 import { memberDeadlineMs, moveLeader, readMemberStatus } from '../../cluster/etcd/membership.ts';
+import { COMPONENT_LEASES } from '../../cluster/kube/read.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
@@ -13,16 +16,18 @@ import { etcdService } from '../../node/components/etcd-service.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import type { RenderedFile } from '../../node/file.ts';
-import { API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
+import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
+import { parseVersion } from '../../spec/versions.ts';
 import { applyFileGroupDiff, type FileGroupDiff } from '../files/managed-files.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { letFinish } from './external-balancer.ts';
+import { handOverLeases } from './hand-over-leases.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { findPids, isRunning, runningApiServer, stopDeadlineMs } from './processes.ts';
+import { findPids, isRunning, runningApiServer, stopDeadlineMs, stopProgram } from './processes.ts';
 
 /** Applies a change. The caller rolls back on failure. */
 export async function applyChange(
@@ -36,9 +41,10 @@ export async function applyChange(
   // An interrupted run may have left it in its shutdown delay.
   if (input.machine.role === 'control-plane') await letFinish(ctx, tools, remote, false);
   await installBinaries(ctx, tools, input.machine.name, input.facts, binaries);
+  const restartsKubelet = parts.some(({ component, work }) => component === kubelet && work.restarts.length > 0);
   for (const { component, work } of parts) {
     if (component === etcdService) await handOverLeadership(ctx, remote);
-    if (component === staticPods) await changeStaticPods(ctx, tools, input, work);
+    if (component === staticPods) await changeStaticPods(ctx, tools, input, work, restartsKubelet);
     else if (component === kubelet && staleState.length > 0) {
       await removeKubeletState(ctx, remote, staleState);
       await applyFileGroupDiff(ctx, remote, withRestart(work, kubelet.units ?? []));
@@ -47,37 +53,64 @@ export async function applyChange(
 }
 
 /**
- * Restarting etcd breaks the local API server, so the API server stops first and starts once the member serves. The
- * kubelet replaces other pods by itself.
+ * Restarting etcd breaks the local API server, and a restarted kubelet would cut its shutdown short. In both cases the
+ * API server stops first. With `restartsKubelet`, the kubelet may be left stopped.
  */
 async function changeStaticPods(
   ctx: Context,
   tools: Toolbox,
   input: FileGroupInput,
   work: FileGroupDiff,
+  restartsKubelet: boolean,
 ): Promise<void> {
   const remote = tools.fleet.machine(input.machine.name);
-  const etcd = work.changed.find(({ path }) => path === ETCD_MANIFEST);
-  if (etcd === undefined || (await isSamePod(ctx, remote, etcd))) return replacePods(ctx, tools, remote, work);
-  const changed = new Set(work.changed.map(({ path }) => path));
-  const rest = filesOf(staticPods, input).filter(
-    ({ path }) => path === API_SERVER_MANIFEST || (path !== ETCD_MANIFEST && changed.has(path)),
-  );
-  await handOverLeadership(ctx, remote);
+  const replaced = await replacedManifests(ctx, remote, input, work, restartsKubelet);
+  const etcd = replaced.find(({ path }) => path === ETCD_MANIFEST);
+  const isApiReplaced = replaced.some(({ path }) => path === API_SERVER_MANIFEST);
+  const isHit = (name: string) => etcd !== undefined || isApiReplaced || replaced.map(programOf).includes(name);
+  await handOverLeases(ctx, tools, remote.name, COMPONENT_LEASES.filter(isHit));
+  if (etcd === undefined && !(isApiReplaced && restartsKubelet)) {
+    await applyFileGroupDiff(ctx, remote, work);
+    return isApiReplaced ? letFinish(ctx, tools, remote, true) : undefined;
+  }
+  if (etcd !== undefined) await handOverLeadership(ctx, remote);
   // After a reboot without an API server, the kubelet deletes no pods (k8s.io/kubernetes pkg/kubelet/kubelet.go,
   // deletePod). An earlier run may have left the machine in this state.
-  if (!(await isRunning(ctx, remote, 'kube-apiserver'))) return writeManagedFiles(ctx, remote, [etcd, ...rest]);
-  await remote.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);
-  await awaitStopped(ctx, remote, 'kube-apiserver');
-  await replaceMember(ctx, remote, etcd);
-  await writeManagedFiles(ctx, remote, rest);
+  if (await isRunning(ctx, remote, 'kube-apiserver')) {
+    await remote.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);
+    await awaitStopped(ctx, remote, 'kube-apiserver');
+    if (restartsKubelet) await stopPods(ctx, remote, replaced);
+    else if (etcd !== undefined) await replaceMember(ctx, remote, etcd);
+  }
+  const paths = [API_SERVER_MANIFEST, ...work.changed.map(({ path }) => path)];
+  const changed = filesOf(staticPods, input).filter(({ path }) => paths.includes(path));
+  await applyFileGroupDiff(ctx, remote, { ...work, changed });
 }
 
-async function replacePods(ctx: Context, tools: Toolbox, remote: Machine, work: FileGroupDiff): Promise<void> {
-  const api = work.changed.find(({ path }) => path === API_SERVER_MANIFEST);
-  const isReplaced = api !== undefined && !(await isSamePod(ctx, remote, api));
-  await applyFileGroupDiff(ctx, remote, work);
-  if (isReplaced) await letFinish(ctx, tools, remote, true);
+const programOf = ({ path }: RenderedFile): string => basename(path, '.yaml');
+
+/** A kubelet of another minor version replaces every static pod: it derives other UIDs from the same manifests. */
+async function replacedManifests(
+  ctx: Context,
+  remote: Machine,
+  input: FileGroupInput,
+  { changed }: FileGroupDiff,
+  restartsKubelet: boolean,
+): Promise<readonly RenderedFile[]> {
+  const isManifest = ({ path }: RenderedFile) => dirname(path) === MANIFESTS_DIR;
+  const to = input.spec.kubernetesVersion;
+  const from = findByName(input.observed.kube?.nodes, remote.name)?.version ?? to;
+  if (restartsKubelet && parseVersion(from)?.minor !== parseVersion(to)?.minor)
+    return filesOf(staticPods, input).filter(isManifest);
+  const manifests = changed.filter(isManifest);
+  const same = await Promise.all(manifests.map((manifest) => isSamePod(ctx, remote, manifest)));
+  return manifests.filter((_manifest, index) => !same[index]);
+}
+
+/** A new kubelet removes old pods only once its API server responds, and until then they keep their ports. */
+async function stopPods(ctx: Context, remote: Machine, manifests: readonly RenderedFile[]): Promise<void> {
+  await remote.exec(ctx, ['systemctl', 'stop', 'kubelet.service'], { timeoutMs: 120_000 });
+  await Promise.all(manifests.map((manifest) => stopProgram(ctx, remote, programOf(manifest))));
 }
 
 /** True when only mode or formatting differ. The kubelet then replaces nothing. */

@@ -1,7 +1,7 @@
 // Moves everything that clients use off a machine before its reboot, and back afterwards. All of it is idempotent.
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
-import { readNodes } from '../../cluster/kube/read.ts';
+import { named, readNodes } from '../../cluster/kube/read.ts';
 import { readNode } from '../../cluster/kube/read-node.ts';
 import { runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -14,6 +14,7 @@ import { handOverLeadership } from './apply-change.ts';
 import { returnToBalancers, takeOutOfBalancers } from './balancer-rotation.ts';
 import { cordonAndDrain, cordonOf } from './drain-node.ts';
 import { awaitBalancer } from './external-balancer.ts';
+import { handOverLeases } from './hand-over-leases.ts';
 import { evictAllButLastReplicas } from './last-replicas.ts';
 
 /** For MetalLB to announce its addresses from another node, and for neighbours to learn that. */
@@ -32,7 +33,7 @@ export async function moveWorkloads(ctx: Context, tools: Toolbox, machine: Machi
   const { spec } = tools.fleet;
   if (!isDrained(spec, machine)) return;
   const kube = await tools.kube(ctx);
-  const nodes = await readNodes(kube);
+  const nodes = await readNodes(kube, named(name));
   if (cordonOf(nodes, machine) === 'none') await cordonNode(kube, name, CORDON_MARK);
   const hasHeir = workloadMachines(spec).some((other) => other.name !== name);
   if (hasHeir) await evictAllButLastReplicas(ctx, kube, name);
@@ -43,11 +44,12 @@ export async function moveWorkloads(ctx: Context, tools: Toolbox, machine: Machi
   await sleep(ANNOUNCEMENT_MS, ctx);
 }
 
-/** Hands over etcd's leadership and the virtual IP, and stops new connections to the API server. */
+/** Hands over etcd's leadership, the leases and the virtual IP, and stops new connections to the API server. */
 export async function handOverRoles(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
   const { fleet } = tools;
   await handOverVirtualIp(ctx, tools, machine.name);
   if (runsEtcd(fleet.spec, machine)) await handOverLeadership(ctx, fleet.machine(machine.name));
+  if (isBalanced(tools, machine)) await handOverLeases(ctx, tools, machine.name);
   if (isBalanced(tools, machine)) await takeOutOfBalancers(ctx, tools, machine.name);
 }
 

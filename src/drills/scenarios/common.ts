@@ -134,7 +134,7 @@ export const newVipHolder: Expectation = {
   title: 'another machine holds the virtual IP',
   metric: { name: 'vip' },
   atMost: 2_000,
-  source: 'three VRRP advertisements of 0.25 s, and a skew',
+  source: 'three VRRP advertisements of 0.2 s, and a skew',
 };
 
 export const backendRemoved = (atMost: Limit): Expectation => ({

@@ -19,7 +19,7 @@ import {
 import type { Expectation, Scenario } from './scenario.ts';
 
 const TAKEOVER = 'a load balancer fails, another machine takes the virtual IP';
-const VRRP = 'three VRRP advertisements of 0.25 s, a skew, and a client timeout of 1 s';
+const VRRP = 'three VRRP advertisements of 0.2 s, a skew, and a client timeout of 1 s';
 
 const base = {
   family: 'load-balancer',

@@ -107,6 +107,8 @@ function container(spec: ClusterSpec): object {
     env: http2KeepaliveEnv(),
     ports: [{ name: 'https', containerPort: PORT, protocol: 'TCP' }],
     livenessProbe: { ...probe('/livez'), initialDelaySeconds: 10, periodSeconds: 10 },
+    // It is ready after its second scrape. A startup probe notices that sooner, and costs nothing afterwards.
+    startupProbe: { ...probe('/readyz'), initialDelaySeconds: 5, periodSeconds: 1, failureThreshold: 600 },
     readinessProbe: { ...probe('/readyz'), periodSeconds: 5 },
     resources: { requests: { cpu: '50m', memory: '100Mi' }, limits: { memory: '400Mi' } },
     securityContext: {

@@ -13,7 +13,7 @@ import { checkHaproxyPath } from './haproxy.ts';
 import { CHECK_NGINX_PATH } from './nginx.ts';
 
 /** Seconds. A backup takes over after three missed advertisements, in less than a second. */
-const ADVERT_SECONDS = 0.25;
+const ADVERT_SECONDS = 0.2;
 /** 255 is reserved (RFC 5798). */
 const TOP_PRIORITY = 250;
 const PRIORITY_STEP = 10;

@@ -2,6 +2,7 @@
 # Restores what was kept, and removes what came with the change. Running programs are unlinked, because they cannot be
 # overwritten ("text file busy"). Argument: the shutdown delay of the running API server, in seconds.
 set -eu
+. lib/stop-program.sh
 dir=$LAST_GOOD_DIR
 [ -e "$LAST_GOOD_MARK" ] || { echo "there is no saved state to roll back to" >&2; exit 1; }
 cd /
@@ -10,16 +11,6 @@ is_kept() { grep -qxF "$1" "$dir/list"; }
 is_changed() {
   manifest=etc/kubernetes/manifests/$1.yaml
   is_kept "$manifest" && ! tar -xOf "$dir/files.tar" "$manifest" | cmp -s - "$manifest"
-}
-# Workload processes may have the same names, but run in another network namespace.
-on_host() { "$@" --ns 1 --nslist net >/dev/null; }
-stop_program() {
-  on_host pkill -TERM -x "$1" || return 0
-  for _ in $(seq $(($2 + 15 * TIME_FACTOR))); do
-    on_host pgrep -x "$1" || return 0
-    sleep 1
-  done
-  on_host pkill -KILL -x "$1" || true
 }
 
 # A running kubelet would start to replace pods, and the restarts below would leave them half stopped.

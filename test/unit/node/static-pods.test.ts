@@ -166,13 +166,13 @@ describe('kube-apiserver', () => {
 });
 
 describe('leader election', () => {
-  it('is spelled out, with the times of requirements 1', () => {
+  it('is spelled out, with upstream’s timeouts', () => {
     for (const name of ['kube-controller-manager', 'kube-scheduler']) {
       expect(flagsOf(podsOf()[name])).toMatchObject({
         'leader-elect': 'true',
         'leader-elect-lease-duration': '15s',
         'leader-elect-renew-deadline': '10s',
-        'leader-elect-retry-period': '2s',
+        'leader-elect-retry-period': '1s',
         'bind-address': '127.0.0.1',
       });
     }

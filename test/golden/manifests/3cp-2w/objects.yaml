@@ -214,7 +214,7 @@ data:
         - name: leader-elect-renew-deadline
           value: 10s
         - name: leader-elect-retry-period
-          value: 2s
+          value: 1s
         - name: node-cidr-mask-size
           value: "24"
         - name: permit-port-sharing
@@ -265,7 +265,7 @@ data:
         - name: leader-elect-renew-deadline
           value: 10s
         - name: leader-elect-retry-period
-          value: 2s
+          value: 1s
         - name: permit-port-sharing
           value: "true"
         - name: profiling
@@ -1162,6 +1162,14 @@ spec:
             runAsUser: 1000
             seccompProfile:
               type: RuntimeDefault
+          startupProbe:
+            failureThreshold: 600
+            httpGet:
+              path: /readyz
+              port: https
+              scheme: HTTPS
+            initialDelaySeconds: 5
+            periodSeconds: 1
           volumeMounts:
             - mountPath: /tmp
               name: tmp-dir

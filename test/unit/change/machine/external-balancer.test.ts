@@ -90,27 +90,23 @@ describe('the next control plane', () => {
 });
 
 describe('a change of the API server and the kubelet', () => {
-  /** The log of a change in which the old API server lives for 200 s after its manifest has changed. */
+  /** The log of a change in which the old API server lives for 200 s after its manifest is gone. */
   async function roll(before: ClusterSpec): Promise<readonly string[]> {
     const spec = { ...before, apiServer: { extraArgs: { v: '3' } }, kubelet: { containerLogMaxFiles: 4 } };
     const input = fileGroupInput(spec, await healthyCluster(before), machineOf(spec, 'cp1')) ?? expect.fail('cp1');
     let endMs: number | undefined;
     const { tools, log } = toolsFor(spec, (done) => {
-      if (done.includes(`cp1: write ${API_SERVER_MANIFEST}`)) endMs ??= Date.now() + 200_000;
+      if (done.includes(`cp1: rm -f ${API_SERVER_MANIFEST}`)) endMs ??= Date.now() + 200_000;
       if (endMs === undefined || Date.now() < endMs) return '7 200s';
       log.push('stopped');
       return '';
     });
     await applyChange(ctx, tools, input, machineChange(input) ?? expect.fail('a change'));
-    return log.flatMap((line) => /^stopped$|kube-apiserver\.yaml$|kubelet\/config\.yaml$/.exec(line) ?? []);
+    return log.flatMap((line) => /^stopped$|stop kubelet|kubelet\/config\.yaml$/.exec(line) ?? []);
   }
 
   it('restarts the kubelet only when the old API server has ended', async () => {
-    expect(await roll(slow)).toEqual(['kube-apiserver.yaml', 'stopped', 'kubelet/config.yaml']);
-  });
-
-  it("does not wait for that behind quorate's own load balancers", async () => {
-    expect(await roll(makeSpec())).toEqual(['kube-apiserver.yaml', 'kubelet/config.yaml']);
+    expect(await roll(slow)).toEqual(['stopped', 'stop kubelet', 'kubelet/config.yaml']);
   });
 });
 

@@ -1,7 +1,11 @@
 // The scripts that keep and restore what a machine ran, run for real with sh, in a directory that stands for its root.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { stopProgram } from '../../../../src/change/machine/processes.ts';
 import {
   discardRollbackState,
   restoreRollbackState,
@@ -62,12 +66,20 @@ describe('what a machine ran', () => {
     ['etcd', ['kube-apiserver', 'etcd']],
   ])('comes back after a change of %s once %j have stopped', async (name, stopped) => {
     const manifest = `/etc/kubernetes/manifests/${name}.yaml`;
-    put('/bin/pkill', '#!/bin/sh\necho "$3" >> "$ROOT/stopped"\n', 0o755);
+    put('/bin/pgrep', '#!/bin/sh\n[ "$1" != -x ] || echo "$2" >> "$ROOT/stopped"\nexit 1\n', 0o755);
     put(manifest, 'old');
     await saveRollbackState(ctx, machine, STATE, []);
     put(manifest, 'new');
     await restoreRollbackState(ctx, machine);
     expect(get('/stopped')?.trim().split('\n') ?? []).toEqual(stopped);
+  });
+
+  it('is stopped with SIGTERM, and has the time to exit by itself', async () => {
+    const child = spawn('sh', ['-c', 'trap "sleep 0.3; exit 5" TERM; echo; while :; do sleep 0.05; done']);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    await once(child.stdout, 'data');
+    put('/bin/pgrep', `#!/bin/sh\necho ${child.pid}\n`, 0o755);
+    expect([await stopProgram(ctx, machine, 'etcd'), child.exitCode]).toEqual([true, 5]);
   });
 
   it('lies where root alone can read it: manifests and configuration name secrets', async () => {

@@ -1,0 +1,17 @@
+# stop_program NAME SECONDS: sends SIGTERM, and SIGKILL after a timeout plus SECONDS. Prints `stopped` once the
+# processes have exited, and nothing if none ran. It ignores a successor that the kubelet starts meanwhile.
+stop_program() {
+  # Workload processes may have the same names, but run in another network namespace.
+  pids=$(pgrep -x "$1" --ns 1 --nslist net) || return 0
+  for signal in TERM KILL; do
+    # shellcheck disable=SC2086 # a list
+    kill -$signal $pids 2>/dev/null || true
+    for _ in $(seq $((10 * $2 + 150 * TIME_FACTOR))); do
+      sleep 0.1
+      left=
+      for pid in $pids; do ! kill -0 "$pid" 2>/dev/null || left="$left $pid"; done
+      pids=$left
+      [ -n "$pids" ] || { echo stopped; return 0; }
+    done
+  done
+}

@@ -1,0 +1,73 @@
+// What happens before and while the static pods of a control plane are replaced.
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
+import { applyChange } from '../../../../src/change/machine/apply-change.ts';
+import { handOverLeases } from '../../../../src/change/machine/hand-over-leases.ts';
+import { machineChange } from '../../../../src/change/machine/machine-change.ts';
+import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
+import type { ClusterSpec } from '../../../../src/spec/types.ts';
+import { recordingContext } from '../../../helpers/context.ts';
+import { startApi } from '../../../helpers/kube-server.ts';
+import { healthyCluster } from '../../../helpers/observed.ts';
+import { recordingTools } from '../../../helpers/recording-tools.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
+import { machineOf } from '../../node/helpers.ts';
+
+const ctx = recordingContext();
+
+describe('the lease of a controller-manager', () => {
+  async function handOver({ before = 'cp1_a', after = 'cp1_a', printed = 'stopped\n', controlPlanes = 3 }) {
+    const { tools, log } = recordingTools(makeSpec({ controlPlanes }), () => printed);
+    const api = await startApi(ctx, ({ path }) => {
+      const holderIdentity = path.endsWith('scheduler') ? 'cp3_s' : log.length === 0 ? before : after;
+      return { body: { spec: { holderIdentity } } };
+    });
+    onTestFinished(api.close);
+    await handOverLeases(ctx, { ...tools, kube: async () => api.kube }, 'cp1');
+    return { stops: log.length, patches: api.requests.flatMap(({ body }) => body ?? []) };
+  }
+
+  it('is released once its holder has exited, unless another has taken it by then', async () => {
+    expect((await handOver({})).patches).toEqual([
+      { op: 'test', path: '/spec/holderIdentity', value: 'cp1_a' },
+      { op: 'replace', path: '/spec/holderIdentity', value: '' },
+    ]);
+  });
+
+  it.each([
+    ['the holder was not seen to exit', { printed: '' }, 1],
+    ['its successor on the same machine has it', { after: 'cp1_b' }, 1],
+    ['another machine has it', { before: 'cp10_a' }, 0],
+    ['there is no standby', { controlPlanes: 1 }, 0],
+  ])('stays if %s', async (_what, situation, stops) => {
+    expect(await handOver(situation)).toEqual({ stops, patches: [] });
+  });
+});
+
+describe('a kubelet that restarts', () => {
+  async function order(before: ClusterSpec, spec: ClusterSpec): Promise<readonly string[]> {
+    const input = fileGroupInput(spec, await healthyCluster(before), machineOf(spec, 'cp1')) ?? expect.fail('cp1');
+    const { tools, log } = recordingTools(spec, ([program]): string =>
+      program === 'pgrep' && !log.includes(`cp1: rm -f ${API_SERVER_MANIFEST}`) ? '7' : '',
+    );
+    await applyChange(ctx, tools, input, { ...(machineChange(input) ?? expect.fail('a change')), binaries: [] });
+    const marks = /stop kubelet|stop-program etcd$|(?<=write .*)(etcd|kube-apiserver)\.yaml$|units \w+ kubelet/;
+    return log.flatMap((line) => marks.exec(line)?.[0] ?? []);
+  }
+
+  it('with a new minor version is the only one to start the new etcd', async () => {
+    const at = (kubernetesVersion: string) => makeSpec({ overrides: { kubernetesVersion } });
+    expect(await order(at('v1.36.3'), at('v1.37.3'))).toEqual([
+      'stop kubelet',
+      'stop-program etcd',
+      'etcd.yaml',
+      'kube-apiserver.yaml',
+      'units no kubelet',
+    ]);
+  });
+
+  it('leaves an unchanged etcd running', async () => {
+    const spec = makeSpec({ overrides: { apiServer: { extraArgs: { v: '3' } }, kubelet: { maxPods: 99 } } });
+    expect(await order(makeSpec(), spec)).toEqual(['stop kubelet', 'kube-apiserver.yaml', 'units no kubelet']);
+  });
+});
