@@ -81,7 +81,7 @@ test-browser test-balancers $(filter-out test-aws,$(SUITES:%=test-%)): setup-tes
 drills: setup ## run all drills on the demo cluster, or those in ARGS; two to three hours (root)
 	@./quorate drill run --cluster demo $(or $(ARGS),--all --beyond-tolerance) --yes
 
-bench: setup ## time to a highly available cluster, compared with kubeadm (root)
+bench: setup ## build, outages and upgrade compared with kubeadm, and large clusters (root)
 	@node scripts/bench.mjs $(ARGS)
 
 bench-network: setup ## flannel and Cilium: throughput, latency, memory, time to Ready (root)

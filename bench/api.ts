@@ -1,73 +1,61 @@
-// The least client that can tell whether a cluster serves: TLS with the administrator's certificate, JSON in and out.
-import https from 'node:https';
-import { parse } from 'yaml';
+// The benchmark's own access to a cluster, the same for both tools. It uses the drills' clients, which need little CPU.
+import type { SecureContext } from 'node:tls';
+import { apiIdentity } from '../src/cluster/kube/identity.ts';
+import type { Context } from '../src/core/context.ts';
+import { apiClient } from '../src/drills/probes/api.ts';
+import type { Client, HttpRequest } from '../src/drills/probes/operation.ts';
+import type { Fleet } from '../src/machines/fleet.ts';
 
-const REQUEST_TIMEOUT_MS = 2_000;
+/** kubeadm and quorate both write it on the first control plane. */
+export const KUBECONFIG = '/etc/kubernetes/super-admin.conf';
+export const REQUEST_TIMEOUT_MS = 5_000;
 
-/** What a kubeconfig of an administrator holds. PEM. */
-export interface Credentials {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
+export interface Api {
+  readonly fleet: Fleet;
+  readonly identity: SecureContext;
 }
 
-export interface ApiRequest {
-  readonly host: string;
-  readonly port: number;
-  readonly path: string;
-  readonly method?: 'GET' | 'PATCH';
-  readonly body?: unknown;
+/** Throws while the kubeconfig does not exist. */
+export async function openApi(ctx: Context, fleet: Fleet): Promise<Api> {
+  const content = await fleet.controlPlanes[0]?.readFile(ctx, KUBECONFIG);
+  if (content === undefined) throw new Error(`${KUBECONFIG} is missing`);
+  return { fleet, identity: apiIdentity(Buffer.from(content).toString()) };
 }
 
-export interface ApiAnswer {
-  readonly status: number;
-  readonly body: string;
+export function endpointClient({ fleet, identity }: Api, connection: 'new' | 'reused' = 'new'): Client {
+  return apiClient(identity, fleet.spec.endpoint.host, fleet.spec.endpoint.port, connection);
 }
 
-interface Kubeconfig {
-  readonly clusters: readonly { readonly cluster: Record<string, string> }[];
-  readonly users: readonly { readonly user: Record<string, string> }[];
+/** The body of a successful response. Throws for any other. */
+export async function send(client: Client, request: HttpRequest): Promise<string> {
+  const reply = await client.ask(request, REQUEST_TIMEOUT_MS);
+  if (reply.kind === 'answer' && reply.status < 300) return reply.body;
+  throw new Error(reply.kind === 'answer' ? `HTTP ${reply.status}` : reply.error);
 }
 
-/** Reads a kubeconfig with embedded data, as kubeadm and quorate write it. */
-export function readCredentials(kubeconfig: string): Credentials {
-  const { clusters, users } = parse(kubeconfig) as Kubeconfig;
-  const decode = (data = '') => Buffer.from(data, 'base64').toString();
-  const user = users[0]?.user ?? {};
+export async function read<T>(client: Client, path: string): Promise<T> {
+  return JSON.parse(await send(client, { method: 'GET', path })) as T;
+}
+
+/** A write that reaches etcd, because its value is new. */
+export function writeRequest(name: string): HttpRequest {
+  const data = { at: String(process.hrtime.bigint()) };
   return {
-    ca: decode(clusters[0]?.cluster['certificate-authority-data']),
-    cert: decode(user['client-certificate-data']),
-    key: decode(user['client-key-data']),
+    method: 'PATCH',
+    path: `/api/v1/namespaces/default/configmaps/${name}?fieldManager=bench&force=true`,
+    contentType: 'application/apply-patch+yaml',
+    body: JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data }),
   };
 }
 
-/** One request over a new connection, so that an answer is never an old connection's. Rejects when there is none. */
-export function ask(credentials: Credentials, request: ApiRequest): Promise<ApiAnswer> {
-  const { host, port, path, method = 'GET', body } = request;
-  const payload = body === undefined ? '' : JSON.stringify(body);
-  const headers = payload === '' ? {} : { 'content-type': 'application/apply-patch+yaml' };
-  return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-    const outgoing = https.request(
-      { ...credentials, host, port, path, method, headers, agent: false, signal },
-      (answer) => {
-        let text = '';
-        answer.setEncoding('utf8');
-        answer.on('data', (chunk: string) => {
-          text += chunk;
-        });
-        answer.on('error', reject);
-        answer.on('end', () => resolve({ status: answer.statusCode ?? 0, body: text }));
-      },
-    );
-    outgoing.on('error', reject);
-    outgoing.end(payload);
-  });
+export interface Lease {
+  readonly holderIdentity?: string;
+  readonly acquireTime?: string;
+  readonly renewTime?: string;
+  readonly leaseTransitions?: number;
 }
 
-/** The answer's JSON; throws when the status is not 2xx. */
-export async function askJson<T>(credentials: Credentials, request: ApiRequest): Promise<T> {
-  const { status, body } = await ask(credentials, request);
-  if (status < 200 || status > 299) throw new Error(`${request.path}: HTTP ${status}`);
-  return JSON.parse(body) as T;
+export async function readLease(client: Client, name: string): Promise<Lease> {
+  const path = `/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/${name}`;
+  return (await read<{ readonly spec: Lease }>(client, path)).spec;
 }

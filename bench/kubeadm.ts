@@ -2,35 +2,33 @@
 import { readMachineFacts } from '../src/cluster/observe/machine-facts.ts';
 import type { Context } from '../src/core/context.ts';
 import { installPodNetwork, kubeadmInit, kubeadmJoin, writeInitConfig } from '../src/lab/kubeadm/commands.ts';
-import { type JoinSecrets, newJoinSecrets } from '../src/lab/kubeadm/config.ts';
+import { newJoinSecrets } from '../src/lab/kubeadm/config.ts';
 import { COMMAND_TIMEOUT_MS, prepareForKubeadm } from '../src/lab/kubeadm/machine.ts';
 import type { Fleet } from '../src/machines/fleet.ts';
-import { controlPlanes, type MachineSpec, machinesOf } from '../src/spec/types.ts';
-import { type Finish, watchFinish } from './finish-line.ts';
+import type { MachineSpec } from '../src/spec/types.ts';
 import { balancerFiles, kubeletUnitFiles } from './kubeadm-files.ts';
+import { rebootByHand, upgradeWithKubeadm } from './kubeadm-upgrade.ts';
+import type { Tool } from './tool.ts';
 
-export interface KubeadmRun {
-  /** From the start of `kubeadm init`. */
-  readonly finish: Finish;
-  /** When each command of the operator had ended, milliseconds. */
-  readonly steps: readonly { readonly name: string; readonly atMs: number }[];
-}
-
-/** Builds a cluster on booted machines. Only what comes after the prerequisites is timed. */
-export async function runKubeadm(ctx: Context, fleet: Fleet): Promise<KubeadmRun> {
-  await Promise.all(fleet.spec.machines.map((machine) => prepare(ctx, fleet, machine)));
-  const [first] = controlPlanes(fleet.spec);
-  if (first === undefined) throw new Error('the cluster of the benchmark has no control plane');
-  const secrets = newJoinSecrets();
-  await writeInitConfig(ctx, fleet, first, secrets);
-  const start = Date.now();
-  const steps: { name: string; atMs: number }[] = [];
-  const finishing = watchFinish(ctx, fleet, start);
-  // A failure of the commands is told first.
-  finishing.catch(() => {});
-  await buildCluster(ctx, fleet, secrets, (name) => steps.push({ name, atMs: Date.now() - start }));
-  return { finish: await finishing, steps };
-}
+export const kubeadm: Tool = {
+  name: 'kubeadm',
+  // In kubeadm's guide, HAProxy and the API server listen on all addresses of the same machine.
+  port: 8443,
+  prepare: async (ctx, fleet) => {
+    await Promise.all(fleet.spec.machines.map((machine) => prepare(ctx, fleet, machine)));
+    const [first, ...others] = fleet.spec.machines;
+    if (first === undefined) throw new Error('the cluster of the benchmark has no machine');
+    const secrets = newJoinSecrets();
+    await writeInitConfig(ctx, fleet, first, secrets);
+    return async () => {
+      const caCertHash = await kubeadmInit(ctx, fleet, first);
+      await installPodNetwork(ctx, fleet, first);
+      for (const machine of others) await kubeadmJoin(ctx, fleet, machine, secrets, caCertHash);
+    };
+  },
+  upgrade: upgradeWithKubeadm,
+  reboot: rebootByHand,
+};
 
 /**
  * "Before you begin": container runtime, kubelet, kernel settings, load balancer. The runtime and the pods' way out
@@ -43,22 +41,4 @@ async function prepare(ctx: Context, fleet: Fleet, machine: MachineSpec): Promis
   await host.writeFiles(ctx, balancerFiles(fleet.spec, machine, await readMachineFacts(ctx, host)));
   const units = ['haproxy.service', 'keepalived.service'];
   await host.exec(ctx, ['systemctl', 'enable', '--now', ...units], { timeoutMs: COMMAND_TIMEOUT_MS });
-}
-
-async function buildCluster(
-  ctx: Context,
-  fleet: Fleet,
-  secrets: JoinSecrets,
-  done: (name: string) => void,
-): Promise<void> {
-  const [first, ...others] = controlPlanes(fleet.spec);
-  if (!first) return;
-  const caCertHash = await kubeadmInit(ctx, fleet, first);
-  done('kubeadm init');
-  await installPodNetwork(ctx, fleet, first);
-  done('pod network applied');
-  for (const machine of [...others, ...machinesOf(fleet.spec, 'worker')]) {
-    await kubeadmJoin(ctx, fleet, machine, secrets, caCertHash);
-    done(`${machine.name} joined`);
-  }
 }

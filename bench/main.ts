@@ -1,118 +1,100 @@
-// make bench: quorate against kubeadm, on the same machines, in one run, in turn.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { runCommand } from '../src/core/command.ts';
-import type { Context } from '../src/core/context.ts';
-import { silentContext } from '../src/core/context.ts';
+// make bench: quorate and kubeadm on the same machines, in turn.
+import { type Context, silentContext } from '../src/core/context.ts';
 import { QuorateError, toQuorateError } from '../src/core/errors.ts';
-import { formatDuration } from '../src/core/wait.ts';
-import { busyCores, describeHost } from './host.ts';
-import { type KubeadmRun, runKubeadm } from './kubeadm.ts';
-import { bootMachines, destroyMachines } from './machines.ts';
-import { type BenchOptions, parseOptions } from './options.ts';
-import { type CliSetup, runUp, runVerb, type UpRun } from './quorate.ts';
-import { type Measured, type Round, renderResults, replaceGenerated, type WholeUp } from './report.ts';
-import { type BenchCluster, benchCluster } from './spec.ts';
+import { count } from '../src/core/terminal/format.ts';
+import { describeHost, requireQuietHost } from './host.ts';
+import { kubeadm } from './kubeadm.ts';
+import { onMachines } from './machines.ts';
+import { type BenchOptions, type Part, parseOptions, USAGE } from './options.ts';
+import { measureBuild } from './parts/build.ts';
+import { measureOutages } from './parts/outages.ts';
+import { measureHosts, measureMachines } from './parts/size.ts';
+import { measureUpgrade } from './parts/upgrade.ts';
+import { quorate, runQuorate, writeClusterFile } from './quorate.ts';
+import { type Figures, publish, renderColumns, say } from './report.ts';
+import { benchCluster, PREVIOUS_MINOR, VERSION } from './spec.ts';
 
-const DOCUMENT = 'docs/reference/measurements.md';
-// HAProxy and the API server share machines and, by kubeadm's documentation, the address: so it gets a port of its own.
-const KUBEADM = benchCluster({ name: 'bench-kubeadm', network: '10.90.0', port: 8443 });
-const QUORATE = benchCluster({ name: 'bench-quorate', network: '10.91.0', port: 6443 });
+type Measured = Partial<Record<Part, Figures>>;
 
-const say = (text: string) => process.stderr.write(`${new Date().toTimeString().slice(0, 8)} ${text}\n`);
-
-/** Runs `work` and takes the cluster down again, however it ends. */
-async function onMachines<T>(cluster: BenchCluster, work: () => Promise<T>): Promise<T> {
-  // Not the run's own context: that may just have been stopped.
-  await destroyMachines(silentContext(), cluster.spec);
-  try {
-    return await work();
-  } finally {
-    await destroyMachines(silentContext(), cluster.spec);
-  }
+/** Parts that share their clusters. Each column is one cluster in each round. */
+interface Series {
+  readonly parts: readonly Part[];
+  readonly versions: readonly string[];
+  readonly columns: readonly { readonly name: string; readonly measure: () => Promise<Measured> }[];
 }
 
-async function measureKubeadm(ctx: Context): Promise<Measured<KubeadmRun>> {
-  return onMachines(KUBEADM, async () => {
-    const fleet = await bootMachines(ctx, KUBEADM.spec);
-    const busyBefore = await busyCores(ctx);
-    const run = await runKubeadm(ctx, fleet);
-    say(`kubeadm: finishing line after ${formatDuration(run.finish.totalMs)} ${JSON.stringify(run.finish.firstMs)}`);
-    return { ...run, busyBefore };
+function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
+  const tools = [kubeadm, quorate].filter(({ name }) => options.tools.includes(name));
+  const sized = (part: Part, noun: string, sizes: readonly number[], measure: typeof measureHosts): Series => ({
+    parts: [part],
+    versions: [VERSION],
+    columns: sizes.map((n) => ({ name: count(n, noun), measure: async () => ({ [part]: await measure(ctx, n) }) })),
   });
+  return [
+    {
+      parts: ['build', 'outages'],
+      versions: [VERSION],
+      columns: tools.map((tool) => ({
+        name: tool.name,
+        measure: () =>
+          onMachines(ctx, benchCluster(tool), async (fleet) => ({
+            build: await measureBuild(ctx, fleet, tool),
+            ...(options.parts.includes('outages') && { outages: await measureOutages(ctx, fleet, tool) }),
+          })),
+      })),
+    },
+    {
+      parts: ['upgrade'],
+      versions: [PREVIOUS_MINOR, VERSION],
+      columns: tools.map((tool) => ({
+        name: tool.name,
+        measure: async () => ({ upgrade: await measureUpgrade(ctx, tool) }),
+      })),
+    },
+    sized('size', 'machine', options.machines, measureMachines),
+    sized('ssh', 'host', options.hosts, measureHosts),
+  ];
 }
 
-async function measureQuorate(ctx: Context, cli: CliSetup): Promise<Measured<UpRun>> {
-  return onMachines(QUORATE, async () => {
-    await bootMachines(ctx, QUORATE.spec);
-    const busyBefore = await busyCores(ctx);
-    return { ...sayUp('quorate', await runUp(ctx, cli, QUORATE.spec)), busyBefore };
-  });
-}
-
-async function measureWhole(ctx: Context, cli: CliSetup): Promise<WholeUp> {
-  return onMachines(QUORATE, async () => {
-    const first = sayUp('quorate from nothing', await runUp(ctx, cli, QUORATE.spec));
-    const again = await runVerb(ctx, cli, 'up');
-    say(`quorate again: ended after ${formatDuration(again.totalMs)}`);
-    return { first, again };
-  });
-}
-
-function sayUp(what: string, run: UpRun): UpRun {
-  const { finish, totalMs, peakBytes } = run;
-  const memory = `${(peakBytes / 1e6).toFixed(0)} MB`;
-  say(
-    `${what}: finishing line after ${formatDuration(finish.totalMs)}, ended after ${formatDuration(totalMs)}, ${memory} ${JSON.stringify(finish.firstMs)}`,
-  );
-  return run;
-}
-
-async function bench(ctx: Context, options: BenchOptions, directory: string): Promise<void> {
-  const cli: CliSetup = {
-    program: join(process.cwd(), 'quorate'),
-    file: join(directory, 'cluster.yaml'),
-    log: join(process.cwd(), 'dist/bench/up.log'),
-  };
-  writeFileSync(cli.file, QUORATE.yaml);
-  writeFileSync(cli.log, '');
-  const host = await describeHost(ctx);
-  // Bundles the command line when its source has changed, outside of what is timed.
-  await runCommand(ctx, [cli.program, 'version']);
-  const wants = (part: BenchOptions['parts'][number]) => options.parts.includes(part);
-  const rounds: Round[] = [];
-  const wholeUps: WholeUp[] = [];
-  for (let i = 0; i < options.rounds; i++) {
-    say(`round ${i + 1} of ${options.rounds}`);
-    const kubeadm = wants('kubeadm') ? await measureKubeadm(ctx) : undefined;
-    const quorate = wants('quorate') ? await measureQuorate(ctx, cli) : undefined;
-    if (kubeadm && quorate) rounds.push({ kubeadm, quorate });
-    if (wants('whole')) wholeUps.push(await measureWhole(ctx, cli));
+async function runSeries(ctx: Context, options: BenchOptions, { versions, columns, ...series }: Series): Promise<void> {
+  const { rounds, write } = options;
+  const parts = series.parts.filter((part) => options.parts.includes(part));
+  if (parts.length === 0) return;
+  if (write) await requireQuietHost(ctx);
+  for (const version of versions) {
+    say(`getting Kubernetes ${version}`);
+    writeClusterFile(benchCluster({ version }).yaml);
+    await runQuorate(ctx, ['artifacts', 'pull']);
   }
-  if (rounds.length === 0 || wholeUps.length === 0) return;
-  const text = renderResults({ version: QUORATE.spec.kubernetesVersion, host, rounds, wholeUps });
-  process.stdout.write(`${text}\n`);
-  if (options.write) writeFileSync(DOCUMENT, replaceGenerated(readFileSync(DOCUMENT, 'utf8'), text));
-}
-
-async function main(): Promise<void> {
-  const controller = new AbortController();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => controller.abort(new QuorateError('ABORTED', `stopped by ${signal}`)));
+  const results = new Map(columns.map(({ name }): [string, Measured[]] => [name, []]));
+  for (let round = 1; round <= rounds; round++) {
+    for (const { name, measure } of columns) {
+      say(`${parts.join(', ')}: ${name}, round ${round} of ${rounds}`);
+      const measured = await measure();
+      for (const [row, value] of Object.values(measured).flatMap(Object.entries)) say(`  ${row}: ${value.toFixed(2)}`);
+      results.get(name)?.push(measured);
+      if (write) await requireQuietHost(ctx);
+    }
   }
-  mkdirSync('dist/bench', { recursive: true });
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-bench-'));
-  try {
-    const options = parseOptions(process.argv.slice(2));
-    await bench({ ...silentContext(), signal: controller.signal }, options, directory);
-  } catch (thrown) {
-    const error = toQuorateError(thrown);
-    process.stderr.write(`error: ${error.message}\n  hint: ${error.hint}\n`);
-    process.exitCode = 1;
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  for (const part of parts) {
+    const figures = [...results].map(([name, all]) => [name, all.map((one) => one[part] ?? {})]);
+    const method = `\`make bench ARGS="--only ${part}"\`, ${count(rounds, 'round')}`;
+    const caption = `${method}. Kubernetes ${versions.join(' to ')}. ${describeHost()}.`;
+    publish(part, `${caption}\n\n${renderColumns(Object.fromEntries(figures))}`, write);
   }
 }
 
-await main();
+const controller = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.on(signal, () => controller.abort(new QuorateError('ABORTED', `stopped by ${signal}`)));
+}
+try {
+  const options = parseOptions(process.argv.slice(2));
+  const ctx = { ...silentContext(), signal: controller.signal };
+  if (options.help) process.stdout.write(USAGE);
+  else for (const series of allSeries(ctx, options)) await runSeries(ctx, options, series);
+} catch (thrown) {
+  const error = toQuorateError(thrown);
+  process.stderr.write(`error: ${error.message}\n  hint: ${error.hint}\n`);
+  process.exitCode = 1;
+}

@@ -1,44 +1,75 @@
 import { parseArgs } from 'node:util';
-import { QuorateError } from '../src/core/errors.ts';
+import { messageOf, QuorateError } from '../src/core/errors.ts';
+import { PAGE } from './report.ts';
+
+export const PARTS = ['build', 'outages', 'upgrade', 'size', 'ssh'] as const;
+export type Part = (typeof PARTS)[number];
+const TOOLS = ['kubeadm', 'quorate'] as const;
 
 export interface BenchOptions {
-  /** How often kubeadm and quorate are run, in alternation. */
+  readonly help: boolean;
   readonly rounds: number;
   readonly parts: readonly Part[];
+  readonly tools: readonly string[];
+  readonly machines: readonly number[];
+  readonly hosts: readonly number[];
   /** false: print the results only. */
   readonly write: boolean;
 }
 
-export type Part = 'kubeadm' | 'quorate' | 'whole';
-const PARTS: readonly Part[] = ['kubeadm', 'quorate', 'whole'];
-
 export const USAGE = `Usage: make bench [ARGS="options"]
 
-  --rounds N    kubeadm and quorate in turn, N times (default 1)
-  --only PARTS  some of kubeadm,quorate,whole; nothing is written then
-  --no-write    print the results, leave docs/reference/measurements.md alone
+Measures quorate and kubeadm on local machines, and rewrites ${PAGE}. Needs root and an idle host.
+
+  --only PARTS     some of ${PARTS.join(',')}
+  --rounds N       default 3
+  --tool NAME      only kubeadm or only quorate; implies --no-write
+  --machines LIST  cluster sizes of the part size (default 5,30)
+  --hosts LIST     cluster sizes of the part ssh (default 20)
+  --no-write       only print the results; also works on a busy host
+
+Example: make bench ARGS="--only build,outages --rounds 1 --no-write"
 `;
 
+const FLAGS = {
+  help: { type: 'boolean', default: false },
+  rounds: { type: 'string', default: '3' },
+  only: { type: 'string', default: PARTS.join(',') },
+  tool: { type: 'string', default: TOOLS.join(',') },
+  machines: { type: 'string', default: '5,30' },
+  hosts: { type: 'string', default: '20' },
+  'no-write': { type: 'boolean', default: false },
+} as const;
+
 /** Throws USAGE. */
-export function parseOptions(argv: readonly string[]): BenchOptions {
-  let values: { rounds?: string; only?: string; write?: boolean };
+export function parseOptions(args: readonly string[]): BenchOptions {
   try {
-    ({ values } = parseArgs({
-      args: [...argv],
-      allowNegative: true,
-      options: { rounds: { type: 'string' }, only: { type: 'string' }, write: { type: 'boolean' } },
-    }));
+    const { values } = parseArgs({ args: [...args], options: FLAGS });
+    const tools = chosen('--tool', values.tool, TOOLS);
+    const sizes = (flag: string, list: string) => list.split(',').map((text) => whole(flag, text, 5, 240));
+    return {
+      help: values.help,
+      rounds: whole('--rounds', values.rounds, 1, 100),
+      parts: chosen('--only', values.only, PARTS),
+      tools,
+      machines: sizes('--machines', values.machines),
+      hosts: sizes('--hosts', values.hosts),
+      write: !values['no-write'] && tools.length === TOOLS.length,
+    };
   } catch (cause) {
-    throw new QuorateError('USAGE', (cause as Error).message, { hint: USAGE });
+    throw new QuorateError('USAGE', messageOf(cause), { hint: 'list the options: make bench ARGS=--help' });
   }
-  const rounds = Number(values.rounds ?? 1);
-  if (!Number.isInteger(rounds) || rounds < 1) {
-    throw new QuorateError('USAGE', `--rounds ${values.rounds} is not a whole number above zero`, { hint: USAGE });
-  }
-  const wanted = values.only?.split(',') ?? PARTS;
-  const unknown = wanted.find((part) => !PARTS.includes(part as Part));
-  if (unknown !== undefined)
-    throw new QuorateError('USAGE', `--only ${unknown}: there is no such part`, { hint: USAGE });
-  const parts = PARTS.filter((part) => wanted.includes(part));
-  return { rounds, parts, write: values.write !== false && parts.length === PARTS.length };
+}
+
+function whole(flag: string, text: string, least: number, most: number): number {
+  const value = Number(text);
+  if (Number.isInteger(value) && value >= least && value <= most) return value;
+  throw new RangeError(`${flag} ${text}: expected a whole number from ${least} to ${most}`);
+}
+
+function chosen<T extends string>(flag: string, list: string, known: readonly T[]): readonly T[] {
+  const wanted = list.split(',');
+  const unknown = wanted.find((one) => !known.includes(one as T));
+  if (unknown !== undefined) throw new RangeError(`${flag} ${unknown}: expected one of ${known.join(', ')}`);
+  return known.filter((one) => wanted.includes(one));
 }

@@ -1,67 +1,63 @@
 // quorate as its user runs it: the command line in a process of its own, watched from outside.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { openSync } from 'node:fs';
-import { openFleet } from '../src/change/open-cluster.ts';
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { Context } from '../src/core/context.ts';
 import { QuorateError } from '../src/core/errors.ts';
-import type { ClusterSpec } from '../src/spec/types.ts';
-import { type Finish, watchFinish } from './finish-line.ts';
-import { peakMemory } from './memory.ts';
+import { throwIfAborted } from '../src/core/wait.ts';
+import type { Tool } from './tool.ts';
+import { ownCpuMs, peakMemory } from './usage.ts';
 
-const MEMORY_POLL_MS = 50;
+const POLL_MS = 50;
+export const PROGRAM: string = resolve('quorate');
+export const CLUSTER_FILE: string = resolve('dist/bench/cluster.yaml');
+const LOG = resolve('dist/bench/quorate.log');
 
 export interface CommandRun {
-  /** Until the command had ended. */
   readonly totalMs: number;
-  /** Peak resident memory of its process, bytes (VmHWM of proc(5)). */
+  /** Of quorate's process, without the processes that it starts. */
+  readonly cpuMs: number;
   readonly peakBytes: number;
 }
 
-export interface UpRun extends CommandRun {
-  readonly finish: Finish;
+export const quorate: Tool = {
+  name: 'quorate',
+  port: 6443,
+  prepare: async (ctx) => () => runQuorate(ctx, ['up', '--yes']),
+  upgrade: (ctx, _fleet, to) => runQuorate(ctx, ['upgrade', '--to', to.kubernetesVersion, '--yes']),
+  reboot: (ctx, _fleet, { name }) => runQuorate(ctx, ['machine', 'reboot', name, '--yes']),
+};
+
+export function writeClusterFile(yaml: string): void {
+  mkdirSync('dist/bench', { recursive: true });
+  writeFileSync(CLUSTER_FILE, yaml);
 }
 
-/** How the command line is called. */
-export interface CliSetup {
-  /** The program: `./quorate` of the checkout. */
-  readonly program: string;
-  /** cluster.yaml */
-  readonly file: string;
-  /** What it prints goes here. */
-  readonly log: string;
-}
-
-/** `quorate up`, and when the cluster that it builds crosses the finishing line. */
-export async function runUp(ctx: Context, cli: CliSetup, spec: ClusterSpec): Promise<UpRun> {
+/** Runs a command on CLUSTER_FILE. Throws COMMAND_FAILED, ABORTED. */
+export async function runQuorate(
+  ctx: Context,
+  args: readonly string[],
+  exitCodes: readonly number[] = [0],
+): Promise<CommandRun> {
   const start = Date.now();
-  const running = runVerb(ctx, cli, 'up');
-  const finishing = watchFinish(ctx, openFleet(ctx, spec), start);
-  finishing.catch(() => {});
-  const run = await running;
-  return { ...run, finish: await finishing };
-}
-
-/** One verb with `--yes`, to its end. Throws COMMAND_FAILED, ABORTED. */
-export async function runVerb(ctx: Context, cli: CliSetup, verb: string): Promise<CommandRun> {
-  const start = Date.now();
-  const log = openSync(cli.log, 'a', 0o600);
-  const child = spawn(cli.program, [verb, '--yes', '--file', cli.file, '--output', 'plain'], {
-    stdio: ['ignore', log, log],
-  });
-  const ended = once(child, 'exit') as Promise<[number | null, string | null]>;
+  const log = openSync(LOG, 'a', 0o600);
+  const child = spawn(PROGRAM, [...args, '--file', CLUSTER_FILE, '--output', 'plain'], { stdio: ['ignore', log, log] });
+  closeSync(log);
   const stop = () => child.kill('SIGINT');
   ctx.signal.addEventListener('abort', stop);
-  let peakBytes = 0;
+  let [peakBytes, cpuMs] = [0, 0];
   const timer = setInterval(() => {
     peakBytes = Math.max(peakBytes, peakMemory(child.pid ?? 0));
-  }, MEMORY_POLL_MS);
+    cpuMs = Math.max(cpuMs, ownCpuMs(child.pid ?? 0));
+  }, POLL_MS);
   try {
-    const [code] = await ended;
-    const totalMs = Date.now() - start;
-    if (ctx.signal.aborted) throw new QuorateError('ABORTED', 'stopped on request');
-    if (code === 0) return { totalMs, peakBytes };
-    throw new QuorateError('COMMAND_FAILED', `quorate ${verb} ended with exit code ${code}; it printed ${cli.log}`);
+    const [code] = (await once(child, 'exit')) as [number];
+    throwIfAborted(ctx);
+    if (exitCodes.includes(code)) return { totalMs: Date.now() - start, cpuMs, peakBytes };
+    throw new QuorateError('COMMAND_FAILED', `quorate ${args.join(' ')} exited with ${code}`, {
+      hint: `read its output: tail -n 30 ${LOG}`,
+    });
   } finally {
     clearInterval(timer);
     ctx.signal.removeEventListener('abort', stop);

@@ -1,42 +1,46 @@
-// The two clusters that are compared: the same five machines, one network each.
-
+// The clusters of the benchmark: three control planes, some workers, and the settings that `quorate init` writes.
 import { supportedKubernetesVersions } from '../src/artifacts/catalog.ts';
 import { parseSpec } from '../src/spec/load.ts';
 import { SECURITY_DEFAULTS_YAML } from '../src/spec/security-defaults.ts';
 import type { ClusterSpec } from '../src/spec/types.ts';
 
+const NETWORK = '10.90.0';
+const minorOf = (version: string) => version.split('.')[1];
+export const VERSION: string = supportedKubernetesVersions()[0] ?? '';
+export const PREVIOUS_MINOR: string =
+  supportedKubernetesVersions().find((version) => minorOf(version) !== minorOf(VERSION)) ?? '';
+
 export interface BenchCluster {
-  /** cluster.yaml, for the command line. */
   readonly yaml: string;
   readonly spec: ClusterSpec;
 }
 
 export interface BenchClusterOptions {
-  readonly name: string;
-  /** First three bytes of the machines' /24: `10.90.0`. */
-  readonly network: string;
-  /** Port of the endpoint at the virtual IP. */
-  readonly port: number;
+  readonly version?: string;
+  /** Of the endpoint. */
+  readonly port?: number;
+  readonly machines?: number;
+  /** With a key, machines are reached over SSH. */
+  readonly keyPath?: string;
 }
 
-/** Three control planes and two workers, as issue and DESIGN.md compare them. Throws SPEC_INVALID. */
-export function benchCluster({ name, network, port }: BenchClusterOptions): BenchCluster {
-  const machines = [
-    ...['cp1', 'cp2', 'cp3'].map(
-      (cp, i) => `{ name: ${cp}, role: control-plane, address: ${network}.${11 + i}, local: {} }`,
-    ),
-    ...['worker1', 'worker2'].map(
-      (worker, i) => `{ name: ${worker}, role: worker, address: ${network}.${21 + i}, local: {} }`,
-    ),
-  ];
+/** Throws SPEC_INVALID. */
+export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
+  const { version = VERSION, port = 6443, machines = 5, keyPath } = options;
+  const lines = Array.from({ length: machines }, (_, i) => {
+    const address = `${NETWORK}.${11 + i}`;
+    const who = i < 3 ? { name: `cp${i + 1}`, role: 'control-plane' } : { name: `worker${i - 2}`, role: 'worker' };
+    const how = keyPath === undefined ? { address, local: {} } : { ssh: { host: address, user: 'root', keyPath } };
+    return `    - ${JSON.stringify({ ...who, ...how })}\n`;
+  });
   const yaml = `apiVersion: quorate/v1alpha1
 kind: Cluster
 metadata:
-  name: ${name}
+  name: ${keyPath === undefined ? 'quorate-bench' : 'quorate-bench-ssh'}
 spec:
-  kubernetesVersion: ${supportedKubernetesVersions()[0]}
-  controlPlaneEndpoint: ${network}.10:${port}
+  kubernetesVersion: ${version}
+  controlPlaneEndpoint: ${NETWORK}.10:${port}
 ${SECURITY_DEFAULTS_YAML}  machines:
-${machines.map((machine) => `    - ${machine}\n`).join('')}`;
-  return { yaml, spec: parseSpec(yaml, `${name}.yaml`).spec };
+${lines.join('')}`;
+  return { yaml, spec: parseSpec(yaml, 'cluster.yaml').spec };
 }

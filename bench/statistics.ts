@@ -10,3 +10,8 @@ export function median(values: readonly number[]): number {
 export function worst(values: readonly number[]): number {
   return Math.max(...values);
 }
+
+/** The largest difference between neighbours of ascending times. NaN for fewer than two. */
+export function longestGap(times: readonly number[]): number {
+  return times.length < 2 ? Number.NaN : worst(times.slice(1).map((time, i) => time - (times[i] ?? time)));
+}

@@ -11,14 +11,11 @@ export interface GrowthOptions {
   readonly runs: number;
   /** The results go into docs/reference/measurements.md too. */
   readonly write: boolean;
-  /** cluster.yaml of a cluster that runs: it is measured instead of fakes. */
-  readonly real?: string;
   /** A directory for CPU profiles of every process. */
   readonly profile?: string;
 }
 
-export const USAGE =
-  'usage: bench-growth [--sizes 10,100,500] [--runs 3] [--no-write] [--profile DIRECTORY]\n       bench-growth --real CLUSTER.YAML [--runs 3] [--no-write]';
+export const USAGE = 'usage: bench-growth [--sizes 10,100,500] [--runs 3] [--no-write] [--profile DIRECTORY]';
 
 /** Reads the command line. Throws RangeError or TypeError for what cannot be meant. */
 export function parseOptions(args: readonly string[]): GrowthOptions {
@@ -28,7 +25,6 @@ export function parseOptions(args: readonly string[]): GrowthOptions {
       sizes: { type: 'string', default: '10,100,500' },
       runs: { type: 'string', default: '3' },
       'no-write': { type: 'boolean', default: false },
-      real: { type: 'string' },
       profile: { type: 'string' },
     },
   });
@@ -37,12 +33,11 @@ export function parseOptions(args: readonly string[]): GrowthOptions {
   if (numbers.some((n) => !Number.isInteger(n) || n < 1) || Math.min(...sizes) < 4) {
     throw new RangeError(`--runs and --sizes are whole numbers, sizes of 4 or more\n${USAGE}`);
   }
-  const { real, profile } = values;
+  const { profile } = values;
   return {
     sizes: sizes.sort((a, b) => a - b),
     runs,
     write: !values['no-write'],
-    ...(real === undefined ? {} : { real }),
     ...(profile === undefined ? {} : { profile }),
   };
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { silentContext } from '../../src/core/context.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import { peakMemory } from '../memory.ts';
+import { peakMemory } from '../usage.ts';
 import { YAML_FILE } from './directory.ts';
 import type { Verb } from './options.ts';
 import { perform } from './perform.ts';

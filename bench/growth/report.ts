@@ -75,13 +75,3 @@ export function violations(sizes: readonly Sized[]): string[] {
   );
   return [...slow, ...steep, ...large];
 }
-
-/** The line of a cluster that runs. */
-export function renderReal(machines: number, acts: Readonly<Record<'plan' | 'status', readonly Act[]>>): string {
-  const cell = (list: readonly Act[]) => `${seconds(median(timesOf(list)))} (${seconds(worst(timesOf(list)))})`;
-  const peak = worst([peakOf(acts.plan), peakOf(acts.status)]).toFixed(0);
-  return table(
-    ['machines', 'quorate plan, s', 'quorate status, s', 'peak RSS, MB'],
-    [[`${machines} (real)`, cell(acts.plan), cell(acts.status), peak]],
-  );
-}

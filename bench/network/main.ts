@@ -1,27 +1,25 @@
 // make bench-network: flannel and Cilium, one after the other, on the same machines.
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openFleet } from '../../src/change/open-cluster.ts';
 import { runCommand } from '../../src/core/command.ts';
 import { type Context, silentContext } from '../../src/core/context.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
 import { SECURITY_DEFAULTS_YAML } from '../../src/spec/security-defaults.ts';
-import { busyCores, describeHost } from '../host.ts';
-import { destroyMachines } from '../machines.ts';
-import { type CliSetup, runUp, type UpRun } from '../quorate.ts';
-import { replaceGenerated, table } from '../report.ts';
+import { describeHost, requireQuietHost } from '../host.ts';
+import { onMachines } from '../machines.ts';
+import { type Built, buildCluster } from '../parts/build.ts';
+import { CLUSTER_FILE, PROGRAM, quorate, runQuorate, writeClusterFile } from '../quorate.ts';
+import { publish, say, table } from '../report.ts';
 import { writeImage } from './image.ts';
 import { type Measured, measureNetwork } from './measure.ts';
 
-const DOCUMENT = 'docs/reference/measurements.md';
 const NETWORKS = ['flannel', 'cilium'] as const;
 
 interface Run extends Measured {
-  readonly up: UpRun;
-  readonly busyBefore: number;
+  readonly up: Built;
 }
 
 function clusterFile(cni: string): string {
@@ -39,24 +37,19 @@ ${SECURITY_DEFAULTS_YAML}  machines:
 `;
 }
 
-async function run(ctx: Context, cli: CliSetup, cni: string, image: string): Promise<Run> {
-  const text = clusterFile(cni);
-  writeFileSync(cli.file, text);
-  const { spec } = parseSpec(text, cli.file);
-  await destroyMachines(silentContext(), spec);
-  try {
-    const busyBefore = await busyCores(ctx);
-    process.stderr.write(`${cni}: quorate up\n`);
-    const up = await runUp(ctx, cli, spec);
-    process.stderr.write(`${cni}: measuring\n`);
-    const inPod = async (pod: string, argv: readonly string[]) => {
-      const kubectl = [cli.program, '-f', cli.file, 'kubectl', 'exec', pod, '-c', 'iperf3', '--', ...argv];
-      return (await runCommand(ctx, kubectl, { timeoutMs: 120_000 })).stdout;
-    };
-    return { up, busyBefore, ...(await measureNetwork(ctx, openFleet(ctx, spec), image, inPod)) };
-  } finally {
-    await destroyMachines(silentContext(), spec);
-  }
+async function run(ctx: Context, cni: string, image: string): Promise<Run> {
+  const yaml = clusterFile(cni);
+  say(cni);
+  writeClusterFile(yaml);
+  await runQuorate(ctx, ['artifacts', 'pull']);
+  const inPod = async (pod: string, argv: readonly string[]) => {
+    const kubectl = [PROGRAM, '-f', CLUSTER_FILE, 'kubectl', 'exec', pod, '-c', 'iperf3', '--', ...argv];
+    return (await runCommand(ctx, kubectl, { timeoutMs: 120_000 })).stdout;
+  };
+  return onMachines(ctx, { yaml, spec: parseSpec(yaml, CLUSTER_FILE).spec }, async (fleet) => ({
+    up: await buildCluster(ctx, fleet, quorate),
+    ...(await measureNetwork(ctx, fleet, image, inPod)),
+  }));
 }
 
 function render(runs: readonly Run[]): string {
@@ -72,8 +65,8 @@ function render(runs: readonly Run[]): string {
       row('round trip, µs (median)', ({ medianUs }) => medianUs, 0),
       row('round trip, µs (99th percentile)', ({ slowestPercentUs }) => slowestPercentUs, 0),
       row('memory of the network and kube-proxy on a worker, MB', memory, 0),
-      row('from no machines until all nodes are Ready, s', ({ up }) => up.finish.firstMs.nodes / 1000, 1),
-      row('until DNS answers too, s', ({ up }) => up.finish.totalMs / 1000, 1),
+      row('from booted machines until all nodes are Ready, s', ({ up }) => up.firstMs.nodes / 1000, 1),
+      row('until DNS answers too, s', ({ up }) => up.totalMs / 1000, 1),
     ],
   );
 }
@@ -82,31 +75,17 @@ function render(runs: readonly Run[]): string {
 export async function main(args: readonly string[]): Promise<void> {
   const ctx = silentContext();
   const directory = mkdtempSync(join(tmpdir(), 'quorate-bench-'));
-  mkdirSync('dist/bench', { recursive: true });
-  const cli: CliSetup = {
-    program: join(process.cwd(), 'quorate'),
-    file: join(directory, 'cluster.yaml'),
-    log: join(process.cwd(), 'dist/bench/up.log'),
-  };
+  const write = !args.includes('--no-write');
   try {
-    // Everything that is downloaded or built, outside of what is timed.
     const image = join(directory, 'image.tar');
     await writeImage(ctx, image);
-    for (const cni of NETWORKS) {
-      writeFileSync(cli.file, clusterFile(cni));
-      await runCommand(ctx, [cli.program, 'artifacts', 'pull', '-f', cli.file], { timeoutMs: 3 * 3_600_000 });
-    }
     const runs: Run[] = [];
-    for (const cni of NETWORKS) runs.push(await run(ctx, cli, cni, image));
-    const host = (await describeHost(ctx)).slice(0, 3).map(([name, value]) => `${name} ${value}`);
-    const busy = runs.map(({ busyBefore }) => busyBefore.toFixed(1)).join(' and ');
-    const text = [
-      'One run of `make bench-network`, Kubernetes',
-      `${DEFAULT_KUBERNETES_VERSION}; ${host.join('; ')}; ${busy} cores busy otherwise when the runs began.\n\n${render(runs)}`,
-    ].join(' ');
-    process.stdout.write(`${text}\n`);
-    if (args.includes('--no-write')) return;
-    writeFileSync(DOCUMENT, replaceGenerated(readFileSync(DOCUMENT, 'utf8'), text, 'network'));
+    for (const cni of NETWORKS) {
+      if (write) await requireQuietHost(ctx);
+      runs.push(await run(ctx, cni, image));
+    }
+    const caption = `\`make bench-network\`, 1 round. Kubernetes ${DEFAULT_KUBERNETES_VERSION}. ${describeHost()}.`;
+    publish('network', `${caption}\n\n${render(runs)}`, write);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -13,7 +13,7 @@ test.each([
   ['init', renderClusterYaml()],
   ['init --single', renderClusterYaml({ single: true })],
   ['init for SSH', renderClusterYaml({ driver: 'ssh' })],
-  ['the benchmark of failover', benchCluster({ name: 'bench', network: '10.90.0', port: 6443 }).yaml],
+  ['the benchmark of failover', benchCluster().yaml],
   ['the benchmark of growth', growthYaml(5)],
 ])('%s writes them', (_, text) => {
   expect(parse(text).spec).toMatchObject(SECURITY_DEFAULTS);

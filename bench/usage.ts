@@ -9,3 +9,15 @@ export function peakMemory(pid: number | 'self' = 'self'): number {
     return 0;
   }
 }
+
+/** CPU time of a process without its children (utime and stime of proc(5)); 0 when it is gone. */
+export function ownCpuMs(pid: number): number {
+  try {
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
+      .replace(/^.*\) /s, '')
+      .split(' ');
+    return (Number(fields[11]) + Number(fields[12])) * 10;
+  } catch {
+    return 0;
+  }
+}

@@ -1,0 +1,66 @@
+// What quorate's commands cost in real clusters of different sizes.
+import { rmSync } from 'node:fs';
+import { parseDocument } from 'yaml';
+import { mapLimit } from '../../src/core/concurrency.ts';
+import type { Context } from '../../src/core/context.ts';
+import { formatDuration, sleep } from '../../src/core/wait.ts';
+import type { Fleet } from '../../src/machines/fleet.ts';
+import { SHARED_DISK_SETTINGS } from '../../src/spec/kubelet-values.ts';
+import { makeLab, startServer } from '../../test/contract/ssh-subject.ts';
+import { cpuTimeMs } from '../host.ts';
+import { onMachines } from '../machines.ts';
+import { runQuorate, writeClusterFile } from '../quorate.ts';
+import { type Figures, say } from '../report.ts';
+import { countFailovers } from '../roles.ts';
+import { benchCluster } from '../spec.ts';
+
+const IDLE_MS = 10_000;
+/** Nothing stops, something does, something could not be checked. */
+const VERDICTS = [0, 7, 12];
+
+export function measureMachines(ctx: Context, machines: number): Promise<Figures> {
+  const cluster = benchCluster({ machines });
+  return onMachines(ctx, cluster, (fleet) => measureCommands(ctx, fleet, cluster.yaml));
+}
+
+/** Local machines with sshd, which quorate knows only as hosts. */
+export async function measureHosts(ctx: Context, machines: number): Promise<Figures> {
+  const lab = makeLab();
+  try {
+    return await onMachines(ctx, benchCluster({ machines }), async (fleet) => {
+      await mapLimit(fleet.machines, 5, ({ name }) => startServer(ctx, lab, fleet.machine(name)));
+      const document = parseDocument(benchCluster({ machines, keyPath: lab.keyPath }).yaml);
+      document.setIn(['spec', 'kubelet', 'evictionHard'], SHARED_DISK_SETTINGS.evictionHard);
+      return measureCommands(ctx, fleet, String(document));
+    });
+  } finally {
+    rmSync(lab.directory, { recursive: true, force: true });
+  }
+}
+
+async function measureCommands(ctx: Context, fleet: Fleet, yaml: string): Promise<Figures> {
+  const figures: Record<string, number> = {};
+  const measure = async (title: string, args: readonly string[], exitCodes?: readonly number[]) => {
+    const { totalMs, cpuMs, peakBytes } = await runQuorate(ctx, args, exitCodes);
+    say(`  ${title} took ${formatDuration(totalMs)}`);
+    figures[`${title}, s`] = totalMs / 1000;
+    figures[`${title}: own CPU time, s`] = cpuMs / 1000;
+    figures[`${title}: peak RSS, MB`] = peakBytes / 1e6;
+  };
+  writeClusterFile(yaml);
+  await measure('first `up`', ['up', '--yes']);
+  const spentMs = cpuTimeMs();
+  await sleep(IDLE_MS, ctx);
+  figures['the idle cluster, % of a core'] = (100 * (cpuTimeMs() - spentMs)) / IDLE_MS;
+  await measure('`up` with nothing to do', ['up', '--yes']);
+  await measure('`status`', ['status']);
+  await measure('`health`', ['health']);
+  await measure('`assess`', ['assess'], VERDICTS);
+  Object.assign(figures, await countFailovers(ctx, fleet));
+  const document = parseDocument(yaml);
+  document.setIn(['spec', 'apiServer', 'extraArgs', 'event-ttl'], '2h');
+  document.setIn(['spec', 'kubelet', 'maxPods'], 100);
+  writeClusterFile(String(document));
+  await measure('rolling change', ['up', '--yes']);
+  return figures;
+}
