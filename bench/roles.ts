@@ -59,7 +59,9 @@ export async function countFailovers(ctx: Context, fleet: Fleet): Promise<Figure
   const afterFirst = async (log: string, text: string) => {
     const argv = ['sh', '-c', `${log} | grep -F '${text}' | wc -l`];
     const counts = await Promise.all(fleet.controlPlanes.map((machine) => machine.exec(ctx, argv)));
-    return counts.reduce((sum, { stdout }) => sum + Number(stdout), -1);
+    const total = counts.reduce((sum, { stdout }) => sum + Number(stdout), 0);
+    if (total === 0) throw new Error(`cannot count failovers: "${text}" is not in the output of ${log}`);
+    return total - 1;
   };
   const client = endpointClient(await openApi(ctx, fleet));
   const leases = await Promise.all(COMPONENT_LEASES.map((name) => readLease(client, name)));

@@ -58,7 +58,7 @@ export function createFleet(
   };
 }
 
-/** Stretches the pause of a poll whose cost grows with the number of machines, so that its load stays the same. */
+/** Stretches the pause of a poll whose cost grows with the number of machines, up to ten times. */
 export function pauseFor({ machines }: Pick<Fleet, 'machines'>, pauseMs: number): number {
-  return pauseMs * Math.max(1, machines.length / 7);
+  return pauseMs * Math.min(10, Math.max(1, machines.length / 7));
 }

@@ -2,7 +2,6 @@ import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { pullArtifacts } from '../../artifacts/pull.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { awaitKube } from '../../cluster/kube/connect.ts';
-import { caOf, readOperatorKubeconfig } from '../../cluster/kube/operator-kubeconfig.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -33,7 +32,7 @@ export interface ToolboxOptions {
 export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolbox {
   const shared = once((ctx: Context) => loadShared(ctx, fleet));
   const ca = once(async (ctx: Context) =>
-    isOurs(fleet.spec, 'pki') ? caOf(await readOperatorKubeconfig(ctx, fleet)) : readCa(ctx, fleet),
+    isOurs(fleet.spec, 'pki') ? (await shared(ctx)).cas.ca.certificate : readCa(ctx, fleet),
   );
   const observeFleet: Toolbox['observe'] = (ctx, parts, machines = fleet.machines) =>
     observe(ctx, { ...fleet, machines }, { parts });

@@ -68,7 +68,8 @@ async function changeStaticPods(
   const etcd = replaced.find(({ path }) => path === ETCD_MANIFEST);
   const isApiReplaced = replaced.some(({ path }) => path === API_SERVER_MANIFEST);
   const isHit = (name: string) => etcd !== undefined || isApiReplaced || replaced.map(programOf).includes(name);
-  await handOverLeases(ctx, tools, remote.name, COMPONENT_LEASES.filter(isHit));
+  // This change may repair an API that is down, and must not wait for it.
+  if (input.observed.kube !== undefined) await handOverLeases(ctx, tools, remote.name, COMPONENT_LEASES.filter(isHit));
   if (etcd === undefined && !(isApiReplaced && restartsKubelet)) {
     await applyFileGroupDiff(ctx, remote, work);
     return isApiReplaced ? letFinish(ctx, tools, remote, true) : undefined;

@@ -1,5 +1,5 @@
 import { CORDON_MARK, cordonNode } from '../../cluster/kube/cordon.ts';
-import { DRAIN_DEADLINE_MS, type DrainReport, drainNode } from '../../cluster/kube/drain.ts';
+import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import type { Context } from '../../core/context.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -15,13 +15,8 @@ export function cordonOf(nodes: readonly ObservedNode[] = [], machine: MachineSp
 }
 
 /** Cordons a node for a change and moves its pods elsewhere. */
-export async function cordonAndDrain(
-  ctx: Context,
-  tools: Toolbox,
-  name: string,
-  isCordoned: boolean,
-): Promise<DrainReport> {
+export async function cordonAndDrain(ctx: Context, tools: Toolbox, name: string, isCordoned: boolean): Promise<void> {
   const kube = await tools.kube(ctx);
   if (!isCordoned) await cordonNode(kube, name, CORDON_MARK);
-  return drainNode(ctx, kube, name, { deadlineMs: DRAIN_DEADLINE_MS, force: false });
+  await drainNode(ctx, kube, name, { deadlineMs: DRAIN_DEADLINE_MS, force: false });
 }

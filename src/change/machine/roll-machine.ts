@@ -131,11 +131,10 @@ async function drainIfNeeded(
   if (!movesPods(input, change, reset)) return cordonOf(observed.kube?.nodes, machine) === 'change';
   // A user may have cordoned the node since the plan was made.
   const cordon = cordonOf(await readNodes(await tools.kube(ctx), named(machine.name)), machine);
-  const { evicted } = await cordonAndDrain(ctx, tools, machine.name, cordon === 'owner');
+  await cordonAndDrain(ctx, tools, machine.name, cordon === 'owner');
   const disruption = disruptionOf(spec, machine, change);
   // Another member may have failed while pods moved.
-  if (disruption !== undefined && evicted.length > 0)
-    await tools.checkQuorumGate(ctx, titleOf(input, change), disruption);
+  if (disruption !== undefined) await tools.checkQuorumGate(ctx, titleOf(input, change), disruption);
   return cordon !== 'owner';
 }
 

@@ -9,6 +9,6 @@ it.each([2, 10, 47])('beside %i busy local workers, a control plane gets an eigh
   expect(100 / total).toBeGreaterThan(1 / 8);
 });
 
-it('polls of ten times the machines are ten times as rare', () => {
-  expect([2, 4, 67].map((workers) => pauseFor(makeSpec({ workers }), 500))).toEqual([500, 500, 5000]);
+it('polls of ten times the machines are ten times as rare, and none is rarer', () => {
+  expect([2, 4, 67, 200].map((workers) => pauseFor(makeSpec({ workers }), 500))).toEqual([500, 500, 5000, 5000]);
 });

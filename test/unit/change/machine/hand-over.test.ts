@@ -1,5 +1,5 @@
 // What happens before and while the static pods of a control plane are replaced.
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { applyChange } from '../../../../src/change/machine/apply-change.ts';
 import { handOverLeases } from '../../../../src/change/machine/hand-over-leases.ts';
@@ -70,4 +70,17 @@ describe('a kubelet that restarts', () => {
     const spec = makeSpec({ overrides: { apiServer: { extraArgs: { v: '3' } }, kubelet: { maxPods: 99 } } });
     expect(await order(makeSpec(), spec)).toEqual(['stop kubelet', 'kube-apiserver.yaml', 'units no kubelet']);
   });
+});
+
+it('a change does not wait for an API that is down to hand over leases', async () => {
+  const spec = makeSpec({ overrides: { apiServer: { extraArgs: { v: '3' } } } });
+  const healthy = await healthyCluster(makeSpec());
+  const connections = async (observed: typeof healthy) => {
+    const input = fileGroupInput(spec, observed, machineOf(spec, 'cp1')) ?? expect.fail('cp1');
+    const { tools } = recordingTools(spec);
+    const kube = vi.fn(tools.kube);
+    await applyChange(ctx, { ...tools, kube }, input, machineChange(input) ?? expect.fail('a change'));
+    return kube.mock.calls.length;
+  };
+  expect([await connections(healthy), await connections({ ...healthy, kube: undefined })]).toEqual([2, 0]);
 });
