@@ -94,6 +94,11 @@ function startWriter(name: string, client: Client, intervalMs: number): Writer {
       clearInterval(timer);
       await Promise.all(requests);
       client.close();
+      // With the time, the run's journal and the machines' logs show the cause.
+      const gapMs = longestGap(acknowledged);
+      const began = acknowledged.find((time, i) => (acknowledged[i + 1] ?? time) - time === gapMs);
+      if (began === undefined) return;
+      say(`  ${name} connection: longest outage began at ${new Date(performance.timeOrigin + began).toISOString()}`);
     },
     written: () => ({
       sent: requests.length,
