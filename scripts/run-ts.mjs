@@ -20,8 +20,9 @@ try {
     entryPoints: { main: file },
     outdir: directory,
     outExtension: { '.js': '.mjs' },
-    // As in build.mjs: what is loaded lazily stays apart.
+    // As in build.mjs, so that benchmarks measure the memory of the shipped program.
     splitting: true,
+    minify: true,
   });
   const argv = ['--enable-source-maps', join(directory, 'main.mjs'), ...args];
   const { status } = spawnSync(process.execPath, argv, { stdio: 'inherit' });

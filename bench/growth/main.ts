@@ -1,4 +1,5 @@
 import { silentContext } from '../../src/core/context.ts';
+import { count } from '../../src/core/terminal/format.ts';
 import { describeHost, requireQuietHost } from '../host.ts';
 import { publish } from '../report.ts';
 import { parseOptions } from './options.ts';
@@ -14,7 +15,7 @@ export async function main(args: readonly string[]): Promise<number> {
     process.stderr.write(`${size} machines\n`);
     sizes.push(await measureSize(size, options));
   }
-  const caption = `\`make bench-growth\`, ${options.runs} rounds. ${describeHost()}.`;
+  const caption = `\`make bench-growth\`, ${count(options.runs, 'round')}. ${describeHost()}.`;
   publish('growth', `${caption}\n\n${renderGrowth(sizes)}`, options.write);
   const problems = violations(sizes);
   for (const problem of problems) process.stderr.write(`too much: ${problem}\n`);

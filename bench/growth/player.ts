@@ -10,7 +10,7 @@ import { perform } from './perform.ts';
 import { enterStage } from './players.ts';
 import type { Act } from './run.ts';
 
-/** What the issue asks for: every command of a machine takes so long. */
+/** Of every command on a machine. */
 const LATENCY_MS = 20;
 
 /** Plays a verb in a directory that setStage has filled. Throws RangeError when it found something to do. */

@@ -56,7 +56,8 @@ async function performApart(
     profile === undefined
       ? []
       : ['--cpu-prof', `--cpu-prof-dir=${profile}`, `--cpu-prof-name=${verb}-${machines}-${Date.now()}.cpuprofile`];
-  const argv = ['--max-semi-space-size=4', ...profiling, process.argv[1] ?? '', '--perform', verb, directory];
+  const settings = ['--max-semi-space-size=4', '--single-threaded-gc'];
+  const argv = [...settings, ...profiling, process.argv[1] ?? '', '--perform', verb, directory];
   const child = spawn(process.execPath, argv, {
     stdio: ['ignore', 'pipe', 'inherit'],
     env: { ...process.env, QUORATE_RUNTIME_DIR: directory, QUORATE_STATE_DIR: directory },
