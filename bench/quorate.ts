@@ -15,6 +15,7 @@ export const CLUSTER_FILE: string = resolve('dist/bench/cluster.yaml');
 const LOG = resolve('dist/bench/quorate.log');
 
 export interface CommandRun {
+  readonly exitCode: number;
   readonly totalMs: number;
   /** Of quorate's process, without the processes that it starts. */
   readonly cpuMs: number;
@@ -54,7 +55,7 @@ export async function runQuorate(
   try {
     const [code] = (await once(child, 'exit')) as [number];
     throwIfAborted(ctx);
-    if (exitCodes.includes(code)) return { totalMs: Date.now() - start, cpuMs, peakBytes };
+    if (exitCodes.includes(code)) return { exitCode: code, totalMs: Date.now() - start, cpuMs, peakBytes };
     throw new QuorateError('COMMAND_FAILED', `quorate ${args.join(' ')} exited with ${code}`, {
       hint: `read its output: tail -n 30 ${LOG}`,
     });

@@ -56,13 +56,7 @@ export async function gatherLeases(ctx: Context, api: Api, { holder, others }: P
 
 /** Since the cluster was built. Without a fault, each is a false alarm. */
 export async function countFailovers(ctx: Context, fleet: Fleet): Promise<Figures> {
-  const afterFirst = async (log: string, text: string) => {
-    const argv = ['sh', '-c', `${log} | grep -F '${text}' | wc -l`];
-    const counts = await Promise.all(fleet.controlPlanes.map((machine) => machine.exec(ctx, argv)));
-    const total = counts.reduce((sum, { stdout }) => sum + Number(stdout), 0);
-    if (total === 0) throw new Error(`cannot count failovers: "${text}" is not in the output of ${log}`);
-    return total - 1;
-  };
+  const afterFirst = async (log: string, text: string) => (await countLines(ctx, fleet, log, text)) - 1;
   const client = endpointClient(await openApi(ctx, fleet));
   const leases = await Promise.all(COMPONENT_LEASES.map((name) => readLease(client, name)));
   return {
@@ -70,4 +64,19 @@ export async function countFailovers(ctx: Context, fleet: Fleet): Promise<Figure
     'false alarms: etcd elected a leader': await afterFirst('cat /var/log/pods/*_etcd-*/etcd/*', 'became leader at'),
     'false alarms: a lease changed hands': leases.reduce((sum, lease) => sum + (lease.leaseTransitions ?? 0), 0),
   };
+}
+
+/** By all load balancers. They start before the API servers, so only a difference of two counts means something. */
+export function countMarkedDown(ctx: Context, fleet: Fleet): Promise<number> {
+  // HAProxy also writes each as a warning, with a prefix.
+  return countLines(ctx, fleet, "journalctl -u haproxy -o cat | grep '^Server '", 'is DOWN');
+}
+
+/** On all control planes. Every cluster has logged `text` once, so none means that the log cannot be read. */
+async function countLines(ctx: Context, fleet: Fleet, log: string, text: string): Promise<number> {
+  const argv = ['sh', '-c', `${log} | grep -F '${text}' | wc -l`];
+  const counts = await Promise.all(fleet.controlPlanes.map((machine) => machine.exec(ctx, argv)));
+  const total = counts.reduce((sum, { stdout }) => sum + Number(stdout), 0);
+  if (total === 0) throw new Error(`cannot count failovers: "${text}" is not in the output of ${log}`);
+  return total;
 }

@@ -11,11 +11,11 @@ import { cpuTimeMs } from '../host.ts';
 import { onMachines } from '../machines.ts';
 import { runQuorate, writeClusterFile } from '../quorate.ts';
 import { type Figures, say } from '../report.ts';
-import { countFailovers } from '../roles.ts';
+import { countFailovers, countMarkedDown } from '../roles.ts';
 import { benchCluster } from '../spec.ts';
 
 const IDLE_MS = 10_000;
-/** Nothing stops, something does, something could not be checked. */
+/** Passed, failed, could not be checked. */
 const VERDICTS = [0, 7, 12];
 
 export function measureMachines(ctx: Context, machines: number): Promise<Figures> {
@@ -41,22 +41,26 @@ export async function measureHosts(ctx: Context, machines: number): Promise<Figu
 async function measureCommands(ctx: Context, fleet: Fleet, yaml: string): Promise<Figures> {
   const figures: Record<string, number> = {};
   const measure = async (title: string, args: readonly string[], exitCodes?: readonly number[]) => {
-    const { totalMs, cpuMs, peakBytes } = await runQuorate(ctx, args, exitCodes);
+    const { exitCode, totalMs, cpuMs, peakBytes } = await runQuorate(ctx, args, exitCodes);
     say(`  ${title} took ${formatDuration(totalMs)}`);
     figures[`${title}, s`] = totalMs / 1000;
     figures[`${title}: own CPU time, s`] = cpuMs / 1000;
     figures[`${title}: peak RSS, MB`] = peakBytes / 1e6;
+    return exitCode;
   };
   writeClusterFile(yaml);
   await measure('first `up`', ['up', '--yes']);
+  const markedDown = await countMarkedDown(ctx, fleet);
   const spentMs = cpuTimeMs();
   await sleep(IDLE_MS, ctx);
   figures['the idle cluster, % of a core'] = (100 * (cpuTimeMs() - spentMs)) / IDLE_MS;
   await measure('`up` with nothing to do', ['up', '--yes']);
   await measure('`status`', ['status']);
-  await measure('`health`', ['health']);
+  const verdict = await measure('`health`', ['health'], VERDICTS);
   await measure('`assess`', ['assess'], VERDICTS);
   Object.assign(figures, await countFailovers(ctx, fleet));
+  figures['false alarms: HAProxy marked an API server down'] = (await countMarkedDown(ctx, fleet)) - markedDown;
+  figures['false alarms: `health` failed'] = Number(verdict !== 0);
   const document = parseDocument(yaml);
   document.setIn(['spec', 'apiServer', 'extraArgs', 'event-ttl'], '2h');
   document.setIn(['spec', 'kubelet', 'maxPods'], 100);
