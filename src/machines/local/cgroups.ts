@@ -47,13 +47,13 @@ function systemdTrees(cgroup: CgroupLayout): readonly string[] {
  */
 const WEIGHT_OF_ALL = 400;
 const USUAL_WEIGHT = 100;
-/** More workers share the weight of one machine: they would starve the control planes that they keep busy. */
-const FEW_WORKERS = 4;
+/** Dozens of workers with the usual weight would starve etcd and keepalived. With 100, commands on them time out. */
+const WEIGHT_OF_WORKERS = 400;
 
 /** In the unit of cgroup v2. Undefined for the usual weight. */
 export function cpuWeightOf(spec: ClusterSpec, { role }: MachineSpec): number | undefined {
-  const workers = machinesOf(spec, 'worker').length;
-  return role === 'worker' && workers > FEW_WORKERS ? Math.ceil(USUAL_WEIGHT / workers) : undefined;
+  const share = Math.ceil(WEIGHT_OF_WORKERS / machinesOf(spec, 'worker').length);
+  return role === 'worker' && share < USUAL_WEIGHT ? share : undefined;
 }
 
 function setWeight({ cgroup }: HostFacts, group: string, weight = USUAL_WEIGHT): Promise<void> {
