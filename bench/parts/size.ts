@@ -60,7 +60,7 @@ async function measureCommands(ctx: Context, fleet: Fleet, yaml: string): Promis
   await measure('`assess`', ['assess'], VERDICTS);
   Object.assign(figures, await countFailovers(ctx, fleet));
   figures['false alarms: HAProxy marked an API server down'] = (await countMarkedDown(ctx, fleet)) - markedDown;
-  figures['false alarms: `health` failed'] = Number(verdict !== 0);
+  figures['false alarms: `health` did not pass'] = Number(verdict !== 0);
   const document = parseDocument(yaml);
   document.setIn(['spec', 'apiServer', 'extraArgs', 'event-ttl'], '2h');
   document.setIn(['spec', 'kubelet', 'maxPods'], 100);

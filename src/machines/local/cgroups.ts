@@ -47,7 +47,7 @@ function systemdTrees(cgroup: CgroupLayout): readonly string[] {
  */
 const WEIGHT_OF_ALL = 400;
 const USUAL_WEIGHT = 100;
-/** Dozens of workers with the usual weight would starve etcd and keepalived. With 100, commands on them time out. */
+/** Shared, or dozens of workers would starve etcd and keepalived. With a total of 100, commands on them time out. */
 const WEIGHT_OF_WORKERS = 400;
 
 /** In the unit of cgroup v2. Undefined for the usual weight. */
