@@ -60,7 +60,7 @@ export async function countFailovers(ctx: Context, fleet: Fleet): Promise<Figure
   const client = endpointClient(await openApi(ctx, fleet));
   const leases = await Promise.all(COMPONENT_LEASES.map((name) => readLease(client, name)));
   return {
-    'false alarms: the virtual IP moved': await afterFirst('journalctl -u keepalived', 'Entering MASTER STATE'),
+    'false alarms: the virtual IP moved': await afterFirst('journalctl -qu keepalived', 'Entering MASTER STATE'),
     'false alarms: etcd elected a leader': await afterFirst('cat /var/log/pods/*_etcd-*/etcd/*', 'became leader at'),
     'false alarms: a lease changed hands': leases.reduce((sum, lease) => sum + (lease.leaseTransitions ?? 0), 0),
   };
@@ -69,14 +69,14 @@ export async function countFailovers(ctx: Context, fleet: Fleet): Promise<Figure
 /** By all load balancers. They start before the API servers, so only a difference of two counts means something. */
 export function countMarkedDown(ctx: Context, fleet: Fleet): Promise<number> {
   // HAProxy also writes each as a warning, with a prefix.
-  return countLines(ctx, fleet, "journalctl -u haproxy -o cat | grep '^Server '", 'is DOWN');
+  return countLines(ctx, fleet, 'journalctl -u haproxy -o cat', '^Server .*is DOWN');
 }
 
-/** On all control planes. Every cluster has logged `text` once, so none means that the log cannot be read. */
-async function countLines(ctx: Context, fleet: Fleet, log: string, text: string): Promise<number> {
-  const argv = ['sh', '-c', `${log} | grep -F '${text}' | wc -l`];
+/** On all control planes. Fails if a log is empty, or if none has `pattern`, which every cluster logs once. */
+async function countLines(ctx: Context, fleet: Fleet, log: string, pattern: string): Promise<number> {
+  const argv = ['sh', '-c', `${log} | awk '/${pattern}/ { n++ } END { print n + 0; exit NR == 0 }'`];
   const counts = await Promise.all(fleet.controlPlanes.map((machine) => machine.exec(ctx, argv)));
   const total = counts.reduce((sum, { stdout }) => sum + Number(stdout), 0);
-  if (total === 0) throw new Error(`cannot count failovers: "${text}" is not in the output of ${log}`);
+  if (total === 0) throw new Error(`cannot count failovers: "${pattern}" is not in the output of ${log}`);
   return total;
 }
