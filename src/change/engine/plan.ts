@@ -7,9 +7,9 @@ import { afterAction, describeQuorum, mayDisrupt } from '../../cluster/quorum.ts
 import { clusterView } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
+import { incompletePlan } from '../machine/warn-of.ts';
 import { PHASES } from '../phases/index.ts';
 import { type Disruption, isPhaseDue, type Phase, type Step } from '../step.ts';
 import { refuseImpossibleChanges } from './guard.ts';
@@ -41,7 +41,7 @@ export function makePlan(
 /** How many steps are explained in parallel. */
 const EXPLAINED_AT_ONCE = 16;
 
-/** Adds details that need a query to a machine or the API. Details whose query fails are omitted. */
+/** Adds details that need a query to a machine or the API. A query that fails adds a warning. */
 export async function explainPlan(
   ctx: Context,
   fleet: Fleet,
@@ -53,24 +53,20 @@ export async function explainPlan(
     return client;
   };
   const explain = async (step: Step): Promise<PlannedStep> => {
-    try {
-      const more = (await step.explain?.(ctx, { fleet, kube })) ?? [];
-      const parts = more.map((detail) => (typeof detail === 'string' ? { text: detail } : detail));
-      const lines = parts.flatMap((part) => ('text' in part ? (part.text ?? []) : []));
-      const reverts = parts.flatMap((part) => ('reverts' in part ? [part.reverts] : []));
-      const warnings = parts.flatMap((part) => ('warning' in part ? [part.warning] : []));
-      const interrupts = parts.flatMap((part) => ('interrupts' in part ? [part.interrupts] : []));
-      return {
-        ...step,
-        ...(lines.length === 0 ? {} : { details: [...(step.details ?? []), ...lines] }),
-        ...(reverts.length === 0 ? {} : { reverts }),
-        ...(warnings.length === 0 ? {} : { warnings }),
-        ...(interrupts.length === 0 ? {} : { interrupts }),
-      };
-    } catch (error) {
-      if (hasCode(error, 'ABORTED')) throw error;
-      return step;
-    }
+    const query = async () => (await step.explain?.(ctx, { fleet, kube })) ?? [];
+    const more = await query().catch(incompletePlan);
+    const parts = more.map((detail) => (typeof detail === 'string' ? { text: detail } : detail));
+    const lines = parts.flatMap((part) => ('text' in part ? (part.text ?? []) : []));
+    const reverts = parts.flatMap((part) => ('reverts' in part ? [part.reverts] : []));
+    const warnings = parts.flatMap((part) => ('warning' in part ? [part.warning] : []));
+    const interrupts = parts.flatMap((part) => ('interrupts' in part ? [part.interrupts] : []));
+    return {
+      ...step,
+      ...(lines.length === 0 ? {} : { details: [...(step.details ?? []), ...lines] }),
+      ...(reverts.length === 0 ? {} : { reverts }),
+      ...(warnings.length === 0 ? {} : { warnings }),
+      ...(interrupts.length === 0 ? {} : { interrupts }),
+    };
   };
   const all = planned.flatMap(({ steps }) => steps);
   const explained = await mapLimit(all, EXPLAINED_AT_ONCE, explain);

@@ -28,6 +28,7 @@ import { explainDrain } from './moving-pods.ts';
 import { explainRefusals } from './refused-pods.ts';
 import { discardRollbackState, restoreRollbackState, saveRollbackState } from './rollback-state.ts';
 import { validateApiServerConfig } from './try-api-server.ts';
+import { incompletePlan } from './warn-of.ts';
 
 export function rollStep(input: FileGroupInput, change: MachineChange, lane: string): Step {
   const { spec, machine } = input;
@@ -44,9 +45,9 @@ export function rollStep(input: FileGroupInput, change: MachineChange, lane: str
     disruption,
     ...(isNode(machine) ? { replacesPods: true as const } : {}),
     explain: async (ctx, tools) => [
-      ...(await explainFiles(ctx, tools.fleet.machine(machine.name), input.facts, files)),
-      ...(await explainPods(ctx, tools, input, change)),
-      ...(restartsApiServer ? await explainEarlyStop(ctx, tools.fleet, machine.name) : []),
+      ...(await explainFiles(ctx, tools.fleet.machine(machine.name), input.facts, files).catch(incompletePlan)),
+      ...(await explainPods(ctx, tools, input, change).catch(incompletePlan)),
+      ...(restartsApiServer ? await explainEarlyStop(ctx, tools.fleet, machine.name).catch(incompletePlan) : []),
       ...(files.some(({ path }) => path === ADMISSION_CONFIG_PATH) ? await explainRefusals(ctx, tools, spec) : []),
     ],
     run: (ctx, tools) => rollMachine(ctx, tools, input, change),
@@ -75,7 +76,7 @@ async function explainPods(
   return [
     ...(fields === '' ? [] : [isDrained ? `drains the node first, because of ${fields}` : kept]),
     ...reset.files.map((file) => `removes ${file} while the kubelet is stopped`),
-    ...(isDrained ? await explainDrain(ctx, tools, name) : []),
+    ...(isDrained ? await explainDrain(ctx, tools, name).catch(incompletePlan) : []),
   ];
 }
 

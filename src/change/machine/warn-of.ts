@@ -2,6 +2,12 @@ import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import type { StepDetail } from '../step.ts';
 
+/** Stands in for the details of a query that failed. */
+export function incompletePlan(error: unknown, what = 'the plan may omit effects of its steps'): readonly StepDetail[] {
+  if (hasCode(error, 'ABORTED')) throw error;
+  return [{ warning: `${what}: ${firstLine(messageOf(error))}` }];
+}
+
 /** A plan warning about what `list` finds. A failed listing is a warning too, not an empty list. */
 export async function planWarning<T>(
   what: string,
@@ -12,7 +18,6 @@ export async function planWarning<T>(
     const found = await list();
     return found.length === 0 ? [] : [{ warning: text(found) }];
   } catch (error) {
-    if (hasCode(error, 'ABORTED')) throw error;
-    return [{ warning: `${what} cannot be listed: ${firstLine(messageOf(error))}` }];
+    return incompletePlan(error, `${what} cannot be listed`);
   }
 }

@@ -17,6 +17,7 @@ import { explainDrain } from '../machine/moving-pods.ts';
 import { isDrained } from '../machine/out-of-service.ts';
 import { type RebootResult, type RebootSettings, rebootDisruption, rebootMachine } from '../machine/reboot-machine.ts';
 import { deleteProgress, type RebootProgress, readProgress, writeProgress } from '../machine/reboot-progress.ts';
+import { incompletePlan } from '../machine/warn-of.ts';
 import { inWorkerLanes } from '../machine/worker-lanes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 
@@ -147,9 +148,9 @@ function rebootStep(
     // The warnings need no query, so a failed query must not drop them.
     explain: async (ctx, tools) => [
       ...warnings,
-      ...(isDrained(spec, machine) ? await explainDrain(ctx, tools, name).catch(() => []) : []),
+      ...(isDrained(spec, machine) ? await explainDrain(ctx, tools, name).catch(incompletePlan) : []),
       ...(machine.role === 'control-plane' && isUp
-        ? await explainEarlyStop(ctx, tools.fleet, name).catch(() => [])
+        ? await explainEarlyStop(ctx, tools.fleet, name).catch(incompletePlan)
         : []),
     ],
     run: (ctx, tools) => rebootMachine(ctx, tools, machine, settings, seen.machines[name]?.facts?.os),

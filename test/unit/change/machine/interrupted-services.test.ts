@@ -59,3 +59,9 @@ it('says once that it does not know, if the Services cannot be listed', async ()
   expect(steps[0]?.details).toEqual([expect.stringMatching(/^evicts 2 pods/)]);
   expect(warnings).toEqual([expect.stringMatching(/^it is unknown which Services .*could not list services/)]);
 });
+
+it('warns that the plan is incomplete, if the pods cannot be listed', async () => {
+  const { steps } = await planDrains({ pods: 500 });
+  const warning = expect.stringMatching(/^the plan may omit effects of its steps: .*pods/);
+  expect(steps.map(({ warnings }) => warnings)).toEqual([[warning], [warning]]);
+});

@@ -88,6 +88,16 @@ describe('cpuManagerPolicy: static for a running node', () => {
     ]);
   });
 
+  it('keeps the other lines of the plan when the API is down', async () => {
+    const { ctx, api, step, tools } = await prepared({ controlPlanes: 3, workers: 1 });
+    await api.close();
+    expect(await step.explain?.(ctx, { ...tools, kube: () => Promise.reject(new Error('no API server')) })).toEqual([
+      'drains the node first, because of cpuManagerPolicy',
+      `removes ${CPU} while the kubelet is stopped`,
+      { warning: 'the plan may omit effects of its steps: no API server' },
+    ]);
+  });
+
   it('warns that the pods of the only node stay', async () => {
     const { ctx, api, step, tools } = await prepared({ controlPlanes: 1, workers: 0 });
     expect(await step.explain?.(ctx, tools)).toContainEqual({
