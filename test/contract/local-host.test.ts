@@ -200,6 +200,49 @@ describe('local machines on this host', () => {
     expect(ending).toBe('silence');
   });
 
+  describe("the bridge's MAC address, which machines cache as their gateway's", () => {
+    const macOf = (spec: ClusterSpec) => readFileSync(`/sys/class/net/${bridgeName(spec.name)}/address`, 'utf8');
+
+    async function expectKeptThroughRestart(spec: ClusterSpec, mac: string): Promise<void> {
+      await provider.kill(ctx, spec, onlyMachine(spec));
+      expect(macOf(spec)).toBe(mac);
+      await provider.start(ctx, spec, onlyMachine(spec));
+      expect(macOf(spec)).toBe(mac);
+      expect(await run(spec, 'ping', '-c', '1', '-w', '30', spec.machineNetwork?.gateway ?? '')).toContain(
+        '1 received',
+      );
+    }
+
+    /** As released versions made it: with the address of its port. */
+    async function withUnpinnedBridge(name: string, prefix: string): Promise<ClusterSpec> {
+      const [spec, bridge] = [specOf(name, prefix), bridgeName(name)];
+      await bringUp(spec);
+      sh(`ip link delete ${bridge} && ip link add ${bridge} up type bridge`);
+      sh(`ip address add ${prefix}.1/24 dev ${bridge} && ip link set ${linkName(name, 'cp1')} master ${bridge}`);
+      return spec;
+    }
+
+    it('stays when a machine leaves and returns', async () => {
+      const spec = specOf('ct-mac', '10.88.41');
+      await bringUp(spec);
+      await expectKeptThroughRestart(spec, macOf(spec));
+    });
+
+    it('is pinned as it is under running machines', async () => {
+      const spec = await withUnpinnedBridge('ct-mac2', '10.88.42');
+      const mac = macOf(spec);
+      await provider.prepareHost(ctx, spec);
+      await expectKeptThroughRestart(spec, mac);
+    });
+
+    it('is pinned when a stopped cluster starts', async () => {
+      const spec = await withUnpinnedBridge('ct-mac3', '10.88.43');
+      await provider.kill(ctx, spec, onlyMachine(spec));
+      await provider.start(ctx, spec, onlyMachine(spec));
+      await expectKeptThroughRestart(spec, macOf(spec));
+    });
+  });
+
   it('comes back after the host has crashed and lost processes, bridge, rules and /run', async () => {
     const spec = specOf('ct-crash', '10.88.20');
     await bringUp(spec);

@@ -2,12 +2,15 @@
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { exists, readdirOrEmpty } from '../../core/file.ts';
+import { exists, readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';
 import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
 import { isDualStack, localAddress6 } from '../../spec/dual-stack.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { ensureNat, hasNat, removeNat } from './firewall.ts';
 import { listLocalClusters } from './records.ts';
+
+/** `addr_assign_type` of an interface whose MAC address was set explicitly. */
+const NET_ADDR_SET = '3';
 
 /** Throws SPEC_INVALID if there is none; validation gives every local cluster one. */
 export function machineNetworkOf(spec: ClusterSpec): NonNullable<ClusterSpec['machineNetwork']> {
@@ -88,6 +91,8 @@ export async function ensureNetwork(ctx: Context, spec: ClusterSpec, bridge: str
     // Without spanning tree and multicast snooping, which would delay packets of VRRP and flannel.
     await runCommand(ctx, ['ip', 'link', 'add', bridge, 'type', 'bridge', 'stp_state', '0', 'forward_delay', '0']);
   }
+  if (!(await hasFixedMac(bridge)))
+    await runCommand(ctx, ['ip', 'link', 'set', bridge, 'address', await macFor(bridge, gateway)]);
   const address = `${gateway}/${prefixLength}`;
   await runCommand(ctx, ['ip', 'address', 'replace', address, 'broadcast', '+', 'dev', bridge]);
   await runCommand(ctx, ['ip', 'link', 'set', bridge, 'up']);
@@ -96,9 +101,25 @@ export async function ensureNetwork(ctx: Context, spec: ClusterSpec, bridge: str
   await ensureNat(ctx, bridge, subnet, [spec.networking.podSubnet, spec.networking.serviceSubnet]);
 }
 
+/** Otherwise it follows the lowest port's, so a machine's restart leaves the others with a stale ARP entry. */
+async function hasFixedMac(bridge: string): Promise<boolean> {
+  return (await linkAttribute(bridge, 'addr_assign_type')) === NET_ADDR_SET;
+}
+
+/** The one that running machines have cached. A bridge that has lost its last port has all zeros. */
+async function macFor(bridge: string, gateway: string): Promise<string> {
+  const current = await linkAttribute(bridge, 'address');
+  if (/[^0:]/.test(current)) return current;
+  return [2, 0, ...gateway.split('.')].map((byte) => Number(byte).toString(16).padStart(2, '0')).join(':');
+}
+
+async function linkAttribute(link: string, name: string): Promise<string> {
+  return (await readTextOrUndefined(`/sys/class/net/${link}/${name}`))?.trim() ?? '';
+}
+
 /** True if ensureNetwork has nothing to do. */
 export async function isNetworkReady(ctx: Context, spec: ClusterSpec, bridge: string): Promise<boolean> {
-  if (!(await linkExists(bridge))) return false;
+  if (!(await linkExists(bridge)) || !(await hasFixedMac(bridge))) return false;
   const { stdout } = await runCommand(ctx, ['ip', '-json', '-4', 'address', 'show', 'dev', bridge, 'up']);
   const { gateway } = machineNetworkOf(spec);
   return stdout.includes(`"local":"${gateway}"`) && (await hasNat(ctx, bridge));
