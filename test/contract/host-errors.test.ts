@@ -134,14 +134,17 @@ describe('the artifacts', () => {
     expectError(result, 'ARTIFACT_CORRUPT', 10, /kubectl/, /quorate artifacts pull/);
   });
 
-  it('no network and no Go', async () => {
+  it.each([
+    { what: 'a binary', names: ['kubectl'], cause: /\bGo\b/ },
+    { what: 'everything', names: [], cause: /Debian packages/ },
+  ])('no network and no Go, for $what', async ({ names, cause }) => {
     const cache = join(directory, 'empty');
     const script =
       'for d in /usr/local/go "$HOME/go" "$HOME/sdk"; do [ ! -d "$d" ] || mount -t tmpfs tmpfs "$d"; done; exec "$@"';
     const under = ['unshare', '--net', '--mount', 'sh', '-c', script, 'sh'];
     const env = { QUORATE_CACHE_DIR: cache, PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
-    const result = await quorate(['artifacts', 'pull'], { under, env });
-    expectError(result, 'ARTIFACT_UNAVAILABLE', 10, /download/, /Go|go/, /--bundle/);
+    const result = await quorate(['artifacts', 'pull', ...names], { under, env });
+    expectError(result, 'ARTIFACT_UNAVAILABLE', 10, /download/, cause, /--bundle/);
     expect((await readdir(join(cache, 'artifacts'))).filter((name) => !name.startsWith('.'))).toEqual([]);
   });
 });
