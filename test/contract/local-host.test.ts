@@ -208,7 +208,7 @@ describe('local machines on this host', () => {
       expect(macOf(spec)).toBe(mac);
       await provider.start(ctx, spec, onlyMachine(spec));
       expect(macOf(spec)).toBe(mac);
-      expect(await run(spec, 'ping', '-c', '1', '-w', '30', spec.machineNetwork?.gateway ?? '')).toContain(
+      expect(await run(spec, 'ping', '-c', '1', '-W', '30', spec.machineNetwork?.gateway ?? '')).toContain(
         '1 received',
       );
     }

@@ -101,12 +101,12 @@ export async function ensureNetwork(ctx: Context, spec: ClusterSpec, bridge: str
   await ensureNat(ctx, bridge, subnet, [spec.networking.podSubnet, spec.networking.serviceSubnet]);
 }
 
-/** Otherwise it follows the lowest port's, so a machine's restart leaves the others with a stale ARP entry. */
+/** An unpinned bridge takes its ports' lowest MAC address, so a machine's restart leaves stale ARP entries. */
 async function hasFixedMac(bridge: string): Promise<boolean> {
   return (await linkAttribute(bridge, 'addr_assign_type')) === NET_ADDR_SET;
 }
 
-/** The one that running machines have cached. A bridge that has lost its last port has all zeros. */
+/** Keeps the MAC address that running machines have cached. A bridge that has lost its last port has all zeros. */
 async function macFor(bridge: string, gateway: string): Promise<string> {
   const current = await linkAttribute(bridge, 'address');
   if (/[^0:]/.test(current)) return current;
