@@ -7,7 +7,6 @@ import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { Semaphore } from '../../core/semaphore.ts';
-import { scaled } from '../../core/time-factor.ts';
 import { abortError, sleep } from '../../core/wait.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { ApiRoute } from './api-route.ts';
@@ -97,15 +96,10 @@ export async function createKubeClient(
   };
 }
 
-/** Only requests that follow each other at once share a connection, so none is left over from before a failover. */
-const IDLE_CONNECTION_MS = 100;
-
-/** The library creates an agent per request. A shared agent parses the certificates once, and saves TLS handshakes. */
+/** A shared agent parses the certificates once. It reuses no connection: node-fetch then fails on Debian 13's Node.js. */
 function withIdentity(agent: https.Agent): https.Agent {
-  if (!(agent instanceof https.Agent)) return agent;
-  agent.options.secureContext = tls.createSecureContext(agent.options);
-  agent.on('free', (socket: tls.TLSSocket) => socket.setTimeout(scaled(IDLE_CONNECTION_MS)));
-  return Object.assign(agent, { keepAlive: true });
+  if (agent instanceof https.Agent) agent.options.secureContext = tls.createSecureContext(agent.options);
+  return agent;
 }
 
 /** The client for a burst of small requests. All at once, each would need a connection and a TLS handshake. */

@@ -8,7 +8,7 @@ import { createKubeClient, overFewConnections } from '../../../../src/cluster/ku
 import { silentContext } from '../../../../src/core/context.ts';
 import { createCa } from '../../../../src/pki/certificate.ts';
 
-it('chunked responses of any size arrive whole over reused connections, which close when idle', async () => {
+it('chunked responses of any size arrive whole, each over its own connection', async () => {
   const { certificate: cert, privateKey: key } = await createCa('kubernetes', Date.now());
   const closed: Promise<unknown>[] = [];
   const api = createServer({ cert, key, keepAliveTimeout: 0 }, ({ url = '' }, response) => {
@@ -33,6 +33,6 @@ it('chunked responses of any size arrive whole over reused connections, which cl
   const read = (size: number) =>
     kube.request('read a node', () => kube.api(kube.library.CoreV1Api).readNode({ name: String(size) }));
   expect((await Promise.all(sizes.map(read))).map(({ metadata }) => metadata?.name?.length)).toEqual(sizes);
-  expect(closed.length).toBeLessThan(sizes.length);
+  expect(closed.length).toBe(sizes.length);
   await Promise.all(closed);
 });

@@ -142,11 +142,11 @@ it("talks to the API over SSH, and checks the server's certificate", async () =>
   expect(kube.server).toBe('https://10.88.0.10:6443');
   const version = await kube.request('read the version', () => kube.api(kube.library.VersionApi).getCode());
   expect(version.gitVersion).toBe('v1.36.3');
-  // More than sshd allows at once.
+  // More than sshd allows at once. node-fetch takes long answers for broken ones if a connection is used again.
   const list = () => kube.request('list DaemonSets', () => kube.objects.list('apps/v1', 'DaemonSet'));
   const lists = await Promise.all(Array.from({ length: 20 }, list));
   expect(lists.map(({ kind }) => kind)).toEqual(Array(20).fill('DaemonSetList'));
-  expect(new Set(sockets).size).toBeLessThan(sockets.length);
+  expect(new Set(sockets).size).toBe(sockets.length);
   const { certificate: other } = await createCa('kubernetes', Date.now());
   expect(await probeApiServer(ctx, fleet, CP1, other)).toMatchObject({ ready: false });
 });
