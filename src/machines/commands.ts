@@ -21,11 +21,22 @@ export function cleanEnvironment({ env, cwd }: Pick<ExecOptions, 'env' | 'cwd'>,
   ];
 }
 
+/** With a limit of 0, the timeout(1) of uutils forwards no signals. */
+const NO_LIMIT = '3650d';
+
+/** Starts a command in its own process group. timeout(1) forwards SIGTERM, and sends SIGKILL five seconds later. */
+export function inProcessGroup(limitSeconds = 0): readonly string[] {
+  return ['timeout', '--kill-after=5', String(limitSeconds || NO_LIMIT)];
+}
+
+/** uutils adds the error's number. */
+const NO_SUCH_PROGRAM = /^(env|timeout): .*No such file or directory( \(os error 2\))?\n$/;
+
 /** Throws COMMAND_NOT_FOUND, and COMMAND_FAILED unless failures are allowed. */
 export function requireSuccess(ctx: Context, result: ExecResult, allowFailure = false): ExecResult {
   if (result.exitCode === 0) return result;
   // env(1) or timeout(1) starts the command, and exits with 127 if there is no such program.
-  const isMissing = result.exitCode === 127 && /^(env|timeout): .*No such file or directory\n$/.test(result.stderr);
+  const isMissing = result.exitCode === 127 && NO_SUCH_PROGRAM.test(result.stderr);
   if (isMissing) throw commandError(ctx, 'COMMAND_NOT_FOUND', result, 'no such program');
   if (allowFailure) return result;
   throw commandError(ctx, 'COMMAND_FAILED', result, describeExit(result));

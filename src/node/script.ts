@@ -32,6 +32,7 @@ import renew from './scripts/lib/renew.sh';
 import setDataAside from './scripts/lib/set-data-aside.sh';
 import standIns from './scripts/lib/stand-ins.sh';
 import stopProgram from './scripts/lib/stop-program.sh';
+import sync from './scripts/lib/sync.sh';
 import unmount from './scripts/lib/unmount.sh';
 
 /** Three heartbeats may be lost on a poor connection before another operator may take the lock. */
@@ -75,6 +76,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'set-data-aside': setDataAside,
   'stand-ins': standIns,
   'stop-program': stopProgram,
+  sync,
   unmount,
 };
 

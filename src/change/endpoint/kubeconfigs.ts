@@ -99,7 +99,7 @@ async function moveReader(
     async () => {
       await restart();
       // A Lease has the time of the node's own clock.
-      const sinceMs = Number((await machine.exec(ctx, ['date', '+%s%3N'])).stdout);
+      const sinceMs = Number((await machine.exec(ctx, ['date', '+%s%N'])).stdout) / 1e6;
       const condition = `${reader} on ${name} works with ${to}`;
       await waitFor(ctx, { condition, deadlineMs: RESTART_DEADLINE_MS, intervalMs: 500 }, async () =>
         reader === 'kubelet'

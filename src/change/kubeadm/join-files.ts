@@ -97,7 +97,7 @@ export async function planFiles(ctx: Context, fleet: Fleet, machine: MachineSpec
  * manifests' directory finds new files only every 20 s.
  */
 const MARK_SCRIPT = `set -eu; mkdir -p ${MANIFESTS_DIR} "\${1%/*}"
-find ${KUBERNETES_DIR}/ ! -type d -printf 'had %p\\n' > "$1.new"; sync "$1.new"; mv "$1.new" "$1"`;
+find ${KUBERNETES_DIR}/ ! -type d -printf 'had %p\\n' > "$1.new"; sync -d "$1.new"; mv "$1.new" "$1"`;
 
 export async function markJoining(ctx: Context, host: Machine): Promise<void> {
   await host.exec(ctx, ['sh', '-c', MARK_SCRIPT, 'mark', JOINING_PATH]);

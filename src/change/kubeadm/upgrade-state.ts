@@ -16,7 +16,7 @@ import { outdatedSources, programsOf } from './upgrade-software.ts';
 
 const ARCHIVE = `${KUBEADM_STATE_DIR}/former.tar`;
 const SAVE_SCRIPT = `set -eu; archive=$1; shift; mkdir -p "\${archive%/*}"; umask 077
-for path; do [ ! -e "$path" ] || echo "\${path#/}"; done | tar -C / -cf "$archive" -T -; sync "$archive"`;
+for path; do [ ! -e "$path" ] || echo "\${path#/}"; done | tar -C / -cf "$archive" -T -; sync -d "$archive"`;
 const RESTORE_SCRIPT = renderScript(restoreScript);
 
 export interface FormerState {

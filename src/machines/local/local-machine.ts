@@ -6,7 +6,7 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import { readTextOrUndefined } from '../../core/file.ts';
 import { hostInstall } from '../../core/package-hints.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { cleanEnvironment, requireSuccess } from '../commands.ts';
+import { cleanEnvironment, inProcessGroup, requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
 import { type Exec, machineFromExec } from '../remote-files.ts';
 import { cgroupV2Root, readHostFacts } from './host-facts.ts';
@@ -81,12 +81,12 @@ const AS_CHILD: readonly string[] = ['/bin/sh', '-c', 'PATH=/usr/bin:/bin; trap 
 
 /**
  * Ends the command when the shell on this host dies, because that shell's signals do not reach the machine. The kernel
- * sends SIGTERM; timeout(1), with no limit, forwards it to the process group and sends SIGKILL five seconds later. If
- * the shell died before setpriv ran, the parent is the machine's init.
+ * sends SIGTERM. If the shell died before setpriv ran, the parent is the machine's init.
  */
 const DIE_WITH_SHELL: readonly string[] = [
   ...['setpriv', '--pdeathsig', 'TERM'],
-  ...['/bin/sh', '-c', '[ "$PPID" != 1 ] && exec timeout --kill-after=5 0 "$@"', 'sh'],
+  ...['/bin/sh', '-c', '[ "$PPID" != 1 ] && exec "$@"', 'sh'],
+  ...inProcessGroup(),
 ];
 
 /** argv that runs a command in the machine whose init is process `leader` of this host. */

@@ -2,7 +2,7 @@
 import type { ExecOptions, ExecResult } from '../../core/command.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { renderScript } from '../../node/script.ts';
-import { cleanEnvironment } from '../commands.ts';
+import { cleanEnvironment, inProcessGroup } from '../commands.ts';
 import superviseScript from './supervise.sh';
 import terminalScript from './terminal.sh';
 
@@ -39,8 +39,7 @@ export function remoteArgv(argv: readonly string[], options: RemoteOptions): rea
     ...asRoot(options.user),
     ...[...PLAIN_BASH, SUPERVISE_SCRIPT, 'quorate', String(options.inputBytes)],
     ...cleanEnvironment(options),
-    // timeout(1) makes the process group, forwards SIGTERM, and sends SIGKILL five seconds later.
-    ...['timeout', '--kill-after=5', String(limit)],
+    ...inProcessGroup(limit),
     ...argv,
   ];
 }

@@ -30,10 +30,15 @@ feed() {
 size=$1
 shift
 (
+  # A background job would ignore these.
+  trap - INT QUIT
   command=$BASHPID
   exec < <(feed "$size" "$command") 3<&-
   exec "$@"
-)
+) &
+wait $!
 code=$?
+# The timeout(1) of uutils sends SIGKILL only to the command, not to its process group.
+[ "$code" -ne 137 ] || kill -KILL -- "-$!" 2>/dev/null
 [ "$code" -ne "$SSH_FAILED" ] || printf %b "$OWN_CODE_MARK" >&2
 exit "$code"

@@ -8,6 +8,6 @@ mkdir -p "$ETCD_DATA_DIR"
 # Create a new file: the etcd user owns the directory, and could have planted a symlink.
 new=$(mktemp "$FIRST_START_PATH.XXXXXX")
 printf '%s\n' "$@" > "$new"
-sync "$new"
+sync -d "$new"
 mv -fT "$new" "$FIRST_START_PATH"
 stop_etcd_sandbox "$machine"

@@ -3,6 +3,7 @@
 # shellcheck disable=SC2154 # the configuration sets the variables in lower case
 set -eu
 . lib/delete.sh
+. lib/sync.sh
 umask 077
 export LC_ALL=C
 etc=$BACKUP_CONFIG_DIR
@@ -31,7 +32,7 @@ put_state() {
   shift
   before=$(jq -ec 'objects' "$state/state.json" 2>/dev/null) || before='{}'
   printf '%s\n' "$before" | jq "$@" "$program" > "$state/.state.json.new"
-  sync "$state/.state.json.new"
+  sync -d "$state/.state.json.new"
   mv -f "$state/.state.json.new" "$state/state.json"
 }
 
@@ -382,11 +383,11 @@ attempt() {
   jq --slurpfile files "$stage/digests" '. + { files: $files[0] }' "$stage/facts.json" > "$stage/files/meta.json"
   seal
   label > "$work/label"
-  sync "$work/archive" "$work/label"
+  sync -d "$work/archive" "$work/label"
   mv "$work/archive" "$directory/$name$SUFFIX"
   # An archive counts once its label is there.
   mv "$work/label" "$directory/$name.json"
-  sync "$directory"
+  sync_directories "$directory"
   delete_trees "$work"
   if [ -n "$remote" ]; then
     bucket copyto "$directory/$name$SUFFIX" "$remote/$name$SUFFIX"

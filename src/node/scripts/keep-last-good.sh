@@ -17,7 +17,7 @@ keep_programs() {
   [ ! -f "$dir/programs.tar" ] || cp "$dir/programs.tar" "$dir/programs.tar.new"
   while IFS= read -r path; do [ ! -f "$path" ] || echo "$path"; done < "$dir/more" |
     tar -rf "$dir/programs.tar.new" -T -
-  sync "$dir/programs.tar.new"
+  sync -d "$dir/programs.tar.new"
   mv "$dir/programs.tar.new" "$dir/programs.tar"
   cat "$dir/more" >> "$dir/programs"
 }
@@ -33,8 +33,8 @@ else
   tar -cf "$dir/files.tar" -T "$dir/list"
   printf '%s\n' "$state" > "$dir/state"
   keep_programs "$@"
-  sync "$dir"/*
+  sync -d "$dir"/*
   : > "$LAST_GOOD_MARK"
-  sync "$LAST_GOOD_MARK"
+  sync -d "$LAST_GOOD_MARK"
 fi
 cat "$dir/state"

@@ -3,18 +3,22 @@
 # its data directory, and copies of the certificates and keys that it reads. Arguments: user and group, as names or
 # numbers; with `follow` it only copies certificates, once they have changed. It also runs a member's first start.
 set -eu
+. lib/sync.sh
 user=$1
 group=$2
 
 # Everything but the authority's key.
 copy() {
-  install -d -m 0750 -g "$group" "$ETCD_KEYS_DIR"
+  install -d -m 0750 "$ETCD_KEYS_DIR"
+  # The install of uutils refuses IDs without a name, and etcd's image has no names for them.
+  chgrp "$group" "$ETCD_KEYS_DIR"
   # etcd may start while another run follows changes.
   exec 9< "$ETCD_KEYS_DIR"
   flock 9
   for source in "$ETCD_PKI_DIR"/*; do
     if [ ! -f "$source" ] || [ "${source##*/}" = ca.key ]; then continue; fi
-    install -m 0400 -o "$user" -g "$group" "$source" "$ETCD_KEYS_DIR/.${source##*/}"
+    install -m 0400 "$source" "$ETCD_KEYS_DIR/.${source##*/}"
+    chown "$user:$group" "$ETCD_KEYS_DIR/.${source##*/}"
   done
   for new in "$ETCD_KEYS_DIR"/.[!.]*; do
     [ ! -f "$new" ] || mv -f "$new" "$ETCD_KEYS_DIR/${new##*/.}"
@@ -61,7 +65,7 @@ first_start() {
     sleep 0.1
   done
   mv -f "$FIRST_START_PATH" "$FIRST_START_DONE_PATH"
-  sync "$ETCD_DATA_DIR"
+  sync_directories "$ETCD_DATA_DIR"
   # Its log is on disk, and no client is connected.
   kill -KILL $member
   wait $member 2>/dev/null || true
@@ -74,7 +78,7 @@ case ${3:-} in
   follow) follow ;;
   first-start) first_start ;;
   *)
-    install -d -m 0700 -o "$user" -g "$group" "$ETCD_DATA_DIR"
+    install -d -m 0700 "$ETCD_DATA_DIR"
     # Members that ran as root have left files of root, and restores write as root.
     chown -Rh "$user:$group" "$ETCD_DATA_DIR/."
     copy

@@ -6,7 +6,7 @@ umask 077
 file=${1%current.pem}$(date -u +%Y-%m-%d-%H-%M-%S).pem
 mkdir -p -- "${1%/*}"
 cat > "$file"
-sync -- "$file"
+sync -d -- "$file"
 ln -sfn -- "$file" "$1"
 # kubeadm before 1.17 embedded the first certificate, which rotation does not replace.
 grep -q '^ *client-certificate-data:' "$2" || exit 0

@@ -4,6 +4,7 @@
 # Prints `ACTION PATH` for each change.
 set -eu
 . lib/delete.sh
+. lib/sync.sh
 saved=$1
 umask 077
 work=$(mktemp -d /run/quorate-restore.XXXXXX)
@@ -28,9 +29,9 @@ put() {
   fi
   temporary=${2%/*}/.quorate-restoring
   cp -dT --preserve=mode,ownership --remove-destination -- "$1" "$temporary"
-  [ -L "$temporary" ] || sync -- "$temporary"
+  [ -L "$temporary" ] || sync -d -- "$temporary"
   mv -fT -- "$temporary" "$2"
-  sync -- "${2%/*}/"
+  sync_directories "${2%/*}/"
   printf '%s %s\n' "$action" "$2"
 }
 

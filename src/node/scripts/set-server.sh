@@ -14,5 +14,5 @@ awk -v old="$2" -v new="$3" '
   }
   { print }
   END { exit !found }' "$file" > "$candidate" || { echo "$file has no server $2" >&2; exit 1; }
-sync -- "$candidate"
+sync -d -- "$candidate"
 mv -f -- "$candidate" "$file"

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Writes standard input to a file. Arguments: path, mode, a unique word.
 set -eu
+. lib/sync.sh
 umask 022
 path=$1
 mode=$2
@@ -11,7 +12,7 @@ trap 'rm -f -- "$temporary"' EXIT
 trap 'exit 1' HUP INT TERM
 (umask 077; cat > "$temporary")
 chmod -- "$mode" "$temporary"
-sync -- "$temporary"
+sync -d -- "$temporary"
 mv -fT -- "$temporary" "$path"
-sync -- "$dir"
+sync_directories "$dir"
 trap - EXIT

@@ -50,6 +50,6 @@ if cmp -s "$new" "$CONFLIST_PATH"; then
   chmod 0600 "$CONFLIST_PATH"
   exit 0
 fi
-sync "$new"
+sync -d "$new"
 mv -f "$new" "$CONFLIST_PATH"
 [ "$plugin" = await-flannel ] || echo "pods of this node get addresses from $subnet, MTU $mtu"

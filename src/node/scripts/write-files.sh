@@ -3,6 +3,7 @@
 # Standard input: a tar archive of the temporary files. All of them are on the disk before the first rename, and the
 # renames before it returns.
 set -euf
+. lib/sync.sh
 umask 022
 IFS='
 '
@@ -17,11 +18,11 @@ shift 2
   # Temporary files left by killed runs.
   find $dirs -maxdepth 1 -name "$TEMPORARY_PREFIX*" -type f -mmin +10 -delete
   tar -x -p -m -f - -C /
-  sync -- $temporaries
+  sync -d -- $temporaries
   for temporary in $temporaries; do
     mv -fT -- "$temporary" "$1"
     shift
   done
-  sync -- $dirs
+  sync_directories $dirs
 }
 trap - EXIT

@@ -7,7 +7,7 @@ describe('a command inside a machine', () => {
       'nsenter --target 4711 --mount --uts --ipc --net --pid --cgroup --root --wd --no-fork ' +
         `/bin/sh -c PATH=/usr/bin:/bin; trap : INT QUIT; "$@"; exit $? sh env -i -C /tmp ` +
         'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root USER=root LANG=C.UTF-8 KUBECONFIG=/x ' +
-        `setpriv --pdeathsig TERM /bin/sh -c [ "$PPID" != 1 ] && exec timeout --kill-after=5 0 "$@" sh kubectl get nodes`,
+        `setpriv --pdeathsig TERM /bin/sh -c [ "$PPID" != 1 ] && exec "$@" sh timeout --kill-after=5 3650d kubectl get nodes`,
     );
   });
 

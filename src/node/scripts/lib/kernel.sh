@@ -22,7 +22,7 @@ save_settings() {
   saved=$(saved_settings "$file")
   [ -n "$saved" ] || saved=$(bridges | sed 's/^/bridge=/')
   { echo "$saved"; current_settings "$@"; } | awk -F = '$1 == "bridge" || ($1 && !seen[$1]++)' > "$file.new"
-  sync "$file.new"
+  sync -d "$file.new"
   mv -f "$file.new" "$file"
   rm -f "$file.json"
 }

@@ -24,7 +24,7 @@ set_data_aside() {
     if [ "$found" -gt "${stamp:-0}" ]; then
       install -d -m 0700 "${RESTORED_PATH%/*}"
       printf '{"revision":%s}\n' "$found" > "$RESTORED_PATH"
-      sync "$RESTORED_PATH"
+      sync -d "$RESTORED_PATH"
     fi
   else
     echo unreadable

@@ -52,7 +52,7 @@ describe('a remote command', () => {
       'quorate 0 env -i -C /tmp PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root USER=root ' +
         'LANG=C.UTF-8 A=b c timeout --kill-after=5 12 id',
     );
-    expect(remoteArgv(['id'], { ...options, user: 'ops', timeoutMs: 0 })).toContain('0');
+    expect(remoteArgv(['id'], { ...options, user: 'ops', timeoutMs: 0 })).toContain('3650d');
     expect(rootProbeArgv('ops').join(' ')).toBe('sudo -n -- bash -c :');
   });
 
