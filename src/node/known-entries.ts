@@ -1,4 +1,4 @@
-// Entries that the cluster creates in its directories. In a symlink or mount point, a wipe deletes only these.
+// Entries that the cluster creates in its directories. In a symlink, a mount point or beside backups, a wipe deletes only these.
 import { KUBERNETES_DIR } from '../pki/names.ts';
 import { ETCD_DATA_DIR } from './paths.ts';
 
@@ -19,10 +19,11 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
   '/var/log/kubernetes': 'audit/audit*.log',
   '/etc/cni/net.d': '00-hold.conflist 05-cilium.conflist 10-flannel.conflist',
   '/etc/quorate':
-    'cluster cluster.yaml machines formed proxy.env stand-in ' +
+    'cluster cluster.yaml machines formed proxy.env renewal.env stand-in nftables/firewall.nft nftables/masquerade.nft ' +
     'backup/config backup/recipients backup/identity.* backup/rclone.conf backup/s3-*',
   '/var/lib/quorate':
-    'written last-good stand-in drills restored.json renewal/state.json restore/snapshot.db snapshots/before-v*.db* ' +
-    'backup/state.json backup/rehearsal.json backup/lock',
+    'written last-good stand-in drills rehearsal restored.json kernel-settings* endpoint/pending endpoint/saved ' +
+    'renewal/state.json* restore/snapshot.db restore/etcdutl snapshots/before-v*.db* ' +
+    'backup/state.json backup/.state.json.new backup/rehearsal.json backup/lock',
   '/var/lib/quorate/metrics': '*.prom',
 };

@@ -34,7 +34,8 @@ export const RELEASE_CONSTANTS = {
     .filter((path) => path !== ADOPTED_PATH)
     .join(' '),
   // Named one by one: the operator's own state can be in the same directory.
-  ADDED_STATE: 'added-packages backup endpoint kubeadm last-good metrics renewal restore restored.json written',
+  ADDED_STATE:
+    'added-packages backup endpoint kubeadm last-good metrics rehearsal renewal restore restored.json written',
   ADDED_DIRECTORIES: [SCRIPTS_DIR, TEXTFILE_METRICS_DIR, dirname(TEXTFILE_METRICS_DIR), '/var/cache/quorate'].join(' '),
   UNFINISHED_MARKS: `${MARKS_DIR}/joining ${MARKS_DIR}/upgrading ${ENDPOINT_PENDING_DIR}/*`,
   TIMER_STAMPS: '/var/lib/systemd/timers',

@@ -184,6 +184,7 @@ if [ -n "$(ours /etc/kubernetes "$ETCD_DATA_DIR")" ]; then echo 'some cluster fi
 # Last, so that a wipe that was killed can run again.
 on_lines delete_trees "$(ours "${CLUSTER_PATH%/*}" "${BINARIES_STAMP%/*}")" || exit 1
 rm -f "$BINARIES_STAMP"
+prune_known /var/lib/quorate "${CLUSTER_PATH%/*}"
 # shellcheck disable=SC2086 # a list
 report_kept $directories /etc/kubernetes
 left=$(foreign)

@@ -18,6 +18,15 @@ known_in() (
   done
 )
 
+# prune_known DIRECTORY...: removes the subdirectories of known entries, if they are empty.
+prune_known() {
+  for place; do
+    for name in $(echo "$KNOWN_ENTRIES" | sed -n "s|^$place ||p" | tr ' ' '\n' | sed -n 's|/.*||p' | sort -u); do
+      rmdir -- "$place/$name" 2>/dev/null
+    done
+  done
+}
+
 # ours PATH...: each path that exists, or only its known entries if it may be shared.
 ours() {
   for place; do

@@ -4,14 +4,14 @@ import { wipeMachine } from '../../../../src/change/machine/wipe-machine.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { deleteCommand } from '../../../../src/node/delete.ts';
-import { FORMED_PATH } from '../../../../src/node/paths.ts';
+import * as paths from '../../../../src/node/paths.ts';
 import { ChrootMachine, canChroot } from '../../../helpers/chroot-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec({ workers: 1 });
 const ORDERS = '/data/orders/orders.db';
 const DATABASE = '/var/lib/etcd/member/snap/db';
-const CLUSTER = ['/etc/quorate/cluster', '/etc/kubernetes/pki/ca.key', FORMED_PATH];
+const CLUSTER = ['/etc/quorate/cluster', '/etc/kubernetes/pki/ca.key', paths.FORMED_PATH];
 const isPossible = canChroot();
 
 let host: ChrootMachine;
@@ -98,6 +98,25 @@ describe.skipIf(!isPossible)('a wipe (needs user namespaces)', () => {
       expect(host.existing([...backups, ...gone])).toEqual(backups);
     },
   );
+
+  it('leaves none of its state beside the backups', async () => {
+    const state = '/var/lib/quorate';
+    // Only adopted clusters have the first; the second is listed by its files.
+    const apart: readonly string[] = [paths.KUBEADM_STATE_DIR, paths.BACKUP_STATE_DIR];
+    const own = Object.entries(paths)
+      .flatMap(([name, value]) =>
+        String(value)
+          .split(' ')
+          .map((path) => ({ name, path })),
+      )
+      .filter(({ path }) => path.startsWith(`${state}/`) && !apart.includes(path))
+      .map(({ name, path }) => (name.endsWith('_DIR') ? `${path}/file` : path));
+    expect(own).toContain(`${paths.ENDPOINT_SAVED_DIR}/file`);
+    const others = ['backup/state.json', 'backup/lock', 'restore/etcdutl', 'backups/a.tar.age', 'copies/a.tar.age'];
+    for (const path of [...own, ...others.map((name) => `${state}/${name}`)]) host.put(path);
+    await wipe();
+    expect(host.run(['ls', '-A', state]).stdout).toBe('backups\ncopies\n');
+  });
 
   it('deletes nothing when a volume cannot be unmounted', async () => {
     host.fake('umount', 'exit 32');
