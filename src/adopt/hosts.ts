@@ -6,7 +6,7 @@ import { errorData, QuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Machine } from '../machines/machine.ts';
-import { sshSettingsOf } from '../machines/ssh/driver.ts';
+import { hostNameOf } from '../machines/ssh/driver.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { demoSpec } from '../spec/init.ts';
@@ -29,7 +29,7 @@ export interface AccessOptions extends Required<DriverOptions> {
   readonly listed?: readonly MachineSpec[];
   /** For tests. */
   readonly readFacts?: typeof readMachineFacts;
-  readonly sshSettings?: typeof sshSettingsOf;
+  readonly hostNameOf?: typeof hostNameOf;
 }
 
 /** A host as far as it was reached: `facts` and `remote`, or `error`. */
@@ -61,8 +61,7 @@ export async function reachHost(
   choice: HostChoice,
 ): Promise<ReachedHost> {
   const { host, port = DEFAULTS.sshPort } = choice;
-  const configured = () => (access.sshSettings ?? sshSettingsOf)(ctx, host);
-  const user = choice.user ?? access.user ?? (await configured()).user ?? DEFAULTS.sshUser;
+  const user = choice.user ?? access.user;
   const ssh = { host, user, port, keyPath: access.keyPath ?? choice.keyPath };
   const machine = { name, address: host, role: 'worker', labels: {}, taints: [], driver: 'ssh', ssh } as const;
   const remote = access.drivers('ssh').machine(demoSpec(), machine);
@@ -115,7 +114,7 @@ async function waysTo(
 async function aliasesOf(ctx: Context, access: AccessOptions, name: string): Promise<readonly string[]> {
   const aliases: string[] = [];
   for (const alias of new Set([name, name.replace(/^([a-z][^.]*)\..*/, '$1')])) {
-    const { hostname = alias } = await (access.sshSettings ?? sshSettingsOf)(ctx, alias);
+    const hostname = (await (access.hostNameOf ?? hostNameOf)(ctx, alias)) ?? alias;
     if (hostname !== alias) aliases.push(alias);
   }
   return aliases;

@@ -170,7 +170,7 @@ export const ERRORS = {
   SSH_AUTH_FAILED: {
     family: 'connect',
     meaning: 'a host refuses the SSH login, or opens no shell',
-    hint: 'check user and keyPath in cluster.yaml, and authorized_keys on the host',
+    hint: 'check the user and the key in ~/.ssh/config or cluster.yaml, and authorized_keys on the host',
   },
   SSH_HOST_KEY_CHANGED: {
     family: 'connect',
@@ -185,7 +185,7 @@ export const ERRORS = {
   SUDO_REFUSED: {
     family: 'precondition',
     meaning: 'the SSH user may not run commands as root without a password',
-    hint: "on the host, as root: echo 'USER ALL=(root) NOPASSWD: ALL' > /etc/sudoers.d/quorate",
+    hint: "on the host, as root: echo 'USER ALL=(root) NOPASSWD: ALL' > /etc/sudoers.d/quorate-USER",
   },
   HOST_PACKAGES_MISSING: {
     family: 'precondition',

@@ -1,7 +1,9 @@
 // The commands that install RKE2 with the rendered files.
 import { join } from 'node:path';
 import { shellQuote } from '../core/text.ts';
+import { sshCommand } from '../machines/ssh/driver.ts';
 import { kubeletLabels, nodeLabels } from '../node/node-labels.ts';
+import { DEFAULTS } from '../spec/defaults.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { CONFIG_DIRECTORY, joinUrl, type Rke2Profile, type Service, serviceOf } from './config.ts';
 
@@ -76,21 +78,15 @@ function rejoiningSteps({ directory }: StepOptions): readonly Rke2Step[] {
 
 /** Both files stay readable only by root on the machine. */
 function copyCommand({ name, address, ssh }: MachineSpec, { directory }: StepOptions): string {
-  const { host, user, port, keyPath } = { port: 22, keyPath: undefined, ...(ssh ?? { host: address, user: 'root' }) };
-  const login = [
-    'ssh',
-    ...(port === 22 ? [] : ['-p', port]),
-    ...(keyPath === undefined ? [] : ['-i', quotePath(keyPath)]),
-    shellQuote(`${user}@${host}`),
-  ].join(' ');
-  const sudo = user === 'root' ? '' : 'sudo ';
-  const unpack = `${sudo}mkdir -p ${CONFIG_DIRECTORY} && ${sudo}tar -xf - --no-same-owner -C ${CONFIG_DIRECTORY}`;
-  return `tar -cf - -C ${shellQuote(join(directory, name))} config.yaml -C .. token | ${login} '${unpack}'`;
-}
-
-/** Shells expand ~ only outside of quotes. */
-function quotePath(path: string): string {
-  return path.startsWith('~/') ? `~/${shellQuote(path.slice(2))}` : shellQuote(path);
+  const target = ssh ?? { host: address, user: 'root', port: DEFAULTS.sshPort };
+  const copyAs = (user: string | undefined) => {
+    const login = sshCommand({ ...target, user }, ['-T', '-o', 'RemoteCommand=none']);
+    const sudo = user === 'root' ? '' : 'sudo ';
+    const unpack = `${sudo}mkdir -p ${CONFIG_DIRECTORY} && ${sudo}tar -xf - --no-same-owner -C ${CONFIG_DIRECTORY}`;
+    return `tar -cf - -C ${shellQuote(join(directory, name))} config.yaml -C .. token | ${login} '${unpack}'`;
+  };
+  // Rendering connects to nothing, so the command itself falls back to root.
+  return target.user === undefined ? `${copyAs(undefined)} || ${copyAs('root')}` : copyAs(target.user);
 }
 
 /**

@@ -18,7 +18,6 @@ export const DEFAULTS = {
   /** Enough for two health checks 10 s apart, and their timeout. */
   detectionSeconds: 30,
   maxUnavailable: '10%',
-  sshUser: 'root',
   sshPort: 22,
 } as const;
 

@@ -39,7 +39,7 @@ export interface MachineSpec {
   readonly takesWorkloads?: true;
   readonly driver: DriverKind;
   readonly local?: { readonly memoryBytes?: number; readonly cpus?: number; readonly os?: LocalSystem };
-  readonly ssh?: { readonly host: string; readonly user: string; readonly port: number; readonly keyPath?: string };
+  readonly ssh?: { readonly host: string; readonly user?: string; readonly port: number; readonly keyPath?: string };
   readonly fake?: { readonly latencyMs: number };
 }
 

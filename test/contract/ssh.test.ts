@@ -3,6 +3,7 @@ import { afterAll, describe } from 'vitest';
 import { makeSpec } from '../helpers/spec.ts';
 import { machineContract } from './machine-contract.ts';
 import { sshBehaviour } from './ssh-behaviour.ts';
+import { sshConfiguration } from './ssh-configuration.ts';
 import { makeLab, sshSubject } from './ssh-subject.ts';
 
 describe('over SSH', () => {
@@ -20,5 +21,9 @@ describe('over SSH', () => {
 
   describe('ssh driver', () => {
     sshBehaviour(lab, spec('ct-sshd', '10.88.25'));
+  });
+
+  describe("the user's SSH configuration", () => {
+    sshConfiguration(lab, spec('ct-sshc', '10.88.25'));
   });
 });

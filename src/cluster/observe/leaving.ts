@@ -29,9 +29,9 @@ export function removableMachines({ leaving, kube }: Pick<Observed, 'leaving' | 
   return recorded === undefined ? leaving : leaving.filter(({ name }) => recorded.includes(name));
 }
 
-/** A machine that is known only from its etcd member. */
+/** A machine that is known only from its etcd member. It is reached like the first machine. */
 function strayMachine(spec: ClusterSpec, name: string, address: string): MachineSpec {
-  const driver = spec.machines[0]?.driver ?? 'local';
+  const { driver = 'local', ssh } = spec.machines[0] ?? {};
   return {
     name: name === '' ? address : name,
     role: spec.etcd.topology === 'external' ? 'etcd' : 'control-plane',
@@ -39,6 +39,6 @@ function strayMachine(spec: ClusterSpec, name: string, address: string): Machine
     labels: {},
     taints: [],
     driver,
-    ...(driver === 'ssh' ? { ssh: { host: address, user: 'root', port: 22 } } : {}),
+    ...(ssh === undefined ? {} : { ssh: { ...ssh, host: address } }),
   };
 }

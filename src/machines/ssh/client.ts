@@ -1,8 +1,8 @@
 // Command lines of OpenSSH's client. The user's configuration, agent, jump hosts and known_hosts apply.
-import { shellJoin } from '../../core/text.ts';
+import { shellJoin, shellQuote } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
-import { type SshTarget, socketPath, sshConfigFile } from './target.ts';
+import { type Login, type SshTarget, sshConfigFile } from './target.ts';
 
 /** TCP sends its first packet four times within 10 s (tcp(7)). */
 export const CONNECT_TIMEOUT_S = 10;
@@ -12,24 +12,31 @@ const SERVER_ALIVE_COUNT = 3;
 /** How long a connection stays open for the next command. */
 const PERSIST_S = 60;
 
+/** Undoes settings for interactive sessions, as scp(1) does. */
+const UNATTENDED = { RemoteCommand: 'none', ClearAllForwardings: 'yes', PermitLocalCommand: 'no', ForwardX11: 'no' };
+/** Clients before OpenSSH 8.7 reject these keywords, and their `ssh -G` does not print them. */
+const UNATTENDED_IF_KNOWN = { SessionType: 'default', StdinNull: 'no', ForkAfterAuthentication: 'no' };
+
+type Destination = Omit<SshTarget, 'machine'>;
+
 interface ClientOptions {
   /**
    * auto: opens the shared connection if there is none. no: only reuses it; otherwise 40 commands that find it closed
    * would race to open it.
    */
   readonly sharing: 'auto' | 'no';
-  /** Keeps the user's StrictHostKeyChecking=yes. */
-  readonly knownHostsOnly?: boolean;
   /** Requests a remote terminal if this process has a terminal. */
   readonly terminal?: boolean;
 }
 
 /** Runs argv on the target. */
-export function sshArgv(target: SshTarget, options: ClientOptions, remote: readonly string[]): readonly string[] {
+export function sshArgv(login: Login, options: ClientOptions, remote: readonly string[]): readonly string[] {
+  const known = Object.entries(UNATTENDED_IF_KNOWN).filter(([name]) => name.toLowerCase() in login.settings);
+  const knownHostsOnly = /^(yes|true)$/.test(login.settings.stricthostkeychecking ?? '');
   return [
     'ssh',
     ...(options.terminal ? ['-t'] : ['-T']),
-    ...targetArguments(target),
+    ...socketArguments(login),
     ...settings({
       ControlMaster: options.sharing,
       ...(options.sharing === 'auto' ? { ControlPersist: PERSIST_S } : {}),
@@ -38,12 +45,13 @@ export function sshArgv(target: SshTarget, options: ClientOptions, remote: reado
       ServerAliveInterval: SERVER_ALIVE_INTERVAL_S,
       ServerAliveCountMax: scaled(SERVER_ALIVE_COUNT),
       // Accepts unknown host keys, but never changed keys.
-      ...(options.knownHostsOnly ? {} : { StrictHostKeyChecking: 'accept-new' }),
+      ...(knownHostsOnly ? {} : { StrictHostKeyChecking: 'accept-new' }),
       // Standard error is for the command, and for the reason of a failed connection.
       LogLevel: 'ERROR',
+      ...UNATTENDED,
+      ...Object.fromEntries(known),
     }),
-    '--',
-    target.host,
+    ...destinationArguments(login.target),
     loginLine(remote),
   ];
 }
@@ -59,30 +67,39 @@ function loginLine(remote: readonly string[]): string {
 }
 
 /** Checks the shared connection without traffic, or closes it (ssh -O). */
-export function controlArgv(target: SshTarget, command: 'check' | 'exit'): readonly string[] {
-  return ['ssh', '-O', command, ...targetArguments(target), '--', target.host];
+export function controlArgv(login: Login, command: 'check' | 'exit'): readonly string[] {
+  return ['ssh', '-O', command, ...socketArguments(login), ...destinationArguments(login.target)];
 }
 
 /** Prints the user's settings for the target (ssh -G). */
 export function configArgv(target: SshTarget): readonly string[] {
-  return ['ssh', '-G', ...targetArguments(target), '--', target.host];
+  return ['ssh', '-G', ...destinationArguments(target)];
 }
 
-/** True if `ssh -G` prints StrictHostKeyChecking=yes. */
-export function hasStrictHostKeyChecking(settings: string): boolean {
-  return /^stricthostkeychecking (yes|true)$/m.test(settings);
+/** A line for the user's shell that connects as quorate does. Every printed ssh command for a machine comes from here. */
+export function sshCommand(target: Destination, options: readonly string[] = []): string {
+  // Shells expand ~ only outside of quotes.
+  const quote = (word: string) => (word.startsWith('~/') ? `~/${shellQuote(word.slice(2))}` : shellQuote(word));
+  return ['ssh', ...options, ...destinationArguments(target)].map(quote).join(' ');
 }
 
-function targetArguments(target: SshTarget): readonly string[] {
+/** Only what cluster.yaml sets, because arguments override the user's configuration. */
+function destinationArguments({ host, user, port, keyPath }: Destination): readonly string[] {
   const config = sshConfigFile();
+  const destination = user === undefined ? host : `${user}@${host}`;
+  // ssh would misread a user before `ops@host` or `ssh://host`, and a leading dash.
+  const isPlain = !/[@/]/.test(host) && !destination.startsWith('-');
   return [
     ...(config === undefined ? [] : ['-F', config]),
-    ...['-l', target.user],
-    // Omits the default port, so that an alias in the user's ssh_config can set its own.
-    ...(target.port === DEFAULTS.sshPort ? [] : ['-p', String(target.port)]),
-    ...(target.keyPath === undefined ? [] : ['-i', target.keyPath, ...settings({ IdentitiesOnly: 'yes' })]),
-    ...settings({ ControlPath: socketPath(target).replaceAll('%', '%%') }),
+    // Stored cluster files spell out the default port.
+    ...(port === DEFAULTS.sshPort ? [] : ['-p', String(port)]),
+    ...(keyPath === undefined ? [] : ['-i', keyPath, ...settings({ IdentitiesOnly: 'yes' })]),
+    ...(isPlain ? [destination] : [...(user === undefined ? [] : ['-l', user]), '--', host]),
   ];
+}
+
+function socketArguments({ socket, isBorrowed }: Login): readonly string[] {
+  return isBorrowed ? [] : settings({ ControlPath: socket.replaceAll('%', '%%') });
 }
 
 function settings(values: Readonly<Record<string, string | number>>): readonly string[] {

@@ -4,9 +4,10 @@ import { Semaphore } from '../../core/semaphore.ts';
 import type { MachineDriver } from '../machine.ts';
 import { Connection } from './connection.ts';
 import { sshMachine } from './ssh-machine.ts';
-import { socketPath, sshTarget } from './target.ts';
+import { sshTarget } from './target.ts';
 
-export { hostNameOf, sshSettingsOf } from './host-name.ts';
+export { sshCommand } from './client.ts';
+export { hostNameOf } from './settings.ts';
 
 /** ssh processes in parallel, over all machines; each takes a few MB. */
 const MAX_PROCESSES = 32;
@@ -18,7 +19,7 @@ export function createSshDriver(): MachineDriver {
     kind: 'ssh',
     machine: (_spec, machine) => {
       const target = sshTarget(machine);
-      const key = socketPath(target);
+      const key = JSON.stringify([target.host, target.user, target.port, target.keyPath]);
       const connection = connections.get(key) ?? new Connection(target, processes);
       connections.set(key, connection);
       return sshMachine(machine, connection);

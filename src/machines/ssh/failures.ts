@@ -1,70 +1,96 @@
-// Errors of failed connections, from the messages of ssh. They are always English (OpenSSH has no translations).
+// Errors of failed connections, from the messages of ssh (sshconnect.c, sshconnect2.c), which are always English.
 
-import type { ErrorCode } from '../../core/error-codes.ts';
+import type { ExecResult } from '../../core/command.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { lastLine } from '../../core/text.ts';
-import type { SshTarget } from './target.ts';
+import { aptInstall } from '../../core/package-hints.ts';
+import { lastLine, shellJoin, shellQuote } from '../../core/text.ts';
+import { sshCommand } from './client.ts';
+import type { Login, SshTarget } from './target.ts';
 
-interface Failure {
-  readonly words: RegExp;
-  readonly code: ErrorCode;
-  readonly message: (target: SshTarget) => string;
-  /** Absent: the general hint of the code. */
-  readonly hint?: (target: SshTarget) => string;
-}
+const CHANGED_KEY = /REMOTE HOST IDENTIFICATION HAS CHANGED|^Host key for .* has changed/m;
+const UNKNOWN_KEY = /^Host key verification failed|^No .* host key is known for/m;
+const DENIED = /^.*(Permission denied \(|Too many authentication failures).*/m;
+/** Behind a jump host, the last line says only that the connection was closed. */
+const NO_CONNECTION = /^.*(connect to host|Could not resolve|open failed|banner exchange).*/m;
 
-/** The first match wins. Messages are from sshconnect.c and sshconnect2.c. */
-const FAILURES: readonly Failure[] = [
-  {
-    words: /REMOTE HOST IDENTIFICATION HAS CHANGED|^Host key for .* has changed/m,
-    code: 'SSH_HOST_KEY_CHANGED',
-    message: ({ machine, host }) => `the host key of ${machine} (${host}) has changed`,
-    hint: (target) =>
-      `after a reinstallation, remove the old key: ssh-keygen -R ${shellName(target)}; otherwise this may be an attack`,
-  },
-  {
-    words: /^Host key verification failed|^No .* host key is known for/m,
-    code: 'SSH_HOST_KEY_UNKNOWN',
-    message: ({ machine, host }) => `the host key of ${machine} (${host}), or of a jump host, is unknown`,
-  },
-  {
-    words: /Permission denied \(|Permission denied, please try again|Too many authentication failures/,
-    code: 'SSH_AUTH_FAILED',
-    message: ({ machine, host, user }) => `${machine} (${host}) rejected the SSH login of ${user}`,
-    hint: (target) => `test the connection: ${byHand(target)}`,
-  },
-];
-
-export function loginError(target: SshTarget, stderr: string): QuorateError {
+export function loginError(login: Login, stderr: string): QuorateError {
+  const { target, user } = login;
   const { machine, host } = target;
   const data = { machine, host };
-  const failure = FAILURES.find(({ words }) => words.test(stderr));
-  if (failure === undefined) return unreachableError(target, lastLine(stderr) || 'ssh failed without a message');
-  const { code, message, hint } = failure;
-  const said = code === 'SSH_AUTH_FAILED' ? `: ${lastLine(stderr)}` : '';
-  return new QuorateError(code, `${message(target)}${said}`, { data, hint: hint?.(target) });
+  if (CHANGED_KEY.test(stderr)) return changedKeyError(target, stderr);
+  if (UNKNOWN_KEY.test(stderr)) {
+    const message = `the host key of ${machine} (${host}), or of a jump host, is unknown`;
+    const hint = `verify the fingerprint and accept it: ${sshCommand(target, ['-o', 'StrictHostKeyChecking=ask'])}`;
+    return new QuorateError('SSH_HOST_KEY_UNKNOWN', message, { data, hint });
+  }
+  const denied = DENIED.exec(stderr)?.[0];
+  if (denied === undefined)
+    return unreachableError(
+      target,
+      NO_CONNECTION.exec(stderr)?.[0] || lastLine(stderr) || 'ssh failed without a message',
+    );
+  const message = isClosedByProxy(login, stderr)
+    ? `the jump host of ${machine} (${host}) rejected the SSH login`
+    : `${machine} (${host}) rejected the SSH login of ${user}`;
+  const hint = `the login must work without a prompt; test the connection: ${sshCommand(target, ['-o', 'BatchMode=yes'])}`;
+  return new QuorateError('SSH_AUTH_FAILED', `${message}: ${denied}`, { data, hint });
+}
+
+/** True if a jump host or a ProxyCommand has ended the connection. Newer clients say nothing at LogLevel ERROR. */
+export function isClosedByProxy({ settings }: Login, stderr: string): boolean {
+  const hasProxy = (settings.proxyjump ?? settings.proxycommand) !== undefined;
+  return hasProxy && /^\s*$|closed by UNKNOWN|_exchange_identification/.test(stderr);
+}
+
+/** True if the machine has not seen the user's name, so another user would fail too. */
+export function isBeforeAuthentication({ code, message }: QuorateError): boolean {
+  return (
+    code.startsWith('SSH_HOST_KEY') || NO_CONNECTION.test(message) || /no login within|^the jump host/.test(message)
+  );
+}
+
+/** ssh names the entry and its file, which depend on HostName, Port, HostKeyAlias and the jump hosts. */
+function changedKeyError({ machine, host }: SshTarget, stderr: string): QuorateError {
+  const entry = /host key for (\S+) has changed/i.exec(stderr)?.[1] ?? host;
+  const file = /^Offending \S+ key in (.+):\d+$/m.exec(stderr)?.[1];
+  const remove = shellJoin(['ssh-keygen', '-R', entry, ...(file === undefined ? [] : ['-f', file])]);
+  return new QuorateError('SSH_HOST_KEY_CHANGED', `cannot log in to ${machine}: the host key of ${entry} has changed`, {
+    hint: `this may be an attack; after a reinstallation, remove the old key: ${remove}`,
+    data: { machine, host },
+  });
 }
 
 export function unreachableError(target: SshTarget, reason: string): QuorateError {
   const { machine, host } = target;
   return new QuorateError('MACHINE_UNREACHABLE', `${machine} (${host}) is unreachable over SSH: ${reason}`, {
-    hint: `test the connection: ${byHand(target)}`,
+    hint: `test the connection: ${sshCommand(target)}`,
     data: { machine, host },
   });
 }
 
-export function sudoRefusedError({ machine, host, user }: SshTarget, stderr: string): QuorateError {
+export function sudoRefusedError({ target: { machine, host }, user }: Login, stderr: string): QuorateError {
+  // Each colleague gets a file. sudo skips files with a dot in their name (sudoers(5)).
+  const file = `/etc/sudoers.d/quorate-${user.replace(/[^\w-]/g, '_')}`;
   return new QuorateError('SUDO_REFUSED', `${user} may not run commands as root on ${machine}: ${lastLine(stderr)}`, {
-    hint: `on ${host}, as root: echo '${user} ALL=(root) NOPASSWD: ALL' > /etc/sudoers.d/quorate`,
+    hint: `on ${host}, as root: echo ${shellQuote(`${user} ALL=(root) NOPASSWD: ALL`)} > ${file}`,
     data: { machine, host },
   });
 }
 
-function byHand({ host, user, port, keyPath }: SshTarget): string {
-  return ['ssh', ...(keyPath === undefined ? [] : ['-i', keyPath]), '-p', port, `${user}@${host}`].join(' ');
-}
-
-/** The name in known_hosts (sshd(8)). */
-function shellName({ host, port }: SshTarget): string {
-  return port === 22 ? host : `'[${host}]:${port}'`;
+/** The login works, but commands do not: there is no bash, or a startup file exits. */
+export function shellRefusedError(
+  { target: { machine, host }, user }: Login,
+  { exitCode, stderr, stdout }: ExecResult,
+): QuorateError {
+  const said = lastLine(stderr) || lastLine(stdout);
+  const lacksBash = exitCode === 127 && /bash/.test(stderr);
+  const how = exitCode === 0 ? 'exited without running the command' : `exited with code ${exitCode}`;
+  const hint = lacksBash
+    ? `on ${host}, as root: ${aptInstall(['bash'])}`
+    : `look for exit, exec and set -e in the startup files of ${user} there, or give ${user} another shell: chsh -s /bin/bash ${user}`;
+  return new QuorateError(
+    'SSH_AUTH_FAILED',
+    `${user} can log in to ${machine} but not run commands: the login shell ${how}${said === '' ? '' : `: ${said}`}`,
+    { hint, data: { machine } },
+  );
 }

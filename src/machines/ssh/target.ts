@@ -13,10 +13,24 @@ export interface SshTarget {
   readonly machine: string;
   /** Name, address, or an alias of the user's ssh_config(5). */
   readonly host: string;
-  readonly user: string;
+  /** Absent: login.ts chooses the user. */
+  readonly user?: string;
   readonly port: number;
   /** Absent: keys of the user's configuration and agent. */
   readonly keyPath?: string;
+}
+
+/** The output of `ssh -G`. Keywords are in lower case. */
+export type SshSettings = Readonly<Record<string, string | undefined>>;
+
+/** A target, and what the user's configuration makes of it. */
+export interface Login {
+  readonly target: SshTarget;
+  readonly settings: SshSettings;
+  readonly user: string;
+  readonly socket: string;
+  /** Uses the connection at the user's own ControlPath, which quorate neither opens nor closes. */
+  readonly isBorrowed?: boolean;
 }
 
 /**
@@ -35,10 +49,14 @@ export function sshConfigFile(env: NodeJS.ProcessEnv = process.env): string | un
   return env.QUORATE_SSH_CONFIG || undefined;
 }
 
-/** ControlPath. All of this user's commands share one connection per SSH target. */
-export function socketPath(target: SshTarget, runtime: string = runtimeDir()): string {
-  const { host, user, port, keyPath } = target;
-  const identity = JSON.stringify([host, user, port, keyPath, sshConfigFile()]);
+/** Equal for settings that reach the same server in the same way. */
+export function routeOf({ hostname, port, proxyjump, proxycommand }: SshSettings): string {
+  return JSON.stringify([hostname, port, proxyjump, proxycommand]);
+}
+
+/** ControlPath. All of this user's commands share one connection, until the configuration leads elsewhere. */
+export function socketPath(target: SshTarget, settings: SshSettings, runtime: string = runtimeDir()): string {
+  const identity = JSON.stringify([target.host, target.keyPath, settings.user, routeOf(settings), sshConfigFile()]);
   const name = createHash('sha256').update(identity).digest('hex').slice(0, 16);
   const path = join(runtime, 'ssh', name);
   return Buffer.byteLength(path) <= MAX_SOCKET_PATH ? path : join(tmpdir(), `quorate-ssh-${process.getuid?.()}`, name);

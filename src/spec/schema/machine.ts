@@ -35,11 +35,15 @@ const local = z.strictObject({
 const ssh = z.strictObject({
   host: fieldDocs(text(), 'Name or address to connect to. Names of ~/.ssh/config work.', '192.0.2.12'),
   user: fieldDocs(
-    text().default(DEFAULTS.sshUser),
-    'User to log in as: root, or one who can use sudo without a password.',
+    text().optional(),
+    'User to log in as: root, or one who can use sudo without a password. Default: the user of `ssh HOST`, or root if that user cannot log in or use sudo.',
     'ops',
   ),
-  port: fieldDocs(z.int().min(1).max(65535).default(DEFAULTS.sshPort), 'Port of the SSH server.', 22),
+  port: fieldDocs(
+    z.int().min(1).max(65535).default(DEFAULTS.sshPort),
+    "Port of the SSH server. With 22, a Port in OpenSSH's configuration applies.",
+    22,
+  ),
   keyPath: fieldDocs(
     text().optional(),
     "Private key. Default: the keys of OpenSSH's configuration and agent.",

@@ -51,7 +51,7 @@ export interface World {
   readonly members?: readonly (readonly [name: string, address: string])[];
   /** Exit code and output of other commands, by their first word. */
   readonly commands?: Readonly<Record<string, readonly [number, string]>>;
-  readonly aliases?: Readonly<Record<string, { hostname: string; user: string }>>;
+  readonly aliases?: Readonly<Record<string, { hostname: string }>>;
 }
 
 function configMaps({ kubeadm = '', published = '10.0.0.11:6443' }: World): Record<string, object | undefined> {
@@ -100,7 +100,7 @@ export async function inspect(world: World, options: Partial<SurveyOptions> & Fi
       hosts: [],
       kubeconfig: { connect: async () => api.kube },
       drivers: () => ({ kind: 'ssh', machine: (_spec, { address }) => machineAt(world, address) }),
-      sshSettings: async (_ctx, alias) => world.aliases?.[alias] ?? {},
+      hostNameOf: async (_ctx, alias) => world.aliases?.[alias]?.hostname,
       readFacts: async (_ctx, { address }) => {
         const facts = world.hosts[address] ?? new QuorateError('MACHINE_UNREACHABLE', `${address} is unreachable`);
         return facts instanceof QuorateError ? Promise.reject(facts) : facts;

@@ -90,9 +90,10 @@ describe('the file that adopt writes', () => {
 describe('access over SSH', () => {
   const away = { ...ONE, hosts: { '10.0.0.11': plane(1), w1: worker(), 'w1.example.com': worker() } };
 
-  it("uses an alias of the user's configuration, with its user", async () => {
-    const { spec } = await inspect({ ...away, aliases: { w1: { hostname: '203.0.113.7', user: 'ops' } } });
-    expect(spec.machines[1]).toMatchObject({ address: '10.0.0.21', ssh: { host: 'w1', user: 'ops' } });
+  it("uses an alias of the user's configuration, and writes no personal account", async () => {
+    const { spec } = await inspect({ ...away, aliases: { w1: { hostname: '203.0.113.7' } } });
+    expect(spec.machines[1]?.address).toBe('10.0.0.21');
+    expect(spec.machines[1]?.ssh).toEqual({ host: 'w1', port: 22 });
   });
 
   it.each(['w1=admin@w1.example.com:2222', 'admin@w1.example.com:2222'])('follows --host %s', async (text) => {

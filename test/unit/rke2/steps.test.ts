@@ -77,7 +77,9 @@ describe('the steps to install RKE2', () => {
     await type(stepNamed(steps, 'Create the cluster token').commands);
     const { commands } = stepNamed(steps, 'Copy the token');
     await type(commands);
-    expect(commands.join()).toContain("ssh -p 2222 -i ~/'.ssh/my key' ops@rack-7 ");
+    expect(commands.join()).toContain(
+      "ssh -T -o RemoteCommand=none -p 2222 -i ~/'.ssh/my key' -o IdentitiesOnly=yes ops@rack-7 ",
+    );
     expect(readFileSync(join(dir, 'etc/rke2/token'), 'utf8')).toBe('secret\n');
     expect(readFileSync(join(dir, 'etc/rke2/config.yaml'), 'utf8')).toBe('a: b\n');
     for (const name of ['token', 'config.yaml']) expect(statSync(join(dir, 'etc/rke2', name)).mode & 0o777).toBe(0o600);
