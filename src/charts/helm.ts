@@ -102,6 +102,8 @@ function environmentOf(directory: string): Readonly<Record<string, string | unde
     HELM_CACHE_HOME: join(directory, 'cache'),
     HELM_DATA_HOME: join(directory, 'data'),
     HELM_REGISTRY_CONFIG: join(directory, 'registry.json'),
+    // Helm falls back to the user's ~/.docker/config.json.
+    DOCKER_CONFIG: directory,
     KUBECACHEDIR: join(directory, 'discovery'),
   };
 }
