@@ -24,7 +24,9 @@ export function workDir(): string {
 /** Locks and process ids, which do not survive a reboot. */
 export function runtimeDir(env: NodeJS.ProcessEnv = process.env): string {
   if (env.QUORATE_RUNTIME_DIR) return env.QUORATE_RUNTIME_DIR;
-  return isRoot ? '/run/quorate' : join(env.XDG_RUNTIME_DIR ?? join(homedir(), '.local', 'state'), 'quorate');
+  // macOS has no /run, and its root directory is read-only.
+  if (isRoot) return process.platform === 'darwin' ? '/var/run/quorate' : '/run/quorate';
+  return join(env.XDG_RUNTIME_DIR ?? join(homedir(), '.local', 'state'), 'quorate');
 }
 
 /** Expands `~` and `~/…` as a shell does, and nothing else. */

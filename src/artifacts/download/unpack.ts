@@ -12,5 +12,7 @@ export async function unpack(
 ): Promise<void> {
   // As root, tar would give the files to the user ID that packed them.
   const flags = ['--no-same-owner', '--no-same-permissions'];
-  await runCommand(ctx, ['tar', '-xzf', archive, ...flags, '-C', directory, ...entries], { timeoutMs: TIMEOUT_MS });
+  // etcd's archive for macOS is a zip. The system's tar reads it, and a GNU tar on the PATH does not.
+  const tar = process.platform === 'darwin' ? '/usr/bin/tar' : 'tar';
+  await runCommand(ctx, [tar, '-xzf', archive, ...flags, '-C', directory, ...entries], { timeoutMs: TIMEOUT_MS });
 }
