@@ -13,8 +13,6 @@ import type { Survey, SurveyedMachine } from './survey.ts';
 export interface FileChoices {
   readonly name?: string;
   readonly level?: AdoptionLevel;
-  /** The JSON Schema, for editors. */
-  readonly schema?: string;
 }
 
 export function planesOf({ machines }: Survey): readonly SurveyedMachine[] {
@@ -69,12 +67,11 @@ const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim
 
 /** Throws ADOPTION_DECLINED. */
 export function adoptedFileText(survey: Survey, choices: FileChoices = {}): string {
-  const { name = nameOf(survey), level = toolOf(survey) === undefined ? 'manage' : 'operate', schema } = choices;
+  const { name = nameOf(survey), level = toolOf(survey) === undefined ? 'manage' : 'operate' } = choices;
   const port = apiPort(survey);
   const isExternal = survey.machines.some(({ role }) => role === 'etcd');
   const takesWorkloads = planesOf(survey).every(({ node }) => node?.takesWorkloads);
   const lines = [
-    ...(schema === undefined ? [] : [`# yaml-language-server: $schema=${schema}`]),
     '# A kubeadm cluster, as quorate adopt found it. After an edit: quorate plan, then quorate up.',
     'apiVersion: quorate/v1alpha1',
     'kind: Cluster',

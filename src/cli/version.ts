@@ -1,12 +1,8 @@
-import { fileURLToPath } from 'node:url';
 import manifest from '../../package.json' with { type: 'json' };
 import { QuorateError } from '../core/errors.ts';
 
 /** quorate's own version, without a v. */
 export const VERSION: string = manifest.version;
-
-/** The JSON Schema for editors. Its path relative to this file is the same in a checkout and in the bundles. */
-export const SCHEMA_FILE = fileURLToPath(new URL('../../schema/cluster.schema.json', import.meta.url));
 
 /** The commit that this was built from, with `-dirty` when its sources had been changed. Empty when unknown. */
 export const COMMIT = process.env.QUORATE_COMMIT ?? '';

@@ -33,3 +33,9 @@ export function runtimeDir(env: NodeJS.ProcessEnv = process.env): string {
 export function expandHome(path: string, home: string = homedir()): string {
   return path === '~' || path.startsWith('~/') ? join(home, path.slice(1)) : path;
 }
+
+/** The reverse of `expandHome`, for an absolute path. */
+export function abbreviateHome(path: string, home: string = homedir()): string {
+  const prefix = join(home, '/');
+  return prefix !== '/' && path.startsWith(prefix) ? `~/${path.slice(prefix.length)}` : path;
+}

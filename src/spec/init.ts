@@ -30,13 +30,12 @@ export interface InitOptions {
   /** The machines' /24, default 10.87.0.0/24. */
   readonly subnet?: string;
   readonly kubernetesVersion?: string;
-  /** Path or URL of the JSON Schema, for editors. */
-  readonly schema?: string;
 }
 
 const ZONES = ['a', 'b', 'c'];
 /** The first and last address for Services in the machines' /24. */
 const SERVICE_OFFSETS = [200, 249] as const;
+const LOGIN_COMMENT = 'quorate logs in as `ssh HOST` does: set User in ~/.ssh/config, or add user: NAME beside host.';
 const EXAMPLE_SUBNET = '192.0.2.0/24';
 
 /** All addresses are written, so that removing a machine changes no other. Throws USAGE for an invalid cluster. */
@@ -95,8 +94,7 @@ function render(options: InitOptions): string {
   const vip = nthAddress(network, VIP_OFFSET) ?? '';
   const isLocal = options.driver !== 'ssh';
   const sans = DEFAULTS.certSANs.join(', ');
-  return `# yaml-language-server: $schema=${options.schema ?? './schema/cluster.schema.json'}
-# A cluster for quorate. Preview changes: quorate plan. Apply them: quorate up
+  return `# A cluster for quorate. Preview changes: quorate plan. Apply them: quorate up
 apiVersion: quorate/v1alpha1
 kind: Cluster
 metadata:
@@ -133,7 +131,7 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
 ${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: ${options.single === true}
   # ${countComment(options)}
-  machines:
+${isLocal ? '' : `  # ${LOGIN_COMMENT}\n`}  machines:
 ${machineLines(options, network).join('\n')}
 `;
 }
@@ -181,7 +179,7 @@ function machineLines(options: InitOptions, network: ReturnType<typeof cidrOf>):
   const { controlPlanes = DEMO.controlPlanes, workers = DEMO.workers, loadBalancers = 0, driver = 'local' } = options;
   const line = (name: string, role: keyof typeof FIRST_MACHINE_OFFSET, index: number) => {
     const address = nthAddress(network, FIRST_MACHINE_OFFSET[role] + index) ?? '';
-    const where = driver === 'local' ? 'local: {}' : `ssh: { host: ${address}, user: ops, keyPath: ~/.ssh/id_ed25519 }`;
+    const where = driver === 'local' ? 'local: {}' : `ssh: { host: ${address} }`;
     return `    - { name: ${name}, role: ${role}, zone: ${ZONES[index % ZONES.length]}, address: ${address}, ${where} }`;
   };
   return [

@@ -1,5 +1,5 @@
 // The page on a production cluster, from bare hosts to the handover. Only the network and the key are replaced.
-import { copyFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -33,9 +33,11 @@ const linesOf = (heading: string) =>
 const type = (line: string) => typeLine(line, { cwd, env });
 
 beforeAll(async () => {
-  for (const name of ['bin', 'prod', '.ssh']) await mkdir(join(home, name));
+  for (const name of ['bin', 'prod']) await mkdir(join(home, name));
   await symlink(LAUNCHER, join(home, 'bin/quorate'));
-  await copyFile(hosts.keyPath, join(home, '.ssh/id_ed25519'));
+  const login = /^Host .*\n( .*\n)+/m.exec(page('docs/get-started/production-cluster.md').text)?.[0] ?? expect.fail();
+  const config = `${login.replace('192.0.2', NETWORK)}  IdentityFile ${hosts.keyPath}\n`;
+  await appendFile(process.env.QUORATE_SSH_CONFIG ?? expect.fail(), config);
 });
 afterAll(() => rm(home, { recursive: true, force: true }));
 

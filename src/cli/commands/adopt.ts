@@ -11,6 +11,7 @@ import { bareHost } from '../../cluster/kube/get.ts';
 import { replaceUserFile } from '../../core/atomic-file.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { abbreviateHome } from '../../core/paths.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { requireWritable } from '../../core/writable.ts';
 import type { MachineDriver } from '../../machines/machine.ts';
@@ -33,7 +34,6 @@ import {
   readKubeconfigs,
 } from '../kubeconfig/user-context.ts';
 import { renderAdopted, renderAdoption } from '../screens/adoption-screen.ts';
-import { SCHEMA_FILE } from '../version.ts';
 
 interface Flags extends ContextFlags, BundleFlags {
   readonly sshUser?: string;
@@ -93,7 +93,7 @@ export async function run(session: Session, { options: flags }: Invocation<Flags
   const existing = await readExisting(file);
   const driver = createSshDriver();
   const found = await inspect(session, flags, driver, existing?.spec);
-  const content = adoptedFileText(found, { name, level, schema: SCHEMA_FILE });
+  const content = adoptedFileText(found, { name, level });
   const kept = flags.force || existing === undefined ? undefined : keptSpec(found, existing.spec, flags);
   const spec = kept ?? { ...parseSpec(content, file).spec, file: resolve(file) };
   const more = await kubeadmFindings(ctx, found, spec, { drivers: () => driver });
@@ -126,8 +126,8 @@ export async function run(session: Session, { options: flags }: Invocation<Flags
 async function inspect(session: Session, flags: Flags, driver: MachineDriver, former?: ClusterSpec): Promise<Survey> {
   const { ctx } = session;
   const { sshUser: user, sshKey, host: hosts = [] } = flags;
-  // The file is read from any directory.
-  const keyPath = sshKey === undefined || sshKey.startsWith('~') ? sshKey : resolve(sshKey);
+  // The file is read from any directory, and by colleagues.
+  const keyPath = sshKey === undefined || sshKey.startsWith('~') ? sshKey : abbreviateHome(resolve(sshKey));
   const listed = former && identityOf(former) && former.machines;
   const kubeconfig = await userKubeconfig(session, flags);
   const [condition, start] = ['the cluster and its machines are inspected', Date.now()];

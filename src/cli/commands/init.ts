@@ -7,7 +7,6 @@ import { freeSubnet, type InitOptions, renderClusterYaml } from '../../spec/init
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { DEFAULT_FILE } from '../global-options.ts';
 import { usedNetworks } from '../operations/used-networks.ts';
-import { SCHEMA_FILE } from '../version.ts';
 
 export const command: CommandDefinition = {
   kind: 'Init',
@@ -60,7 +59,7 @@ interface Flags extends InitOptions {
 export async function run({ ctx }: Session, { options }: Invocation<Flags>): Promise<Result> {
   const { file, force = false, ...choices } = options;
   const subnet = choices.driver === 'ssh' ? choices.subnet : (choices.subnet ?? freeSubnet(await usedNetworks(ctx)));
-  const content = renderClusterYaml({ schema: SCHEMA_FILE, ...choices, subnet });
+  const content = renderClusterYaml({ ...choices, subnet });
   const isPrinted = file === '-';
   if (!isPrinted) await writeNew(file, content, force);
   const next = isPrinted || file === DEFAULT_FILE ? 'quorate up' : shellJoin(['quorate', 'up', '-f', file]);

@@ -1,4 +1,3 @@
-# yaml-language-server: $schema=./schema/cluster.schema.json
 # A cluster for quorate. Preview changes: quorate plan. Apply them: quorate up
 apiVersion: quorate/v1alpha1
 kind: Cluster

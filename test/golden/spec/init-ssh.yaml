@@ -1,4 +1,3 @@
-# yaml-language-server: $schema=./schema/cluster.schema.json
 # A cluster for quorate. Preview changes: quorate plan. Apply them: quorate up
 apiVersion: quorate/v1alpha1
 kind: Cluster
@@ -52,9 +51,10 @@ spec:
   # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: false
   # Use an odd number of control planes in different zones: 3 survive the loss of any one, 5 of any two.
+  # quorate logs in as `ssh HOST` does: set User in ~/.ssh/config, or add user: NAME beside host.
   machines:
-    - { name: cp1, role: control-plane, zone: a, address: 192.0.2.11, ssh: { host: 192.0.2.11, user: ops, keyPath: ~/.ssh/id_ed25519 } }
-    - { name: cp2, role: control-plane, zone: b, address: 192.0.2.12, ssh: { host: 192.0.2.12, user: ops, keyPath: ~/.ssh/id_ed25519 } }
-    - { name: cp3, role: control-plane, zone: c, address: 192.0.2.13, ssh: { host: 192.0.2.13, user: ops, keyPath: ~/.ssh/id_ed25519 } }
-    - { name: worker1, role: worker, zone: a, address: 192.0.2.21, ssh: { host: 192.0.2.21, user: ops, keyPath: ~/.ssh/id_ed25519 } }
-    - { name: worker2, role: worker, zone: b, address: 192.0.2.22, ssh: { host: 192.0.2.22, user: ops, keyPath: ~/.ssh/id_ed25519 } }
+    - { name: cp1, role: control-plane, zone: a, address: 192.0.2.11, ssh: { host: 192.0.2.11 } }
+    - { name: cp2, role: control-plane, zone: b, address: 192.0.2.12, ssh: { host: 192.0.2.12 } }
+    - { name: cp3, role: control-plane, zone: c, address: 192.0.2.13, ssh: { host: 192.0.2.13 } }
+    - { name: worker1, role: worker, zone: a, address: 192.0.2.21, ssh: { host: 192.0.2.21 } }
+    - { name: worker2, role: worker, zone: b, address: 192.0.2.22, ssh: { host: 192.0.2.22 } }

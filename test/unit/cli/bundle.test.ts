@@ -128,14 +128,18 @@ describe('the bundled CLI', () => {
 
   it('writes a cluster file that it then finds valid, and does not overwrite it', async () => {
     expect(await quorate('init', '--subnet', '10.99.0.0/24')).toMatchObject({ exitCode: 0 });
-    const [, schema = ''] = /\$schema=(.*)/.exec(readFileSync(join(dir, 'cluster.yaml'), 'utf8')) ?? [];
-    expect(JSON.parse(readFileSync(schema, 'utf8'))).toHaveProperty('$schema');
     expect((await quorate('validate')).stdout).toMatch(/^✓ cluster\.yaml is valid: cluster demo/);
     const { stdout } = await quorate('validate', '-f', 'cluster.yaml');
     expect(stdout).toContain('etcd quorum 2 of 3; 1 may fail');
     expect(stdout).toContain('flannel does not enforce NetworkPolicies: docs/guides/network-policies.md');
     expect(await quorate('init')).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('FILE_EXISTS') });
     expect(await quorate('init', '--force')).toMatchObject({ exitCode: 0 });
+  });
+
+  it('writes no path or account of this computer into a cluster file', async () => {
+    const { stdout } = await quorate('init', '--driver', 'ssh', '-f', '-');
+    expect(stdout).toContain('ssh: { host: 192.0.2.11 }');
+    expect(stdout).not.toContain(dir);
   });
 
   it('reports all of ten mistakes in a file at once', async () => {

@@ -20,11 +20,14 @@ export async function withAliases(
   const unknown: string[] = [];
   for (const { ssh } of found.machines)
     if (ssh.alias !== undefined && (await hostNameOf(ctx, ssh.alias)) !== ssh.host) unknown.push(ssh.alias);
-  const hosts = new Set(listed.map(({ ssh }) => ssh?.host));
-  const isUsed = unknown.length === 0 || found.machines.some(({ ssh }) => ssh.alias && hosts.has(ssh.alias));
+  const aliases = new Set(found.machines.flatMap(({ ssh }) => ssh.alias ?? []));
+  const aliased = listed.filter(({ ssh }) => ssh !== undefined && aliases.has(ssh.host));
+  const isUsed = unknown.length === 0 || aliased.length > 0;
+  // A team with personal accounts leaves the user to each member's SSH configuration.
+  const isPersonal = aliased.length > 0 && aliased.every(({ ssh }) => ssh?.user === undefined);
   const machines = found.machines.map(({ ssh: { alias, ...ssh }, ...machine }) => ({
     ...machine,
-    ssh: isUsed && alias !== undefined ? { ...ssh, host: alias } : ssh,
+    ssh: isUsed && alias !== undefined ? { ...ssh, host: alias, ...(isPersonal && { user: undefined }) } : ssh,
   }));
   const lacks = `ssh does not know ${listNames(unknown)}: put the output ssh_config into your SSH configuration`;
   const until = isUsed ? '' : ', and import again; another cluster can have the same addresses';

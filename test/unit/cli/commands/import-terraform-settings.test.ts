@@ -220,6 +220,15 @@ describe.skipIf(!hasProgram('ssh'))('SSH aliases', () => {
     expect(hosts()).toEqual(['prod-cp1', 'prod-worker1', 'prod-worker2']);
   });
 
+  it("do not get the module's user back in a file without users", async () => {
+    configure('10.0.1.11');
+    await take({ hasAliases: true });
+    writeFileSync(file, read().replaceAll(',"user":"admin"', ''));
+    expect(await take({ hasAliases: true })).toMatchObject(UNCHANGED);
+    await take({ hasAliases: true, workers: 2 });
+    expect(spec().machines.map(({ ssh }) => ssh?.user)).toEqual([undefined, undefined, undefined]);
+  });
+
   it('are used in a first file without cluster_yaml', async () => {
     configure('10.0.1.11');
     await importJson({ quorate: outputsOf({ hasAliases: true }).quorate });

@@ -2,7 +2,7 @@ import { chmod, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { expandHome } from '../../../../src/core/paths.ts';
+import { abbreviateHome, expandHome } from '../../../../src/core/paths.ts';
 import { configArgv, controlArgv, sshArgv, sshCommand } from '../../../../src/machines/ssh/client.ts';
 import { makeSocketDirectory, type SshTarget, socketPath, sshTarget } from '../../../../src/machines/ssh/target.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -80,6 +80,8 @@ describe('an SSH target', () => {
     expect(expandHome('~/a', '/home/x')).toBe('/home/x/a');
     expect(expandHome('~other/a', '/home/x')).toBe('~other/a');
     expect(expandHome('/a/~', '/home/x')).toBe('/a/~');
+    expect(abbreviateHome('/home/x/.ssh/id', '/home/x')).toBe('~/.ssh/id');
+    for (const home of ['/home/x', '/']) expect(abbreviateHome('/home/xy/id', home)).toBe('/home/xy/id');
   });
 
   it('has a socket of its own, whose path is short whatever the runtime directory', () => {
