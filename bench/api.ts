@@ -1,6 +1,6 @@
 // The benchmark's own access to a cluster, the same for both tools. It uses the drills' clients, which need little CPU.
 import type { SecureContext } from 'node:tls';
-import { apiIdentity } from '../src/cluster/kube/identity.ts';
+import { apiIdentity } from '../src/cluster/kube/credentials.ts';
 import type { Context } from '../src/core/context.ts';
 import { apiClient } from '../src/drills/probes/api.ts';
 import type { Client, HttpRequest } from '../src/drills/probes/operation.ts';

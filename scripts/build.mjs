@@ -20,8 +20,7 @@ const program = await build({
   entryPoints: { quorate: 'src/cli/main.ts', 'probe-main': 'src/cli/probe-main.ts' },
   outdir,
   splitting: true,
-  // Minified, the Kubernetes client shrinks from 14 to 3.4 MB, and loading it costs 27 MB of memory instead of 78
-  // (measured).
+  // Minified code takes less memory to load.
   minify: true,
   sourcesContent: false,
   metafile: true,

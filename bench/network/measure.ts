@@ -1,7 +1,7 @@
 // What a pod network delivers between pods on two nodes, and what it costs there.
 
-import { applyObject } from '../../src/cluster/kube/client.ts';
 import { connectKube } from '../../src/cluster/kube/connect.ts';
+import { applyObject } from '../../src/cluster/kube/objects.ts';
 import type { Context } from '../../src/core/context.ts';
 import { waitFor } from '../../src/core/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
@@ -35,8 +35,7 @@ export async function measureNetwork(ctx: Context, fleet: Fleet, image: string, 
   }
   const addresses: Record<string, string> = {};
   await waitFor(ctx, { condition: 'the pods run', deadlineMs: PODS_DEADLINE_MS, intervalMs: 500 }, async () => {
-    const core = kube.api(kube.library.CoreV1Api);
-    const { items } = await kube.request('list pods', () => core.listNamespacedPod({ namespace: 'default' }));
+    const { items } = await kube.list('Pod', { namespace: 'default' });
     for (const { metadata, status } of items)
       if (status?.phase === 'Running') addresses[metadata?.name ?? ''] = status.podIP ?? '';
     const missing = workers.filter((name) => !addresses[name]);

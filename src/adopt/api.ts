@@ -1,13 +1,13 @@
 // What adoption reads from the API. It sends only GET requests.
-import type { V1ConfigMap, V1NodeList } from '@kubernetes/client-node';
+
 import { parse } from 'yaml';
 import { recordCluster } from '../assess/collect/record.ts';
 import { indexCluster, itemsOf } from '../assess/model/cluster.ts';
 import { layoutOf } from '../assess/model/layout.ts';
 import type { Recording } from '../assess/recording.ts';
-import { httpStatus, type KubeClient } from '../cluster/kube/client.ts';
+import type { V1ConfigMap, V1NodeList } from '../cluster/kube/api-types.ts';
+import { apiOf, type KubeClient, unlessMissing } from '../cluster/kube/client.ts';
 import { readClusterId } from '../cluster/kube/cluster-id.ts';
-import { getJson } from '../cluster/kube/get.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { hashesIn } from '../node/joined.ts';
@@ -67,18 +67,15 @@ export async function readApi(ctx: Context, connect: () => Promise<KubeClient>):
   const { distribution, instances } = layoutOf(indexCluster(recording));
   const why = OTHER_KINDS[distribution];
   if (why !== undefined) throw declined(why);
-  const get = async <T>(path: string) => (await getJson<T>(ctx, await connect(), `get ${path}`, path)).body;
+  const get = <T>(path: string) => apiOf(ctx, connect)<T>(`get ${path}`, path);
   const data = (namespace: string, name: string) =>
-    get<V1ConfigMap>(`/api/v1/namespaces/${namespace}/configmaps/${name}`).then(
-      (map) => map.data,
-      (error: unknown) => (httpStatus(error) === 404 ? undefined : Promise.reject(error)),
-    );
+    unlessMissing(get<V1ConfigMap>(`/api/v1/namespaces/${namespace}/configmaps/${name}`)).then((map) => map?.data);
   const { items } = await get<V1NodeList>('/api/v1/nodes');
   refuseClusterApi(items);
   const planes = instances['kube-apiserver'].flatMap(({ node }) => node?.name ?? []);
   const published = (await data('kube-public', 'cluster-info'))?.kubeconfig ?? '';
   return {
-    id: await readClusterId(ctx, await connect()),
+    id: await readClusterId(await connect()),
     version: recording.serverVersion ?? '',
     caHashes: hashesIn((await data('kube-system', 'kube-root-ca.crt'))?.['ca.crt']),
     nodes: items.map((node) => toApiNode(node, planes)),

@@ -6,10 +6,9 @@ import { createToolbox } from '../change/engine/toolbox.ts';
 import { deleteProgress } from '../change/machine/reboot-progress.ts';
 import { releaseMachine, stopTimers } from '../change/machine/release-machine.ts';
 import { type DriverOptions, type OpenCluster, openFleet } from '../change/open-cluster.ts';
-import { apiOf } from '../cluster/charts/api.ts';
 import { deleteRecord, readRecords } from '../cluster/charts/record.ts';
 import { etcdctl, queryAnyMember } from '../cluster/etcd/etcdctl.ts';
-import { httpStatus } from '../cluster/kube/client.ts';
+import { apiOf, unlessMissing } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import { mapLimit } from '../core/concurrency.ts';
@@ -134,12 +133,9 @@ async function removeStored(ctx: Context, { fleet, observed }: OpenCluster): Pro
     },
     [`the ConfigMap kube-system/${RECORD_NAME}`]: async () => {
       const kube = await connectKube(ctx, fleet);
-      const core = kube.api(kube.library.CoreV1Api);
-      await kube
-        .request(`delete ${RECORD_NAME}`, () =>
-          core.deleteNamespacedConfigMap({ namespace: 'kube-system', name: RECORD_NAME }),
-        )
-        .catch((error: unknown) => (httpStatus(error) === 404 ? undefined : Promise.reject(error)));
+      await unlessMissing(
+        kube.delete(`delete ${RECORD_NAME}`, 'ConfigMap', { namespace: 'kube-system', name: RECORD_NAME }),
+      );
     },
   };
   const skipped: { name: string; reason: string }[] = [];

@@ -149,7 +149,7 @@ async function runChecks(
   const checks = new CheckRunner(ctx, site.name);
   const running: BackgroundProcess[] = [];
   try {
-    const cluster = await prepareScratchCluster(site, programs);
+    const cluster = await prepareScratchCluster(ctx, site, programs);
     if (backup.machines !== undefined) {
       const title = 'the backup has the files of every control plane and etcd machine';
       await checks.run('files', title, async () => checkSavedMachines(spec, backup));
@@ -175,7 +175,7 @@ async function runChecks(
       restoreMs = Date.now() - startMs;
       return `kube-apiserver ${meta.kubernetesVersion} is ready after ${formatDuration(Date.now() - from)}`;
     });
-    await checkApi(ctx, checks, cluster, etcdPrefixOf(backup) === DEFAULT_ETCD_PREFIX ? objects : undefined);
+    await checkApi(checks, cluster, etcdPrefixOf(backup) === DEFAULT_ETCD_PREFIX ? objects : undefined);
     // A machine that has died meanwhile fails checks too, which says nothing about the backup.
     await site.exec(ctx, ['true']);
     return { conditions: checks.results, restoreMs };
@@ -248,7 +248,6 @@ const COUNTED: readonly (readonly [resource: string, path: string])[] = [
 ];
 
 async function checkApi(
-  ctx: Context,
   checks: CheckRunner,
   { api }: ScratchCluster,
   objects: KeyspaceSummary['objects'] | undefined,
@@ -256,7 +255,7 @@ async function checkApi(
   await checks.run('api-counts', 'the object counts of the API match etcd', async () => {
     if (objects === undefined) throw new Skip(NOT_COUNTED);
     const found: Record<string, number> = {};
-    for (const [resource, path] of COUNTED) found[resource] = (await countObjects(ctx, api, path, false)).count;
+    for (const [resource, path] of COUNTED) found[resource] = (await countObjects(api, path, false)).count;
     const wanted = Object.fromEntries(COUNTED.map(([resource]) => [resource, objects[resource] ?? 0]));
     const different = countDifferences(wanted, found);
     if (different.length > 0) throw new Error(different.join('; '));
@@ -265,12 +264,12 @@ async function checkApi(
       .join(', ');
   });
   await checks.run('secrets', 'every Secret can be decrypted', async () => {
-    const { count, first } = await countObjects(ctx, api, '/api/v1/secrets', true);
+    const { count, first } = await countObjects(api, '/api/v1/secrets', true);
     const wanted = objects === undefined ? count : (objects.secrets ?? 0);
     if (count !== wanted) throw new Error(`${count} Secrets instead of ${wanted}`);
     if (first === undefined) throw new Skip('the archive contains no Secret');
     const [namespace, name] = first.split('/');
-    const { status } = await apiGet(ctx, api, `/api/v1/namespaces/${namespace}/secrets/${name}`);
+    const { status } = await apiGet(api, `/api/v1/namespaces/${namespace}/secrets/${name}`);
     if (status !== 200) throw new Error(`${first}: HTTP ${status}`);
     return `${count} listed, and ${first} read individually`;
   });

@@ -1,15 +1,20 @@
-import https from 'node:https';
 import { join } from 'node:path';
 import { savedFile } from '../backup-archive/machine-files.ts';
 import { databaseDeadlineMs, LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from '../cluster/etcd/deadline.ts';
+import type { KubernetesObject } from '../cluster/kube/api-types.ts';
+import type { KubeClient } from '../cluster/kube/client.ts';
+import { createKubeClient, httpStatus } from '../cluster/kube/client.ts';
+import { paginate } from '../cluster/kube/pages.ts';
+import { listAt, METADATA_ONLY } from '../cluster/kube/resources.ts';
+import type { ApiRequest, ApiResponse } from '../cluster/kube/transport.ts';
 import type { BackgroundProcess } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { hostPort } from '../core/host-port.ts';
-import { scaled, scaledFlags, timeoutSignal } from '../core/time-factor.ts';
-import { throwIfAborted, waitFor } from '../core/wait.ts';
+import { scaled, scaledFlags } from '../core/time-factor.ts';
+import { waitFor } from '../core/wait.ts';
 import { flagOf } from '../node/layout.ts';
-import { createCa, type KeyPair, loadCa } from '../pki/certificate.ts';
+import { createCa, loadCa } from '../pki/certificate.ts';
 import type { OpenBackup } from './open-backup.ts';
 import type { BackupPrograms } from './programs.ts';
 import { LOOPBACK, type RehearsalSite } from './rehearsal-site.ts';
@@ -19,15 +24,7 @@ export interface ScratchCluster {
   readonly site: RehearsalSite;
   readonly programs: BackupPrograms;
   readonly ports: { readonly client: number; readonly peer: number; readonly api: number };
-  readonly api: ApiAccess;
-}
-
-/** How the API server is reached. */
-export interface ApiAccess {
-  readonly port: number;
-  /** PEM. */
-  readonly caCertificate: string;
-  readonly client: KeyPair;
+  readonly api: KubeClient;
 }
 
 const TTL_MS = 24 * 3_600_000;
@@ -41,7 +38,11 @@ const READY_DEADLINE_MS = 300_000;
 const UNREADABLE_MS = 20_000;
 
 /** Makes certificates and chooses ports. Nothing runs yet. */
-export async function prepareScratchCluster(site: RehearsalSite, local: BackupPrograms): Promise<ScratchCluster> {
+export async function prepareScratchCluster(
+  ctx: Context,
+  site: RehearsalSite,
+  local: BackupPrograms,
+): Promise<ScratchCluster> {
   const nowMs = Date.now();
   const ca = await createCa('quorate-rehearsal-ca', nowMs);
   const issue = await loadCa(ca);
@@ -63,7 +64,13 @@ export async function prepareScratchCluster(site: RehearsalSite, local: BackupPr
     await site.write(`pki/${name}.key`, pair.privateKey);
   }
   const [clientPort = 0, peer = 0, port = 0] = site.ports;
-  const api = { port: await site.reach(port), caCertificate: ca.certificate, client };
+  const server = `https://${hostPort(LOOPBACK, await site.reach(port))}`;
+  const api = await createKubeClient(ctx, {
+    server,
+    ca: ca.certificate,
+    cert: client.certificate,
+    key: client.privateKey,
+  });
   const programs = { ...local };
   for (const name of Object.keys(local) as (keyof BackupPrograms)[])
     programs[name] = await site.place(name, local[name]);
@@ -166,16 +173,16 @@ export async function startApiServer(
   const wait = { condition: "the rehearsal's API server is ready", deadlineMs: READY_DEADLINE_MS };
   let unreadableSinceMs: number | undefined;
   return untilReady(ctx, server, wait, async () => {
-    const { status, body } = await apiGet(ctx, scratch.api, '/readyz');
+    const { status, text } = await apiGet(scratch.api, '/readyz');
     if (status === 200) return true;
     // An API server that cannot decrypt Secrets never becomes ready.
-    const secrets = await listPage(ctx, scratch.api, '/api/v1/secrets');
+    const secrets = await apiGet(scratch.api, '/api/v1/secrets', { ...METADATA_ONLY, query: { limit: PAGE } });
     unreadableSinceMs = secrets.status === 500 ? (unreadableSinceMs ?? Date.now()) : undefined;
     if (unreadableSinceMs !== undefined && Date.now() - unreadableSinceMs > scaled(UNREADABLE_MS)) {
       const message = 'cannot decrypt the Secrets in etcd: the encryption keys in the archive do not match';
       throw new QuorateError('KUBE_FAILED', message, { hint: 'use another backup' });
     }
-    return `HTTP ${status}: ${body.split('\n').find((line) => line.startsWith('[-]')) ?? ''}`;
+    return `HTTP ${status}: ${text.split('\n').find((line) => line.startsWith('[-]')) ?? ''}`;
   });
 }
 
@@ -272,42 +279,10 @@ async function untilReady(
 const REQUEST_TIMEOUT_MS = 300_000;
 /** An object can be 1 MiB, and the API server keeps several copies of a page in memory. */
 const PAGE = 100;
-/** The server reads and decrypts objects, and sends only their names. */
-const NAMES_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
-export function apiGet(
-  ctx: Context,
-  { port, caCertificate: ca, client }: ApiAccess,
-  path: string,
-  accept = 'application/json',
-): Promise<{ readonly status: number; readonly body: string }> {
-  throwIfAborted(ctx);
-  const signal = AbortSignal.any([ctx.signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
-  const identity = { ca: ca, cert: client.certificate, key: client.privateKey };
-  return new Promise((resolve, reject) => {
-    const options = { host: LOOPBACK, port, path, headers: { accept }, ...identity, agent: false, signal };
-    const request = https.get(options, (response) => {
-      let body = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        body += chunk;
-      });
-      response.on('error', reject);
-      response.on('end', () => resolve({ status: response.statusCode ?? 0, body }));
-    });
-    request.on('error', reject);
-  });
-}
-
-function listPage(ctx: Context, api: ApiAccess, path: string, { limit = PAGE, from = '' } = {}) {
-  const query = `limit=${limit}${from === '' ? '' : `&continue=${encodeURIComponent(from)}`}`;
-  return apiGet(ctx, api, `${path}?${query}`, NAMES_ONLY);
-}
-
-interface ObjectList {
-  readonly metadata: { readonly continue?: string; readonly remainingItemCount?: number };
-  /** null: the list is empty. */
-  readonly items: readonly { readonly metadata: { readonly namespace?: string; readonly name: string } }[] | null;
+/** Returns a response of any status. */
+export function apiGet(api: KubeClient, path: string, request?: ApiRequest): Promise<ApiResponse> {
+  return api.attempt(`GET ${path}`, path, { ...request, timeoutMs: REQUEST_TIMEOUT_MS });
 }
 
 /**
@@ -315,26 +290,29 @@ interface ObjectList {
  * (and decrypts it, for Secrets), not only the first. Throws KUBE_FAILED.
  */
 export async function countObjects(
-  ctx: Context,
-  api: ApiAccess,
+  api: KubeClient,
   path: string,
   readsAll: boolean,
 ): Promise<{ readonly count: number; readonly first?: string }> {
   let count = 0;
   let first: string | undefined;
-  for (let from = ''; ; ) {
-    const { status, body } = await listPage(ctx, api, path, { limit: readsAll ? PAGE : 1, from });
-    // The body of an error may quote what was read.
-    if (status !== 200) throw new QuorateError('KUBE_FAILED', `GET ${path}: HTTP ${status}`, { data: { status } });
-    const { items: page, metadata } = JSON.parse(body) as ObjectList;
-    const items = page ?? [];
+  const pages = paginate((after) => {
+    const request = {
+      ...METADATA_ONLY,
+      query: { limit: readsAll ? PAGE : 1, continue: after },
+      timeoutMs: REQUEST_TIMEOUT_MS,
+    };
+    return listAt<KubernetesObject>(api.request, path, request).catch((error: unknown) => {
+      const status = httpStatus(error);
+      // The message of an error may quote what was read.
+      throw status ? new QuorateError('KUBE_FAILED', `GET ${path}: HTTP ${status}`, { data: { status } }) : error;
+    });
+  });
+  for await (const { items, metadata } of pages) {
     count += items.length;
     const item = items[0]?.metadata;
-    first ??= item === undefined ? undefined : `${item.namespace ?? ''}/${item.name}`;
-    from = metadata.continue ?? '';
-    if (from === '' || !readsAll) {
-      count += readsAll ? 0 : (metadata.remainingItemCount ?? 0);
-      return { count, first };
-    }
+    first ??= item && `${item.namespace ?? ''}/${item.name}`;
+    if (!readsAll) return { count: count + (metadata?.remainingItemCount ?? 0), first };
   }
+  return { count, first };
 }

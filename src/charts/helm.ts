@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { helmArtifact } from '../artifacts/catalog.ts';
 import type { Artifact, CachedArtifact } from '../artifacts/types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
+import { kubeconfigOf } from '../cluster/kube/credentials.ts';
 import { ENDS_WITH_PARENT } from '../core/background.ts';
 import { describeExit, runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
@@ -67,10 +68,10 @@ export async function withHelm<T>(
     return join(directory, name);
   };
   try {
-    const server = kube?.config.getCurrentCluster()?.server;
+    const server = kube?.target.server;
     const env = {
       ...environmentOf(directory),
-      KUBECONFIG: await file('kubeconfig', kube?.config.exportConfig() ?? ''),
+      KUBECONFIG: await file('kubeconfig', kube ? kubeconfigOf(kube.target) : ''),
       ...(server === undefined ? {} : withoutProxy([new URL(server).hostname])),
     };
     // Helm's messages quote values, so they reach the journal only masked, as part of an error.

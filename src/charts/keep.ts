@@ -1,6 +1,7 @@
 // Keeps definitions and volumes when an add-on is removed, or drops them in a new version.
-import { listObjects, mergePatch } from '../cluster/charts/api.ts';
+import { listObjects } from '../cluster/charts/live-objects.ts';
 import type { ObjectRef } from '../cluster/charts/record.ts';
+import { mergePatch } from '../cluster/kube/resources.ts';
 import { isKept } from './objects.ts';
 import type { Resources } from './resources.ts';
 

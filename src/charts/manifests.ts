@@ -1,5 +1,5 @@
 // Applies manifests on the server side, deletes the objects that they drop, and rolls back after a failure.
-import { mergePatch } from '../cluster/charts/api.ts';
+
 import {
   type AddonRecord,
   describeObject,
@@ -11,6 +11,7 @@ import {
 } from '../cluster/charts/record.ts';
 import { DIGEST_ANNOTATION } from '../cluster/kube/addons.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
+import { applyPatch, mergePatch } from '../cluster/kube/resources.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
@@ -24,8 +25,7 @@ import { firstUnready } from './ready.ts';
 import { type AddonTools, appliedVersion, recordOf } from './run.ts';
 
 /** Not quorate's own field manager: a manifest that labels one of its namespaces must not remove its fields. */
-const APPLY_QUERY = '?fieldManager=quorate-addons&force=true&fieldValidation=Strict';
-const APPLY_HEADERS = { 'content-type': 'application/apply-patch+yaml' };
+const APPLY_QUERY = { fieldManager: 'quorate-addons', force: true, fieldValidation: 'Strict' };
 
 /** Throws ADDON_FAILED, ADDON_CONFLICT. */
 export async function applyManifests(tools: AddonTools, entry: AddonEntry, before?: AddonRecord): Promise<void> {
@@ -153,7 +153,7 @@ async function applyOne(
   const { ref, path } = found;
   const labels = { ...object.metadata.labels, [ENTRY_LABEL]: entry };
   const body = { ...object, metadata: { ...object.metadata, namespace: ref.namespace, labels } };
-  await api(`apply ${describeObject(ref)}`, path + APPLY_QUERY, { method: 'PATCH', body, headers: APPLY_HEADERS });
+  await api(`apply ${describeObject(ref)}`, path, { ...applyPatch(body), query: APPLY_QUERY });
   return ref;
 }
 

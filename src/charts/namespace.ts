@@ -1,5 +1,8 @@
-import { type Api, type LiveObject, mergePatch, unlessMissing } from '../cluster/charts/api.ts';
+import type { LiveObject } from '../cluster/charts/live-objects.ts';
 import type { AddonRecord } from '../cluster/charts/record.ts';
+import { unlessMissing } from '../cluster/kube/client.ts';
+import type { Api } from '../cluster/kube/resources.ts';
+import { mergePatch } from '../cluster/kube/resources.ts';
 import { type AddonEntry, namespaceOf } from '../spec/charts.ts';
 
 const ENFORCE = 'pod-security.kubernetes.io/enforce';

@@ -1,8 +1,10 @@
 // Whether the objects of an add-on are ready, by the rules of kubectl rollout status and kubectl wait.
-import type { V1Pod } from '@kubernetes/client-node';
-import { type LiveObject, listObjects } from '../cluster/charts/api.ts';
+
+import type { LiveObject } from '../cluster/charts/live-objects.ts';
+import { listObjects } from '../cluster/charts/live-objects.ts';
 import { WORKLOAD_KINDS } from '../cluster/charts/observe.ts';
 import { describeObject, type ObjectRef } from '../cluster/charts/record.ts';
+import type { V1Pod } from '../cluster/kube/api-types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import { podNotReadyReason } from '../cluster/kube/pod-trouble.ts';
 import { isReady } from '../cluster/kube/pods.ts';

@@ -1,10 +1,12 @@
 // Where the API serves an object of any kind.
-import { type Api, type ApiRequest, type LiveObject, unlessMissing } from '../cluster/charts/api.ts';
-import { describeObject, type ObjectRef } from '../cluster/charts/record.ts';
 
-interface ResourceList {
-  readonly resources: readonly { readonly name: string; readonly kind: string; readonly namespaced: boolean }[];
-}
+import type { LiveObject } from '../cluster/charts/live-objects.ts';
+import { describeObject, type ObjectRef } from '../cluster/charts/record.ts';
+import { unlessMissing } from '../cluster/kube/client.ts';
+import { discovery } from '../cluster/kube/objects.ts';
+import type { Api } from '../cluster/kube/resources.ts';
+import { objectPath } from '../cluster/kube/resources.ts';
+import type { ApiRequest } from '../cluster/kube/transport.ts';
 
 export interface Located {
   /** Without a namespace if the kind has none. */
@@ -21,17 +23,12 @@ export interface Resources {
 }
 
 export function resourcesOf(api: Api): Resources {
-  const known = new Map<string, ResourceList['resources']>();
+  const discover = discovery(api);
   const locate: Resources['locate'] = async (ref) => {
-    const base = `/${ref.apiVersion.includes('/') ? 'apis' : 'api'}/${encodeURI(ref.apiVersion)}`;
-    const find = () => known.get(base)?.find(({ kind, name }) => kind === ref.kind && !name.includes('/'));
-    // A definition may have been added since the last request.
-    if (!find()) known.set(base, (await unlessMissing(api<ResourceList>(`discover ${base}`, base)))?.resources ?? []);
-    const resource = find();
+    const resource = await discover([ref.apiVersion, ref.kind]);
     if (resource === undefined) return undefined;
     const namespace = resource.namespaced ? ref.namespace : undefined;
-    const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
-    return { ref: { ...ref, namespace }, path: `${base}${scope}/${resource.name}/${encodeURIComponent(ref.name)}` };
+    return { ref: { ...ref, namespace }, path: objectPath(resource, ref) };
   };
   // An operator's upgrade can retire the version that an object was written in.
   const inPreferredVersion = async (ref: ObjectRef): Promise<Located | undefined> => {

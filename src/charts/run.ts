@@ -1,8 +1,9 @@
 // What applying an entry needs, and what it writes into the entry's record.
-import { apiOf } from '../cluster/charts/api.ts';
+
 import { entryDigest } from '../cluster/charts/files.ts';
 import type { AddonRecord } from '../cluster/charts/record.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
+import { apiOf } from '../cluster/kube/client.ts';
 import type { Context } from '../core/context.ts';
 import { type AddonEntry, describeSource, namespaceOf } from '../spec/charts.ts';
 import type { ClusterSpec } from '../spec/types.ts';

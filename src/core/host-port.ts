@@ -2,3 +2,8 @@
 export function hostPort(host: string, port: number | string): string {
   return [host.includes(':') && !host.startsWith('[') ? `[${host}]` : host, port].join(':');
 }
+
+/** A URL's host without port and brackets. */
+export function bareHost(url: URL): string {
+  return url.hostname.replace(/^\[|\]$/g, '');
+}

@@ -12,7 +12,7 @@ export function isTimeout(error: unknown): boolean {
   return chain.some(
     (one) =>
       hasCode(one, 'WAIT_TIMED_OUT', 'COMMAND_TIMED_OUT') ||
-      // Timeout signals abort with TimeoutError; node:http and node-fetch report that as AbortError.
+      // Timeout signals abort with TimeoutError; node:http reports that as AbortError.
       ['TimeoutError', 'AbortError'].includes(one.name) ||
       TIMEOUT_WORDS.test(one.message),
   );

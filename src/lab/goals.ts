@@ -51,9 +51,7 @@ export const ordersPreserved: Goal = {
   check: async ({ ctx, fleet, notes }) => {
     try {
       const kube = await connectKube(ctx, fleet);
-      const core = kube.api(kube.library.CoreV1Api);
-      const read = () => core.readNamespacedConfigMap({ namespace: 'default', name: ORDERS_CONFIG_MAP });
-      const { metadata } = await kube.request(`read ${ORDERS_CONFIG_MAP}`, read);
+      const { metadata } = await kube.get('ConfigMap', { namespace: 'default', name: ORDERS_CONFIG_MAP });
       return metadata?.uid === notes[ORDERS_CONFIG_MAP]
         ? ok(`UID ${metadata?.uid}`)
         : failed('the ConfigMap was recreated');

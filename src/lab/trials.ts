@@ -1,8 +1,8 @@
 // Trials: a component fails on purpose while a client writes through the load balancer.
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { type ConditionResult, describeConditions, evaluate, failed, ok } from '../cluster/health/condition.ts';
-import { applyObject } from '../cluster/kube/client.ts';
 import { connectTo, readOperatorKubeconfig } from '../cluster/kube/connect.ts';
+import { applyObject } from '../cluster/kube/objects.ts';
 import { COMPONENT_LEASES, readLeases } from '../cluster/kube/read.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';

@@ -1,4 +1,6 @@
 // Reads the API objects that the controls evaluate.
+
+import { hasPolicy, readIsolatingPolicies } from '../cluster/hubble/isolation.ts';
 import type {
   RbacV1Subject,
   V1ClusterRole,
@@ -8,9 +10,9 @@ import type {
   V1Role,
   V1RoleBinding,
   V1ServiceAccount,
-} from '@kubernetes/client-node';
-import { hasPolicy, readIsolatingPolicies } from '../cluster/hubble/isolation.ts';
+} from '../cluster/kube/api-types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
+import type { KnownKind } from '../cluster/kube/kinds.ts';
 import { memoizeByObject } from '../core/per-object.ts';
 import { addonObjects } from '../node/addons/index.ts';
 import type { ClusterSpec } from '../spec/types.ts';
@@ -38,22 +40,18 @@ const FROM_MEMORY = { resourceVersion: '0' };
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readObjects(kube: KubeClient): Promise<ClusterObjects> {
-  const { api, library, request } = kube;
-  const core = api(library.CoreV1Api);
-  const rbac = api(library.RbacAuthorizationV1Api);
-  const list = async <T>(what: string, ask: () => Promise<{ items: T[] }>): Promise<readonly T[]> =>
-    (await request(`list ${what}`, ask)).items;
+  const list = async <K extends KnownKind>(kind: K) => (await kube.list(kind, FROM_MEMORY)).items;
   const [namespaces, pods, accounts, clusterRoles, roles, clusterBindings, bindings, policies, daemons] =
     await Promise.all([
-      list('namespaces', () => core.listNamespace(FROM_MEMORY)),
-      list('pods', () => core.listPodForAllNamespaces(FROM_MEMORY)),
-      list('service accounts', () => core.listServiceAccountForAllNamespaces(FROM_MEMORY)),
-      list('cluster roles', () => rbac.listClusterRole(FROM_MEMORY)),
-      list('roles', () => rbac.listRoleForAllNamespaces(FROM_MEMORY)),
-      list('cluster role bindings', () => rbac.listClusterRoleBinding(FROM_MEMORY)),
-      list('role bindings', () => rbac.listRoleBindingForAllNamespaces(FROM_MEMORY)),
+      list('Namespace'),
+      list('Pod'),
+      list('ServiceAccount'),
+      list('ClusterRole'),
+      list('Role'),
+      list('ClusterRoleBinding'),
+      list('RoleBinding'),
       readIsolatingPolicies(kube),
-      list('DaemonSets', () => api(library.AppsV1Api).listDaemonSetForAllNamespaces(FROM_MEMORY)),
+      list('DaemonSet'),
     ]);
   return {
     namespaces,

@@ -1,5 +1,5 @@
 // Finds the RBAC subjects that hold a permission, excluding Kubernetes and quorate.
-import type { V1PolicyRule } from '@kubernetes/client-node';
+import type { V1PolicyRule } from '../cluster/kube/api-types.ts';
 import { CLUSTER_ADMINS } from '../pki/names.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type Binding, type ClusterObjects, managedObjectKeys, type RbacRole, type Subject } from './objects.ts';

@@ -1,10 +1,14 @@
 // What a support bundle takes from the API: listed fields of listed kinds, and the secrets to search for.
 
-import type { V1Container, V1Pod } from '@kubernetes/client-node';
 import { parseDocuments } from '../charts/objects.ts';
-import type { Api, LiveObject } from '../cluster/charts/api.ts';
+import type { LiveObject } from '../cluster/charts/live-objects.ts';
 import { RECORD_TYPE, unpackObjects } from '../cluster/charts/record.ts';
 import { decodeRelease, RELEASE_TYPE } from '../cluster/charts/releases.ts';
+import type { V1Container, V1Pod } from '../cluster/kube/api-types.ts';
+import { paginate } from '../cluster/kube/pages.ts';
+import type { Api } from '../cluster/kube/resources.ts';
+import { listAt } from '../cluster/kube/resources.ts';
+import type { Query } from '../cluster/kube/transport.ts';
 import { ADDONS } from '../node/addons/catalogue.ts';
 import type { Collection } from './collection.ts';
 import type { KnownSecrets } from './known-secrets.ts';
@@ -22,15 +26,9 @@ interface Item extends LiveObject {
   readonly [field: string]: unknown;
 }
 
-async function* itemsOf<T = Item>(api: Api, path: string, query = ''): AsyncGenerator<T> {
-  let next = '';
-  do {
-    type Page = { readonly items: readonly T[] | null; readonly metadata: { readonly continue?: string } };
-    const url = `${path}?${query}limit=${PAGE}&continue=${encodeURIComponent(next)}`;
-    const page: Page = await api<Page>(`list ${path.slice(path.lastIndexOf('/') + 1)}`, url);
-    yield* page.items ?? [];
-    next = page.metadata.continue ?? '';
-  } while (next !== '');
+async function* itemsOf<T = Item>(api: Api, path: string, query?: Query): AsyncGenerator<T> {
+  const pages = paginate((after) => listAt<T>(api, path, { query: { ...query, limit: PAGE, continue: after } }));
+  for await (const { items } of pages) yield* items;
 }
 
 function pick(object: object | undefined, fields: readonly string[]): Readonly<Record<string, unknown>> {
@@ -69,7 +67,7 @@ const eventSummary = (event: Item) => ({
 interface Listing {
   readonly file: string;
   readonly paths: readonly string[];
-  readonly query?: string;
+  readonly query?: Query;
   readonly summary: (item: Item) => object;
 }
 
@@ -86,7 +84,7 @@ const LISTINGS: readonly Listing[] = [
   {
     file: 'node-events',
     paths: ['/api/v1/events'],
-    query: 'fieldSelector=involvedObject.kind%3DNode&',
+    query: { fieldSelector: 'involvedObject.kind=Node' },
     summary: eventSummary,
   },
 ];

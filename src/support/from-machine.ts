@@ -1,7 +1,7 @@
 // What a support bundle takes from a machine.
 import { basename } from 'node:path';
-import type { V1Pod } from '@kubernetes/client-node';
 import { parseDocuments } from '../charts/objects.ts';
+import type { V1Pod } from '../cluster/kube/api-types.ts';
 import { describeExit } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';

@@ -1,9 +1,9 @@
 // One archive for a bug report: collected by allow list, redacted, and searched for the secrets of the cluster.
 import { open, rm } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
-import { apiOf } from '../cluster/charts/api.ts';
 import { evaluate } from '../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
+import { apiOf } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { inspect } from '../cluster/observe/inspect-cluster.ts';
 import type { Observed } from '../cluster/observe/observed.ts';

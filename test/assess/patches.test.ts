@@ -1,8 +1,9 @@
 // Every kind of patch that the model proposes, applied with kubectl to objects in a real API server.
-import type { KubernetesObject } from '@kubernetes/client-node';
+
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { assess } from '../../src/assess/model/index.ts';
+import type { KubernetesObject } from '../../src/cluster/kube/api-types.ts';
 import { DEFAULT_TOLERATIONS, threeZones, ZONE } from '../helpers/assess/recordings.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { type ControlPlane, startControlPlane } from './control-plane.ts';

@@ -1,9 +1,10 @@
 // The model's placement against the real kube-scheduler. All cases run at once, each on its own nodes.
 // SEED and CASES choose other cases.
-import type { KubernetesObject, V1Node, V1Pod } from '@kubernetes/client-node';
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { recordObjects } from '../../src/assess/collect/sources.ts';
 import type { Kind, RecordedPod } from '../../src/assess/recording.ts';
+import type { KubernetesObject, V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import { mapLimit } from '../../src/core/concurrency.ts';
 import { type Case, randomCase, type Verdict, verdicts } from '../helpers/assess/random-cases.ts';
 import { HOSTNAME } from '../helpers/assess/recordings.ts';

@@ -11,9 +11,9 @@ import { openFleet } from '../../src/change/open-cluster.ts';
 import { chartFile, obtainChart } from '../../src/charts/fetch.ts';
 import { withHelm } from '../../src/charts/helm.ts';
 import { pullCharts } from '../../src/cli/bundle/charts.ts';
-import { apiOf } from '../../src/cluster/charts/api.ts';
 import { readRecords } from '../../src/cluster/charts/record.ts';
-import { createKubeClient } from '../../src/cluster/kube/client.ts';
+import { apiOf, createKubeClient } from '../../src/cluster/kube/client.ts';
+import { targetOf } from '../../src/cluster/kube/credentials.ts';
 import { openTunnel } from '../../src/cluster/kube/tunnel.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { cacheDir } from '../../src/core/paths.ts';
@@ -212,7 +212,11 @@ describe('a cluster with add-ons', () => {
     const fleet = openFleet(ctx, (await loadSpec(FILE)).spec);
     const { port } = await openTunnel(ctx, fleet.controlPlanes, { host: ADDRESS, port: 6443 });
     const route = { host: '127.0.0.1', port, servername: 'kubernetes' };
-    const kube = await createKubeClient(ctx, readFileSync(KUBECONFIG, 'utf8'), `https://${ADDRESS}:6443`, route);
+    const kube = await createKubeClient(
+      ctx,
+      { ...targetOf(readFileSync(KUBECONFIG, 'utf8')), server: `https://${ADDRESS}:6443` },
+      route,
+    );
     await withHelm(ctx, helmPath, { kube }, async ({ run: runHelm, directory }) => {
       expect(readFileSync(join(directory, 'kubeconfig'), 'utf8')).toContain(`127.0.0.1:${port}`);
       expect(await runHelm(['list', '-A', '-q'], 600_000)).toEqual({ stdout: 'shop\n' });

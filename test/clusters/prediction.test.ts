@@ -1,10 +1,10 @@
 // Prediction against reality: drills with --watch cut the power of a zone and of each worker. Every Service must keep
 // serving, return or stay down as the model of `quorate assess` predicted. Times are printed, not asserted.
 import { resolve } from 'node:path';
-import type { V1Node, V1Pod } from '@kubernetes/client-node';
 import { execa } from 'execa';
 import { beforeAll, expect, it } from 'vitest';
 import { resourcesOf } from '../../src/assess/collect/values.ts';
+import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { derivedSeed } from '../../src/drills/planning/select.ts';
 import { createRandom } from '../../src/drills/planning/targets.ts';

@@ -2,9 +2,9 @@
 // and the drills for applications run. Times are printed, not asserted.
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import type { V1Node, V1Pod, V1Service } from '@kubernetes/client-node';
 import { beforeAll, expect, it, vi } from 'vitest';
 import type { RebootReport } from '../../src/cli/commands/machine/reboot.ts';
+import type { V1Node, V1Pod, V1Service } from '../../src/cluster/kube/api-types.ts';
 import { isReady } from '../../src/cluster/kube/pods.ts';
 import type { StatusReport } from '../../src/cluster/status.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';

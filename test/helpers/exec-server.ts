@@ -34,10 +34,11 @@ interface SocketServer {
   handleUpgrade(request: object, socket: Duplex, head: Buffer, ready: (socket: Socket) => void): void;
 }
 
-/** From the Kubernetes client's copy of ws. Loaded on use: the bundled benchmarks have no node_modules. */
+/** Loaded on use: the bundled benchmarks have no node_modules. */
 function createSocketServer(options: object): SocketServer {
-  const ofClient = createRequire(createRequire(import.meta.url).resolve('@kubernetes/client-node'));
-  const { WebSocketServer } = ofClient('ws') as { WebSocketServer: new (options: object) => SocketServer };
+  const { WebSocketServer } = createRequire(import.meta.url)('ws') as {
+    WebSocketServer: new (options: object) => SocketServer;
+  };
   return new WebSocketServer(options);
 }
 

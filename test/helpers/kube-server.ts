@@ -2,7 +2,6 @@
 import { createServer, type IncomingHttpHeaders, type RequestListener, type Server } from 'node:http';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
-import { stringify } from 'yaml';
 import { createKubeClient, type KubeClient } from '../../src/cluster/kube/client.ts';
 import type { Context } from '../../src/core/context.ts';
 import { type Program, serveExec } from './exec-server.ts';
@@ -40,7 +39,7 @@ export async function startApi(
   if (program !== undefined) serveExec(server, program);
   const close = await listen(server, '127.0.0.1', 0);
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { kube: await createKubeClient(ctx, kubeconfig(url), url), requests, close };
+  return { kube: await createKubeClient(ctx, { server: url }), requests, close };
 }
 
 /** Where an API server listens over TLS, and what it presents, PEM. */
@@ -99,15 +98,4 @@ async function listen(server: Server, host: string, port: number): Promise<() =>
       server.closeAllConnections();
       server.close(() => resolve());
     });
-}
-
-function kubeconfig(server: string): string {
-  return stringify({
-    apiVersion: 'v1',
-    kind: 'Config',
-    clusters: [{ name: 'test', cluster: { server, 'insecure-skip-tls-verify': true } }],
-    users: [{ name: 'test', user: {} }],
-    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
-    'current-context': 'test',
-  });
 }

@@ -137,12 +137,6 @@ export async function startObjectApi(ctx: Context) {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const kubeconfig = JSON.stringify({
-    clusters: [{ name: 'a', cluster: { server: url, 'insecure-skip-tls-verify': true } }],
-    users: [{ name: 'a', user: {} }],
-    contexts: [{ name: 'a', context: { cluster: 'a', user: 'a' } }],
-    'current-context': 'a',
-  });
   const close = () => server.close().closeAllConnections();
-  return { kube: await createKubeClient(ctx, kubeconfig, url), objects, stuck, close };
+  return { kube: await createKubeClient(ctx, { server: url }), objects, stuck, close };
 }

@@ -1,6 +1,7 @@
 // Hosts and an API that react to what a reboot or a fence does, and keep a log of it.
-import type { V1Node, V1Pod } from '@kubernetes/client-node';
+
 import type { Toolbox } from '../../src/change/toolbox.ts';
+import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { Context } from '../../src/core/context.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import type { Machine } from '../../src/machines/machine.ts';

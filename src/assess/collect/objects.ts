@@ -1,6 +1,7 @@
 // What a recording keeps of objects other than pods. Each function names the fields that it copies.
-import type * as k8s from '@kubernetes/client-node';
+
 import { parse } from 'yaml';
+import type * as k8s from '../../cluster/kube/api-types.ts';
 import { flagValue, type Kinds, type RecordedWebhook } from '../recording.ts';
 import { controllerOf, hostOf, namedBy, resourcesOf, some } from './values.ts';
 
@@ -38,7 +39,7 @@ export function recordReplicaSet(set: k8s.V1StatefulSet): Kinds['replicaSets'][]
 export function recordCronJob({ metadata, spec, status }: k8s.V1CronJob): Kinds['cronJobs'][] {
   const { containers = [], initContainers = [] } = spec?.jobTemplate.spec?.template.spec ?? {};
   const images = [...initContainers, ...containers].flatMap(({ image }) => image ?? []);
-  const lastSuccessfulTime = status?.lastSuccessfulTime && String(status.lastSuccessfulTime);
+  const lastSuccessfulTime = status?.lastSuccessfulTime;
   return [{ ...namedBy(metadata), images, suspend: spec?.suspend || undefined, lastSuccessfulTime }];
 }
 

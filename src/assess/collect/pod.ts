@@ -1,5 +1,5 @@
 // What a recording keeps of a pod.
-import type { V1Container, V1Pod, V1PodSpec } from '@kubernetes/client-node';
+import type { V1Container, V1Pod, V1PodSpec } from '../../cluster/kube/api-types.ts';
 import { flagValue, type RecordedPod, type Resources } from '../recording.ts';
 import { controllerOf, hostOf, namedBy, resourcesOf, some } from './values.ts';
 

@@ -1,8 +1,9 @@
 // Records a running cluster. Each page is reduced as it arrives, so whole objects never pile up in memory.
-import type { KubernetesObject } from '@kubernetes/client-node';
-import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
-import { getJson } from '../../cluster/kube/get.ts';
+import type { KubernetesObject } from '../../cluster/kube/api-types.ts';
+import { apiOf, httpStatus, type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
+import type { Api } from '../../cluster/kube/resources.ts';
+import { listAt } from '../../cluster/kube/resources.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
@@ -21,7 +22,7 @@ export interface RecordOptions {
 
 interface Reader {
   readonly ctx: Context;
-  readonly connect: () => Promise<KubeClient>;
+  readonly api: Api;
   readonly namespaces: readonly string[];
   readonly count: (objects: number) => void;
 }
@@ -47,21 +48,17 @@ export async function recordCluster(
 ): Promise<Recording> {
   const recordedAt = new Date().toISOString();
   const kube = await connect();
-  const { body, notAfter } = await getJson<{ gitVersion?: string }>(
-    ctx,
-    kube,
-    'read the version',
-    '/version',
-    FIRST_REQUEST_MS,
-  ).catch((error: unknown) =>
-    httpStatus(error) === FORBIDDEN ? { body: undefined, notAfter: undefined } : Promise.reject(error),
-  );
+  const body = await kube
+    .request<{ gitVersion?: string }>('read the version', '/version', { timeoutMs: FIRST_REQUEST_MS })
+    .catch((error: unknown) => (httpStatus(error) === FORBIDDEN ? undefined : Promise.reject(error)));
+  const notAfter = kube.notAfter();
+  const api = apiOf(ctx, connect);
   let total = 0;
   const count = (objects: number): void => {
     total += objects;
     onProgress?.(total);
   };
-  const lists = await mapLimit(SOURCES, LISTS_AT_ONCE, (source) => read({ ctx, connect, namespaces, count }, source));
+  const lists = await mapLimit(SOURCES, LISTS_AT_ONCE, (source) => read({ ctx, api, namespaces, count }, source));
   const objects: Partial<Record<Kind, Items>> = {};
   for (const [index, { into }] of SOURCES.entries()) objects[into] = merged(objects[into], lists[index] as Items);
   const name = `the API server at ${new URL(kube.server).host}`;
@@ -154,27 +151,15 @@ async function getEach(reader: Reader, source: Source, base: string, namespace: 
 }
 
 /** Undefined if there is no such path. */
-async function find<T = KubernetesObject>({ ctx, connect }: Reader, path: string): Promise<T | undefined> {
-  try {
-    return (await getJson<T>(ctx, await connect(), `get ${path}`, path)).body;
-  } catch (error) {
-    if (httpStatus(error) === NOT_FOUND) return undefined;
-    throw error;
-  }
+function find<T = KubernetesObject>({ api }: Reader, path: string): Promise<T | undefined> {
+  return unlessMissing(api<T>(`get ${path}`, path));
 }
 
-interface Page {
-  readonly items?: KubernetesObject[] | null;
-  readonly metadata?: { readonly continue?: string };
-}
-
-async function list({ ctx, connect, count }: Reader, source: Source, base: string): Promise<Kinds[Kind][]> {
+async function list({ api, count }: Reader, source: Source, base: string): Promise<Kinds[Kind][]> {
   const what = `list ${resourceName(source)}`;
-  const pages = paginate(connect, async (kube, after) => {
-    const query = new URLSearchParams({ ...source.query, limit: String(PAGE_SIZE), ...(after && { continue: after }) });
-    const { items, metadata } = (await getJson<Page>(ctx, kube, what, `${base}/${source.resource}?${query}`)).body;
-    if (items === undefined) throw new Error(`${what}: the response is not a list`);
-    return { items: items ?? [], metadata: { _continue: metadata?.continue } };
+  const pages = paginate((after) => {
+    const query = { ...source.query, limit: PAGE_SIZE, continue: after };
+    return listAt<KubernetesObject>(api, `${base}/${source.resource}`, { query }, what);
   });
   const recorded: Kinds[Kind][] = [];
   for await (const { items } of pages) {

@@ -1,5 +1,5 @@
 // Everything that `quorate assess` reads from the API. Requests, the ClusterRole and --from all follow this table.
-import type { KubernetesObject } from '@kubernetes/client-node';
+import type { KubernetesObject } from '../../cluster/kube/api-types.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Kind, Kinds, Recording } from '../recording.ts';
 import * as objects from './objects.ts';

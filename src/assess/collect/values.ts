@@ -1,6 +1,6 @@
 // Values that several kinds of objects have.
-import type { V1ObjectMeta } from '@kubernetes/client-node';
-import { bareHost } from '../../cluster/kube/get.ts';
+import type { V1ObjectMeta } from '../../cluster/kube/api-types.ts';
+import { bareHost } from '../../core/host-port.ts';
 import { ACCEPT_ANNOTATION, type Named, type Resources } from '../recording.ts';
 
 export function namedBy(metadata: V1ObjectMeta | undefined): Named {

@@ -3,6 +3,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
+import { paginate } from '../../cluster/kube/pages.ts';
 import { readNodeHeartbeat } from '../../cluster/kube/read.ts';
 import { readRevision } from '../../cluster/kube/reconcile.ts';
 import type { Context } from '../../core/context.ts';
@@ -69,14 +70,8 @@ async function checkServers(ctx: Context, { fleet }: Toolbox, { restored }: Kube
 
 async function countSecrets(kube: KubeClient): Promise<number> {
   let total = 0;
-  let _continue: string | undefined;
-  do {
-    const page = await kube.request('list Secrets', () =>
-      kube.api(kube.library.CoreV1Api).listSecretForAllNamespaces({ limit: 100, _continue }),
-    );
-    total += page.items.length;
-    _continue = page.metadata?._continue || undefined;
-  } while (_continue !== undefined);
+  const pages = paginate((after) => kube.list('Secret', { limit: 100, continue: after }));
+  for await (const { items } of pages) total += items.length;
   return total;
 }
 

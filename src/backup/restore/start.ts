@@ -6,9 +6,9 @@ import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { balancerSteps } from '../../change/steps/load-balancers.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
-import { applyObject } from '../../cluster/kube/client.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { deleteNode } from '../../cluster/kube/cordon.ts';
+import { applyObject } from '../../cluster/kube/objects.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import { readKube } from '../../cluster/kube/read.ts';
 import {

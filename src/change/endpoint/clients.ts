@@ -1,5 +1,5 @@
 // Finds who still uses an old address of the API: in files, open connections, pods and ConfigMaps.
-import type { V1ConfigMap, V1Pod } from '@kubernetes/client-node';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { containersOf, HOST_VARIABLE, PORT_VARIABLE } from '../../cluster/kube/api-users.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
@@ -102,11 +102,7 @@ type Connect = () => Promise<KubeClient>;
 
 async function listPods(connect: Connect): Promise<V1Pod[]> {
   const pods: V1Pod[] = [];
-  const pages = paginate<V1Pod>(connect, (kube, _continue) =>
-    kube.request('list pods', () =>
-      kube.api(kube.library.CoreV1Api).listPodForAllNamespaces({ limit: PAGE, _continue }),
-    ),
-  );
+  const pages = paginate(async (after) => (await connect()).list('Pod', { limit: PAGE, continue: after }));
   for await (const { items } of pages) pods.push(...items);
   return pods.filter(
     ({ status, metadata }) => !/Succeeded|Failed/.test(status?.phase ?? '') && !metadata?.deletionTimestamp,
@@ -119,11 +115,7 @@ async function configMapClients(
   addresses: readonly string[],
 ): Promise<EndpointClient[]> {
   const found: EndpointClient[] = [];
-  const pages = paginate<V1ConfigMap>(connect, (kube, _continue) =>
-    kube.request('list ConfigMaps', () =>
-      kube.api(kube.library.CoreV1Api).listConfigMapForAllNamespaces({ limit: PAGE, _continue }),
-    ),
-  );
+  const pages = paginate(async (after) => (await connect()).list('ConfigMap', { limit: PAGE, continue: after }));
   for await (const { items } of pages) {
     for (const { metadata, data = {} } of items) {
       const name = `ConfigMap ${metadata?.namespace}/${metadata?.name}`;

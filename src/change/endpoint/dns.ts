@@ -1,5 +1,5 @@
 // kubeadm starts all DNS pods on the first node, where they stay until something deletes one.
-import type { V1Pod } from '@kubernetes/client-node';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { evictPod, isReady } from '../../cluster/kube/pods.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -87,9 +87,7 @@ async function spread(ctx: Context, tools: Toolbox): Promise<void> {
 
 async function dnsPods(kube: KubeClient): Promise<readonly V1Pod[]> {
   const selector = { namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' };
-  const { items } = await kube.request('list DNS pods', () =>
-    kube.api(kube.library.CoreV1Api).listNamespacedPod(selector),
-  );
+  const { items } = await kube.list('Pod', selector);
   return items.filter(
     ({ metadata, status }) => !metadata?.deletionTimestamp && !/Failed|Succeeded/.test(status?.phase ?? ''),
   );

@@ -1,5 +1,5 @@
 // Writes the endpoint into kubeadm's configuration, from which joining control planes get their certificates.
-import type { V1ConfigMap } from '@kubernetes/client-node';
+
 import { parseDocument } from 'yaml';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { ENDPOINT_SAVED_DIR } from '../../node/paths.ts';
@@ -8,7 +8,7 @@ import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import { isCurrent, isJoined, recordedEndpoint, seenMachines } from './addresses.ts';
 import { apiCertificateOf } from './certificate.ts';
-import { patch, read } from './objects.ts';
+import { patch } from './objects.ts';
 
 const KUBEADM_CONFIG = { kind: 'ConfigMap', namespace: 'kube-system', name: 'kubeadm-config' } as const;
 
@@ -35,7 +35,7 @@ export function kubeadmConfigSteps(spec: ClusterSpec, observed: Observed): Step[
       why: 'kubeadm issues the certificates of new control planes from it',
       run: async (ctx, tools) => {
         const kube = await tools.kube(ctx);
-        const { data, metadata } = await read<V1ConfigMap>(kube, KUBEADM_CONFIG);
+        const { data, metadata } = await kube.get('ConfigMap', KUBEADM_CONFIG);
         const content = data?.ClusterConfiguration ?? '';
         const path = `${ENDPOINT_SAVED_DIR}/kubeadm-config.yaml`;
         await tools.fleet.machine(holder.machine.name).writeFiles(ctx, [{ path, content, mode: 0o600 }]);

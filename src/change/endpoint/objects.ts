@@ -1,5 +1,3 @@
-// Points cluster-info, kube-proxy and the pod network away from old addresses.
-import type { KubernetesObject, V1ConfigMap, V1DaemonSet } from '@kubernetes/client-node';
 import {
   type ApiUser,
   HOST_VARIABLE,
@@ -9,6 +7,7 @@ import {
 } from '../../cluster/kube/api-users.ts';
 import { rolloutProblem } from '../../cluster/kube/ca-bundle.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
+import { strategicPatch } from '../../cluster/kube/resources.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
@@ -85,7 +84,8 @@ async function whyStalled(kube: KubeClient, observed: Observed, { readers }: Api
   );
   for (const reader of readers.filter(({ kind }) => kind === 'DaemonSet')) {
     if (lost.length > 0) return `its pods restart only once these nodes are back: ${someOf(lost)}`;
-    const isManual = (await read<V1DaemonSet>(kube, reader)).spec?.updateStrategy?.type === 'OnDelete';
+    const isManual =
+      reader.kind !== 'Deployment' && (await kube.get(reader.kind, reader)).spec?.updateStrategy?.type === 'OnDelete';
     if (isManual && (await rolloutProblem(kube, reader)) !== undefined)
       return `${nameOf(reader)} has the strategy OnDelete: delete its pods, then run quorate up`;
   }
@@ -105,21 +105,9 @@ async function awaitProxies(ctx: Context, { fleet }: Toolbox, observed: Observed
 
 type Named = Pick<ApiUser, 'kind' | 'namespace' | 'name'>;
 
-const headerOf = ({ kind, namespace, name }: Named) => ({
-  apiVersion: kind === 'ConfigMap' ? 'v1' : 'apps/v1',
-  kind,
-  metadata: { namespace, name },
-});
-
-export function read<T extends KubernetesObject>(kube: KubeClient, object: Named): Promise<T> {
-  return kube.request(`read ${nameOf(object)}`, () => kube.objects.read<T>(headerOf(object)));
-}
-
 /** A strategic merge patch. */
 export async function patch(kube: KubeClient, object: Named, fields: Readonly<Record<string, object>>): Promise<void> {
-  const header = headerOf(object);
-  const body = { ...header, ...fields, metadata: { ...header.metadata, ...fields.metadata } };
-  await kube.request(`change ${nameOf(object)}`, () => kube.objects.patch(body));
+  await kube.patch(`change ${nameOf(object)}`, object.kind, object, strategicPatch(fields));
 }
 
 /** One request changes the address and the mark. */
@@ -128,13 +116,13 @@ async function setAddress(kube: KubeClient, user: ApiUser, address: string, mark
   const variables = { [HOST_VARIABLE]: host, [PORT_VARIABLE]: String(port) };
   const metadata = { annotations: { [MOVING_ANNOTATION]: mark } };
   if (user.kind === 'ConfigMap') {
-    const { data = {} } = await read<V1ConfigMap>(kube, user);
+    const { data = {} } = await kube.get('ConfigMap', user);
     const kubeconfigs = Object.entries(data)
       .filter(([key]) => key.startsWith('kubeconfig'))
       .map(([key, text]) => [key, text.replace(SERVER_LINE, `$1https://${address}`)]);
     return patch(kube, user, { metadata, data: data[HOST_VARIABLE] ? variables : Object.fromEntries(kubeconfigs) });
   }
-  const pod = (await read<V1DaemonSet>(kube, user)).spec?.template.spec;
+  const pod = (await kube.get(user.kind, user)).spec?.template.spec;
   const changed = (['initContainers', 'containers'] as const).flatMap((field) => {
     const all = pod?.[field] ?? [];
     const holders = all.filter(({ env }) => env?.some(({ name, value }) => name === HOST_VARIABLE && value));

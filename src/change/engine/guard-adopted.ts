@@ -33,7 +33,7 @@ export async function refuseOtherCluster(ctx: Context, tools: Toolbox, observed:
   const { spec } = tools.fleet;
   const identity = identityOf(spec);
   if (identity === undefined || observed.kube === undefined) return;
-  const id = await readClusterId(ctx, await tools.kube(ctx));
+  const id = await readClusterId(await tools.kube(ctx));
   if (id === identity.id) return;
   const text = `the machines run another cluster than ${spec.name}: kube-system has the UID ${id}, not ${identity.id}`;
   throw new QuorateError('FOREIGN_MACHINE', text, {

@@ -1,5 +1,6 @@
 // The entry test for joins and upgrades: kubeadm must write what runs, or it would drop the owner's changes.
 import type { KubeClient } from '../../cluster/kube/client.ts';
+import { unlessMissing } from '../../cluster/kube/client.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -11,10 +12,10 @@ import { MANIFESTS_DIR } from '../../node/paths.ts';
 import { isNode } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { hideSecrets } from '../files/changed-lines.ts';
-import { ifFound, type Json, type KubeadmConfig, NAMESPACE, readConfigMapKey, readKubeadmConfig } from './config.ts';
+import { type Json, type KubeadmConfig, NAMESPACE, readConfigMapKey, readKubeadmConfig } from './config.ts';
 import { type Change, compareObjects, nameOf, type Objects, splitImage, type Target } from './differences.ts';
 import { isChangingVersion, isMember, isUpgrading } from './machines.ts';
-import { imageOf, type NodeState, plain, readNode, render, replaceCoreDns, versionOf } from './render.ts';
+import { imageOf, type NodeState, readNode, render, replaceCoreDns, versionOf } from './render.ts';
 import { correctSettings } from './settings.ts';
 
 const MACHINES_AT_ONCE = 16;
@@ -62,7 +63,7 @@ export interface NodeChanges {
   readonly corefile?: string;
 }
 
-/** Changes nothing. Throws the errors of KubeClient.request, MACHINE_UNREACHABLE. */
+/** Changes nothing. Throws the errors of KubeClient, MACHINE_UNREACHABLE. */
 export async function compareWithKubeadm(
   ctx: Context,
   fleet: Fleet,
@@ -102,13 +103,12 @@ export function describeDifference({ machines, component, what, running, kubeadm
 
 /** The Deployment of CoreDNS and the DaemonSet of kube-proxy, unless Helm or another tool manages them. */
 export async function readAddons(kube: KubeClient): Promise<{ readonly coreDns?: Json; readonly proxy?: Json }> {
-  const apps = kube.api(kube.library.AppsV1Api);
   const found = await Promise.all([
-    ifFound(kube, 'coredns', () => apps.readNamespacedDeployment({ namespace: NAMESPACE, name: 'coredns' })),
-    ifFound(kube, 'kube-proxy', () => apps.readNamespacedDaemonSet({ namespace: NAMESPACE, name: 'kube-proxy' })),
+    unlessMissing(kube.get('Deployment', { namespace: NAMESPACE, name: 'coredns' })),
+    unlessMissing(kube.get('DaemonSet', { namespace: NAMESPACE, name: 'kube-proxy' })),
   ]);
   const [coreDns, proxy] = found.map((object) =>
-    object && object.metadata?.labels?.['app.kubernetes.io/managed-by'] === undefined ? plain(object) : undefined,
+    object && object.metadata?.labels?.['app.kubernetes.io/managed-by'] === undefined ? object : undefined,
   );
   return { coreDns, proxy };
 }

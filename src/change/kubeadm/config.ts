@@ -1,6 +1,7 @@
 // kubeadm's configuration in the cluster: the ConfigMaps kubeadm-config and kubelet-config.
 import { parse } from 'yaml';
-import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { mergePatch } from '../../cluster/kube/resources.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { writeYaml } from '../../core/yaml.ts';
@@ -42,19 +43,8 @@ export const CONFIG_MAPS = {
   kubelet: { name: 'kubelet-config', key: 'kubelet' },
 } as const;
 
-/** Undefined if the API has no such object. */
-export async function ifFound<T>(kube: KubeClient, what: string, read: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await kube.request(`read ${what}`, read);
-  } catch (error) {
-    if (httpStatus(error) === 404) return undefined;
-    throw error;
-  }
-}
-
 export async function readConfigMapKey(kube: KubeClient, name: string, key: string): Promise<string | undefined> {
-  const core = kube.api(kube.library.CoreV1Api);
-  return (await ifFound(kube, name, () => core.readNamespacedConfigMap({ namespace: NAMESPACE, name })))?.data?.[key];
+  return (await unlessMissing(kube.get('ConfigMap', { namespace: NAMESPACE, name })))?.data?.[key];
 }
 
 /** Throws KUBEADM_UNFIT. */
@@ -92,13 +82,9 @@ export function isObject(value: unknown): value is Json {
 }
 
 export async function writeConfigPart(kube: KubeClient, part: keyof KubeadmConfig, content: Json): Promise<void> {
-  const { library } = kube;
   const { name, key } = CONFIG_MAPS[part];
   const body = { data: { [key]: writeYaml(content, { sortKeys: true }) } };
-  const merge = library.setHeaderOptions('Content-Type', library.PatchStrategy.MergePatch);
-  await kube.request(`update ${name}`, () =>
-    kube.api(library.CoreV1Api).patchNamespacedConfigMap({ namespace: NAMESPACE, name, body }, merge),
-  );
+  await kube.patch(`update ${name}`, 'ConfigMap', { namespace: NAMESPACE, name }, mergePatch(body));
 }
 
 export function documents(...contents: readonly Json[]): string {

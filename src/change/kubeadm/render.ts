@@ -1,6 +1,5 @@
 // What runs on a node, and what its kubeadm would write.
 import { posix } from 'node:path';
-import type { V1Deployment } from '@kubernetes/client-node';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -139,13 +138,6 @@ export async function render(
 
 /** With `dryRun`, returns the Deployment with the API server's defaults and changes nothing. */
 export async function replaceCoreDns(kube: KubeClient, deployment: Json, dryRun?: 'All'): Promise<Json> {
-  const request = { namespace: NAMESPACE, name: 'coredns', body: deployment as V1Deployment, dryRun };
-  const apps = kube.api(kube.library.AppsV1Api);
   const what = `${dryRun ? 'compare' : 'update'} the Deployment coredns`;
-  return plain(await kube.request(what, () => apps.replaceNamespacedDeployment(request)));
-}
-
-/** The library's objects are instances of classes, with keys for absent fields. */
-export function plain(object: object): Json {
-  return JSON.parse(JSON.stringify(object)) as Json;
+  return kube.replace(what, 'Deployment', { namespace: NAMESPACE, name: 'coredns' }, deployment, { query: { dryRun } });
 }

@@ -1,5 +1,6 @@
 // After the last control plane: CoreDNS, kube-proxy, and the version in kubeadm's configuration.
 import type { KubeClient } from '../../cluster/kube/client.ts';
+import { jsonPatch } from '../../cluster/kube/resources.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
@@ -56,27 +57,23 @@ async function upgradeCoreDns(ctx: Context, kube: KubeClient, running: Json, wan
     metadata: { name, namespace, labels, annotations },
     spec: { ...specOf(source), replicas: specOf(running).replicas },
   });
-  const apps = kube.api(kube.library.AppsV1Api);
   await replaceCoreDns(kube, withSpec(wanted));
   const undo = () => replaceCoreDns(kube, withSpec(running));
   await awaitRollout(ctx, 'CoreDNS', imageOf(specOf(wanted).template), undo, async () => {
-    const read = () => apps.readNamespacedDeployment({ namespace: NAMESPACE, name: 'coredns' });
-    const { metadata, spec, status = {} } = await kube.request('read coredns', read);
+    const { metadata, spec, status = {} } = await kube.get('Deployment', { namespace: NAMESPACE, name: 'coredns' });
     const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
     return status.observedGeneration === metadata?.generation && counts.every((pods = 0) => pods === spec?.replicas);
   });
 }
 
 async function upgradeProxy(ctx: Context, kube: KubeClient, running: Json, version: string): Promise<void> {
-  const { library } = kube;
-  const apps = kube.api(library.AppsV1Api);
   const place = { namespace: NAMESPACE, name: 'kube-proxy' };
   const setImage = (value: string) =>
-    kube.request('update the DaemonSet kube-proxy', () =>
-      apps.patchNamespacedDaemonSet(
-        { ...place, body: [{ op: 'replace', path: '/spec/template/spec/containers/0/image', value }] },
-        library.setHeaderOptions('Content-Type', library.PatchStrategy.JsonPatch),
-      ),
+    kube.patch(
+      'update the DaemonSet kube-proxy',
+      'DaemonSet',
+      place,
+      jsonPatch([{ op: 'replace', path: '/spec/template/spec/containers/0/image', value }]),
     );
   const former = imageOf(specOf(running).template);
   const image = `${splitImage(former).repository}:${version}`;
@@ -89,9 +86,7 @@ async function upgradeProxy(ctx: Context, kube: KubeClient, running: Json, versi
     image,
     () => setImage(former),
     async () => {
-      const { metadata, spec, status } = await kube.request('read kube-proxy', () =>
-        apps.readNamespacedDaemonSet(place),
-      );
+      const { metadata, spec, status } = await kube.get('DaemonSet', place);
       if (spec?.updateStrategy?.type === 'OnDelete') return true;
       const isNew = status?.observedGeneration === metadata?.generation && (status?.updatedNumberScheduled ?? 0) > 0;
       const isDone =

@@ -1,7 +1,8 @@
 // Whether a rebooted machine serves again. The API shows the state of the former boot for a while, so it is compared
 // with the machine.
-import type { V1Pod } from '@kubernetes/client-node';
+
 import { readMemberStatus } from '../../cluster/etcd/membership.ts';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { isDaemonSetPod, isReady, MIRROR_ANNOTATION, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import { readNode } from '../../cluster/kube/read-node.ts';
 import { awaitsNetwork } from '../../cluster/kube/without-network.ts';

@@ -1,5 +1,5 @@
 // Migrates one node to another pod network. Its pods are evicted or restarted; everything else keeps running.
-import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { uncordonNode } from '../../cluster/kube/cordon.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
 import {
@@ -156,13 +156,7 @@ async function awaitReachable(ctx: Context, tools: Toolbox, name: string): Promi
 }
 
 async function healthAddress(kube: KubeClient, node: string): Promise<string | undefined> {
-  const custom = kube.api(kube.library.CustomObjectsApi);
-  const object = await kube.request(`read CiliumNode ${node}`, () => custom.getClusterCustomObject(ciliumNode(node)));
-  return (object as { readonly spec?: { readonly health?: { readonly ipv4?: string } } }).spec?.health?.ipv4;
-}
-
-function ciliumNode(name: string) {
-  return { group: 'cilium.io', version: 'v2', plural: 'ciliumnodes', name };
+  return (await kube.get('CiliumNode', { name: node })).spec?.health?.ipv4;
 }
 
 /** Also deletes the CiliumNode: while it exists, other agents keep tunnelling packets to the node. */
@@ -172,12 +166,7 @@ async function awaitNoAgent(ctx: Context, tools: Toolbox, name: string): Promise
     (await agentsOn(await tools.kube(ctx), name)).length === 0 ? true : 'the agent pod still exists',
   );
   const kube = await tools.kube(ctx);
-  try {
-    const custom = kube.api(kube.library.CustomObjectsApi);
-    await kube.request(`delete CiliumNode ${name}`, () => custom.deleteClusterCustomObject(ciliumNode(name)));
-  } catch (error) {
-    if (httpStatus(error) !== 404) throw error;
-  }
+  await unlessMissing(kube.delete(`delete CiliumNode ${name}`, 'CiliumNode', { name }));
 }
 
 async function agentsOn(kube: KubeClient, node: string) {

@@ -1,6 +1,6 @@
 // Declares a node dead, so that its pods start elsewhere at once. A StatefulSet's pod must never run twice, so this
 // needs evidence that the machine is off.
-import type { V1Pod } from '@kubernetes/client-node';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { fencedBootOf, OUT_OF_SERVICE, removeOutOfService, taintOutOfService } from '../../cluster/kube/fence.ts';
 import { drainActionFor, MIRROR_ANNOTATION, podName, podsOnNode } from '../../cluster/kube/pods.ts';
@@ -105,9 +105,7 @@ async function forceDelete(kube: KubeClient, pod: V1Pod): Promise<void> {
   const { name = '', namespace = '', uid } = pod.metadata ?? {};
   const body = { gracePeriodSeconds: 0, preconditions: { uid } };
   try {
-    await kube.request(`delete pod ${podName(pod)}`, () =>
-      kube.api(kube.library.CoreV1Api).deleteNamespacedPod({ name, namespace, body }),
-    );
+    await kube.delete(`delete pod ${podName(pod)}`, 'Pod', { name, namespace }, body);
   } catch (error) {
     if (![404, 409].includes(httpStatus(error) ?? 0)) throw error;
   }
@@ -129,17 +127,12 @@ async function warningsOf(kube: KubeClient, pods: readonly V1Pod[]): Promise<rea
 }
 
 async function hasLocalVolume(kube: KubeClient, { metadata, spec }: V1Pod): Promise<boolean> {
-  const core = kube.api(kube.library.CoreV1Api);
   const namespace = metadata?.namespace ?? '';
   for (const name of (spec?.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? [])) {
-    const claim = await kube.request(`read claim ${name}`, () =>
-      core.readNamespacedPersistentVolumeClaim({ namespace, name }),
-    );
+    const claim = await kube.get('PersistentVolumeClaim', { namespace, name });
     const { volumeName } = claim.spec ?? {};
     if (volumeName === undefined) continue;
-    const volume = await kube.request(`read volume ${volumeName}`, () =>
-      core.readPersistentVolume({ name: volumeName }),
-    );
+    const volume = await kube.get('PersistentVolume', { name: volumeName });
     const rules = (volume.spec?.nodeAffinity?.required?.nodeSelectorTerms ?? []).flatMap((term) => [
       ...(term.matchExpressions ?? []),
       ...(term.matchFields ?? []),

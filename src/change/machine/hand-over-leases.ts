@@ -2,6 +2,7 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { machineOfHolder } from '../../cluster/kube/elections.ts';
 import { COMPONENT_LEASES } from '../../cluster/kube/read.ts';
+import { jsonPatch } from '../../cluster/kube/resources.ts';
 import { machineOfHost } from '../../cluster/observe/lease-holders.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
@@ -38,10 +39,8 @@ async function handOver(
   machine: string,
   name: string,
 ): Promise<void> {
-  const leases = kube.api(kube.library.CoordinationV1Api);
   const lease = { namespace: 'kube-system', name };
-  const holder = async () =>
-    (await kube.request(`read the lease of ${name}`, () => leases.readNamespacedLease(lease))).spec?.holderIdentity;
+  const holder = async () => (await kube.get('Lease', lease)).spec?.holderIdentity;
   const leader = await holder();
   if (machineOfHost(fleet.spec, machineOfHolder(leader)) !== machine) return;
   // Two leaders would act at once unless this one has provably exited. The kubelet restarts it with a new identity.
@@ -52,5 +51,5 @@ async function handOver(
     { op: 'test', path: '/spec/holderIdentity', value: leader },
     { op: 'replace', path: '/spec/holderIdentity', value: '' },
   ];
-  await kube.request(`release the lease of ${name}`, () => leases.patchNamespacedLease({ ...lease, body }));
+  await kube.patch(`release the lease of ${name}`, 'Lease', lease, jsonPatch(body));
 }

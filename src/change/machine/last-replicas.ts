@@ -1,6 +1,6 @@
 // Keeps replicated workloads up during a drain, even without a PodDisruptionBudget: after one node's drain, all
 // replicas are often on the next.
-import type { V1Pod } from '@kubernetes/client-node';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import { drainActionFor, isReady, podName, podsOnNode } from '../../cluster/kube/pods.ts';
@@ -39,12 +39,9 @@ async function withoutReplicaElsewhere(
   node: string,
   pods: readonly V1Pod[],
 ): Promise<readonly { readonly pod: V1Pod; readonly replicas: number }[]> {
-  const core = kube.api(kube.library.CoreV1Api);
   const all: V1Pod[] = [];
   for (const namespace of new Set(pods.map(({ metadata }) => metadata?.namespace ?? '')))
-    all.push(
-      ...(await kube.request(`list the pods of ${namespace}`, () => core.listNamespacedPod({ namespace }))).items,
-    );
+    all.push(...(await kube.list('Pod', { namespace })).items);
   return pods.flatMap((pod) => {
     const replicas = all.filter((other) => ownerOf(other) === ownerOf(pod) && drainActionFor(other) === 'evict');
     const isSafe = replicas.some((other) => other.spec?.nodeName !== node && serves(other));

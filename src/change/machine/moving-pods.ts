@@ -1,5 +1,5 @@
-import type { V1Pod } from '@kubernetes/client-node';
 import { forecastDrain } from '../../assess/drains.ts';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';

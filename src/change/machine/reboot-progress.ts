@@ -1,6 +1,7 @@
 // The progress of `quorate machine reboot`. It is in the cluster, so that any operator can resume the run.
 import * as z from 'zod';
-import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { mergePatch } from '../../cluster/kube/resources.ts';
 import { parseJson } from '../../core/text.ts';
 
 /** One key for each machine, so that parallel steps do not conflict. It exists only while a run is unfinished. */
@@ -26,10 +27,7 @@ export type RebootProgress = ReadonlyMap<string, RebootEntry>;
 
 /** By machine. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readProgress(kube: KubeClient): Promise<RebootProgress> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const found = await unlessMissing(
-    kube.request('read the progress of reboots', () => core.readNamespacedConfigMap(PROGRESS_MAP)),
-  );
+  const found = await unlessMissing(kube.get('ConfigMap', PROGRESS_MAP));
   const oldestMs = Date.now() - RESUMABLE_MS;
   return new Map(
     Object.entries(found?.data ?? {}).flatMap(([name, text]) => {
@@ -44,35 +42,18 @@ export async function writeProgress(
   kube: KubeClient,
   changes: Readonly<Record<string, Omit<RebootEntry, 'at'> | null>>,
 ): Promise<void> {
-  const { library } = kube;
-  const core = kube.api(library.CoreV1Api);
   const at = new Date().toISOString();
   const data = Object.fromEntries(
     Object.entries(changes).map(([name, value]) => [name, value && JSON.stringify({ ...value, at })]),
   );
-  const merge = library.setHeaderOptions('Content-Type', library.PatchStrategy.MergePatch);
   const what = 'record the progress of reboots';
-  const patch = () =>
-    kube.request(what, () => core.patchNamespacedConfigMap({ ...PROGRESS_MAP, body: { data } }, merge));
+  const patch = () => kube.patch(what, 'ConfigMap', PROGRESS_MAP, mergePatch({ data }));
   if ((await unlessMissing(patch())) !== undefined) return;
-  const { namespace } = PROGRESS_MAP;
-  await kube.request(what, () => core.createNamespacedConfigMap({ namespace, body: { metadata: PROGRESS_MAP } }));
+  await kube.create(what, 'ConfigMap', { metadata: PROGRESS_MAP });
   await patch();
 }
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function deleteProgress(kube: KubeClient): Promise<void> {
-  const core = kube.api(kube.library.CoreV1Api);
-  await unlessMissing(
-    kube.request('delete the progress of reboots', () => core.deleteNamespacedConfigMap(PROGRESS_MAP)),
-  );
-}
-
-async function unlessMissing<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (httpStatus(error) === 404) return undefined;
-    throw error;
-  }
+  await unlessMissing(kube.delete('delete the progress of reboots', 'ConfigMap', PROGRESS_MAP));
 }

@@ -25,11 +25,8 @@ export interface Heartbeat {
 
 /** Undefined if the node has no Lease. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readHeartbeat(kube: KubeClient, name: string): Promise<Heartbeat | undefined> {
-  const coordination = kube.api(kube.library.CoordinationV1Api);
   try {
-    const { spec } = await kube.request(`read the lease of ${name}`, () =>
-      coordination.readNamespacedLease({ namespace: 'kube-node-lease', name }),
-    );
+    const { spec } = await kube.get('Lease', { namespace: 'kube-node-lease', name });
     // The kubelet renews it after a quarter of its duration.
     return {
       renewedMs: new Date(spec?.renewTime ?? 0).getTime(),

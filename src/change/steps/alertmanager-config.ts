@@ -1,7 +1,7 @@
 // Copies the operator's alertmanager.yml into a Secret of the cluster.
 import { isScalar, parseDocument, visit } from 'yaml';
 import { addonKey, DIGEST_ANNOTATION, MANAGED_BY, stampAddon } from '../../cluster/kube/addons.ts';
-import { applyObject } from '../../cluster/kube/client.ts';
+import { applyObject } from '../../cluster/kube/objects.ts';
 import { type AlertmanagerFile, readAlertmanagerFile } from '../../cluster/observe/alertmanager-config.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';

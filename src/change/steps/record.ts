@@ -1,5 +1,5 @@
 // Updates the cluster's record (node/cluster-record.ts).
-import { applyObject } from '../../cluster/kube/client.ts';
+import { applyObject } from '../../cluster/kube/objects.ts';
 import { removableMachines } from '../../cluster/observe/leaving.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { type ClusterRecord, recordAfterChange, recordObject } from '../../node/cluster-record.ts';

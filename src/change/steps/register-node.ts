@@ -1,5 +1,5 @@
 // Registers a node again whose object was deleted while its machine runs.
-import type { V1Pod } from '@kubernetes/client-node';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { deletePod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import { named, readNodes } from '../../cluster/kube/read.ts';

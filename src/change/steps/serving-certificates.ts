@@ -1,4 +1,4 @@
-import type { V1CertificateSigningRequest } from '@kubernetes/client-node';
+import type { V1CertificateSigningRequest } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -60,9 +60,7 @@ async function approveAll(
 
 async function readRequests(kube: KubeClient): Promise<readonly V1CertificateSigningRequest[]> {
   const fieldSelector = 'spec.signerName=kubernetes.io/kubelet-serving';
-  const { items } = await kube.request('list certificate requests', () =>
-    kube.api(kube.library.CertificatesV1Api).listCertificateSigningRequest({ fieldSelector }),
-  );
+  const { items } = await kube.list('CertificateSigningRequest', { fieldSelector });
   return items;
 }
 
@@ -96,12 +94,10 @@ async function approve(kube: KubeClient, request: V1CertificateSigningRequest): 
     status: 'True',
     reason: 'QuorateServingCertificate',
     message: "from the node itself, for the node's own names",
-    lastUpdateTime: new Date(),
+    lastUpdateTime: new Date().toISOString(),
   };
   const body = { ...request, status: { ...request.status, conditions: [condition] } };
-  await kube.request(`approve ${name}`, () =>
-    kube.api(kube.library.CertificatesV1Api).replaceCertificateSigningRequestApproval({ name, body }),
-  );
+  await kube.replace(`approve ${name}`, 'CertificateSigningRequest', { name, subresource: 'approval' }, body);
 }
 
 async function hasCertificate(ctx: Context, { fleet }: Toolbox, name: string): Promise<boolean> {

@@ -1,4 +1,4 @@
-import type { V1Pod, V1Toleration } from '@kubernetes/client-node';
+import type { V1Pod, V1Toleration } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';

@@ -28,8 +28,7 @@ const QUESTIONS = {
 
 /** The Services that `drill run --watch` accepts. */
 async function listServices(kube: KubeClient): Promise<string[]> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('list Services', () => core.listServiceForAllNamespaces());
+  const { items } = await kube.list('Service');
   return items
     .filter(({ spec }) => spec?.clusterIP && spec.clusterIP !== 'None')
     .map(({ metadata }) => `service/${metadata?.namespace}/${metadata?.name}`);

@@ -72,7 +72,7 @@ function requireName(name: string): void {
 /** The context is named alice@quorate-demo, to coexist with the administrator's context. */
 export function userKubeconfig(spec: ClusterSpec, kube: KubeClient, access: Access, pair: KeyPair): string {
   const cluster = {
-    'certificate-authority-data': kube.config.getCurrentCluster()?.caData ?? '',
+    'certificate-authority-data': Buffer.from(kube.ca).toString('base64'),
     server: publicUrl(spec.endpoint),
   };
   const name = contextName(spec.name);

@@ -1,5 +1,3 @@
-// What the Tab key offers from the user's own kubeconfig.
-import { getJson } from '../../cluster/kube/get.ts';
 import { silentContext } from '../../core/context.ts';
 import { timeoutSignal } from '../../core/time-factor.ts';
 import type { Candidate } from '../completion/candidates.ts';
@@ -13,6 +11,5 @@ export async function userCandidates(wants: 'contexts' | 'namespaces', flags: Co
   if (wants === 'contexts') return contextNames(files).map((word) => ({ word, help: '' }));
   const ctx = { ...silentContext(), signal: timeoutSignal(TIMEOUT_MS) };
   const kube = await (await userClient(ctx, chooseContext(files, flags.context), { env: process.env })).connect();
-  const { body } = await getJson<{ items: { metadata: { name: string } }[] }>(ctx, kube, wants, '/api/v1/namespaces');
-  return body.items.map(({ metadata }) => ({ word: metadata.name, help: '' }));
+  return (await kube.list('Namespace')).items.map(({ metadata }) => ({ word: metadata?.name ?? '', help: '' }));
 }

@@ -1,17 +1,16 @@
-// A client for a context of the user's own kubeconfig. Files and plugins are resolved here, so the library gets one
-// cluster and one user with plain credentials.
+// A client for a context of the user's own kubeconfig.
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import tls from 'node:tls';
 import { trustedCas } from '../../artifacts/download/connect.ts';
 import { createKubeClient, type KubeClient } from '../../cluster/kube/client.ts';
+import type { ApiTarget, Credentials } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { proxyFor, proxyPasswords } from '../../core/proxy.ts';
 import { fromBase64 } from '../../core/text.ts';
 import { certificatesIn } from '../../pki/inspect.ts';
 import { type ExecCredential, type PluginHost, runPlugin } from './exec-plugin.ts';
-import { writeKubeconfig } from './of-cluster.ts';
 import { invalidKubeconfig, type UserContext } from './user-context.ts';
 
 export interface UserClient {
@@ -37,12 +36,7 @@ export async function userClient(ctx: Context, context: UserContext, host: Plugi
   const plugin = isPlain || stored.token || stored.clientCertificateData || user.username ? undefined : user.exec;
   const open = async (): Promise<{ readonly kube: KubeClient; readonly expiresMs: number }> => {
     const credential = plugin ? await runPlugin(ctx, context, plugin, base64(ca), host) : stored;
-    const entry = { name: 'user', user: isPlain ? {} : userEntry(ctx, context, credential) };
-    const kube = await createKubeClient(
-      ctx,
-      writeKubeconfig({ name: 'cluster', cluster: reached }, entry),
-      reached.server,
-    );
+    const kube = await createKubeClient(ctx, { ...reached, ...(!isPlain && userEntry(ctx, context, credential)) });
     return { kube, expiresMs: Date.parse(credential.expirationTimestamp ?? '') };
   };
   let current = Promise.resolve(await open());
@@ -56,7 +50,7 @@ export async function userClient(ctx: Context, context: UserContext, host: Plugi
   };
 }
 
-function clusterEntry(ctx: Context, { cluster }: UserContext, ca: string | undefined, { env }: PluginHost) {
+function clusterEntry(ctx: Context, { cluster }: UserContext, ca: string | undefined, { env }: PluginHost): ApiTarget {
   const typed = cluster.server?.includes('://') ? cluster.server : `https://${cluster.server}`;
   const url = /^https?:/.test(typed) && URL.canParse(typed) ? new URL(typed) : undefined;
   if (url === undefined) throw invalidKubeconfig(`the server of cluster ${cluster.name} is not an https:// URL`);
@@ -71,16 +65,14 @@ function clusterEntry(ctx: Context, { cluster }: UserContext, ca: string | undef
   for (const password of proxyPasswords({ HTTPS_PROXY: proxy })) ctx.redactor.add(password);
   return {
     server: `${url.origin}${url.pathname.replace(/\/$/, '')}`,
-    'certificate-authority-data': base64(ca ?? trustedCas(env).join('\n')),
-    // The library refuses http:// without it, as in `kubectl proxy`.
-    'insecure-skip-tls-verify': cluster['insecure-skip-tls-verify'] === 'true' || url.protocol === 'http:',
-    'tls-server-name': cluster['tls-server-name'] || undefined,
-    // With kubectl, a SOCKS proxy resolves the server's name.
-    'proxy-url': proxy?.replace(/^socks5:/, 'socks5h:'),
+    ca: ca ?? trustedCas(env).join('\n'),
+    isInsecure: cluster['insecure-skip-tls-verify'] === 'true',
+    serverName: cluster['tls-server-name'],
+    proxy,
   };
 }
 
-function userEntry(ctx: Context, { user }: UserContext, credential: ExecCredential): Record<string, unknown> {
+function userEntry(ctx: Context, { user }: UserContext, credential: ExecCredential): Credentials {
   const { token, clientCertificateData: cert, clientKeyData: key } = credential;
   for (const secret of [token, user.password]) ctx.redactor.add(secret ?? '');
   try {
@@ -89,7 +81,7 @@ function userEntry(ctx: Context, { user }: UserContext, credential: ExecCredenti
     throw invalidKubeconfig(`the client certificate and key of user ${user.name} are not a matching pair in PEM`);
   }
   const { username, password, as } = user;
-  return { token, 'client-certificate-data': base64(cert), 'client-key-data': base64(key), username, password, as };
+  return { token, cert, key, username, password, impersonate: as };
 }
 
 async function storedCredential({ user }: UserContext): Promise<ExecCredential> {

@@ -3,8 +3,11 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { type Api, apiOf, type LiveObject, listObjects } from './api.ts';
+import { apiOf } from '../kube/client.ts';
+import type { Api } from '../kube/resources.ts';
 import { readEntryFiles } from './files.ts';
+import type { LiveObject } from './live-objects.ts';
+import { listObjects } from './live-objects.ts';
 import { type AddonRecord, describeObject, ENTRY_LABEL, readRecords } from './record.ts';
 import { listRevisions, type Revision } from './releases.ts';
 

@@ -4,7 +4,10 @@ import * as z from 'zod';
 import { QuorateError } from '../../core/errors.ts';
 import { parseJson } from '../../core/text.ts';
 import type { KubeObject } from '../../node/object.ts';
-import { type Api, listObjects, METADATA_ONLY, mergePatch, unlessMissing } from './api.ts';
+import { unlessMissing } from '../kube/client.ts';
+import type { Api } from '../kube/resources.ts';
+import { METADATA_ONLY, mergePatch } from '../kube/resources.ts';
+import { listObjects } from './live-objects.ts';
 
 /** On releases and on the objects of manifests: the name of their entry. */
 export const ENTRY_LABEL = 'quorate/addons-entry';

@@ -1,7 +1,9 @@
 // Helm's releases, read from the Secrets that Helm keeps them in. So a plan needs neither Helm nor a chart.
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { fromBase64 } from '../../core/text.ts';
-import { type Api, listObjects, METADATA_ONLY, mergePatch } from './api.ts';
+import type { Api } from '../kube/resources.ts';
+import { METADATA_ONLY, mergePatch } from '../kube/resources.ts';
+import { listObjects } from './live-objects.ts';
 import { ENTRY_LABEL } from './record.ts';
 
 export const RELEASE_TYPE = 'helm.sh/release.v1';

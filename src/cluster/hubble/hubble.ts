@@ -1,11 +1,11 @@
 // Cilium's agents record connections. Upstream's `hubble` program reads them, in the pod of each agent.
 import type { Readable } from 'node:stream';
-import type { V1Pod } from '@kubernetes/client-node';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { HUBBLE_SOCKET } from '../../node/addons/cilium/config.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import type { V1Pod } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { execInPod } from '../kube/exec.ts';
@@ -88,10 +88,7 @@ export function hubbleOf(nodes: readonly string[], connect: () => Promise<KubeCl
 }
 
 async function readPods(kube: KubeClient): Promise<readonly V1Pod[]> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const pods = await kube.request("list Cilium's agents", () =>
-    core.listNamespacedPod({ namespace: NAMESPACE, labelSelector: AGENTS }),
-  );
+  const pods = await kube.list('Pod', { namespace: NAMESPACE, labelSelector: AGENTS });
   return pods.items;
 }
 

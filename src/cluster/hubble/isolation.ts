@@ -1,8 +1,9 @@
 // Policies that isolate pods. Cilium names no policy when no rule allows a packet, so quorate finds the candidates.
-import type { KubernetesObject, V1LabelSelector } from '@kubernetes/client-node';
+
 import { NAMESPACE_LABEL } from '../../node/addons/cilium/default-deny.ts';
+import type { KubernetesObject, V1LabelSelector } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { listKind } from '../kube/list.ts';
+import { listKind } from '../kube/objects.ts';
 import type { FlowSide } from './blocked-text.ts';
 
 export interface IsolatingPolicy {

@@ -2,7 +2,6 @@
 // revoke a certificate, so each one gets its own group, and its bindings name that group. Deleting the bindings removes
 // the permissions, and a later certificate of the same user does not restore them.
 import { randomBytes } from 'node:crypto';
-import type { V1ClusterRoleBinding, V1RoleBinding } from '@kubernetes/client-node';
 import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -11,8 +10,10 @@ import type { KubeObject } from '../../node/object.ts';
 import type { KeyPair } from '../../pki/certificate.ts';
 import { caHash, certificatesIn, inspectCertificate, isIssuedBy } from '../../pki/inspect.ts';
 import { didYouMean } from '../../spec/suggest.ts';
-import { applyObject, httpStatus, type KubeClient } from './client.ts';
+import type { V1ClusterRoleBinding, V1RoleBinding } from './api-types.ts';
+import { type KubeClient, unlessMissing } from './client.ts';
 import { newClientCertificate } from './client-certificate.ts';
+import { applyObject } from './objects.ts';
 
 /** Annotation on every binding of a grant: the user and the expiry, as JSON. */
 const RECORD_ANNOTATION = 'quorate/access';
@@ -114,14 +115,12 @@ export async function revokeAccess(kube: KubeClient, who: readonly string[]): Pr
 }
 
 export async function listRoles(kube: KubeClient): Promise<readonly string[]> {
-  const rbac = kube.api(kube.library.RbacAuthorizationV1Api);
-  const { items } = await kube.request('list cluster roles', () => rbac.listClusterRole());
+  const { items } = await kube.list('ClusterRole');
   return items.map(({ metadata }) => metadata?.name ?? '');
 }
 
 export async function listNamespaces(kube: KubeClient): Promise<readonly string[]> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('list namespaces', () => core.listNamespace());
+  const { items } = await kube.list('Namespace');
   return items.map(({ metadata }) => metadata?.name ?? '');
 }
 
@@ -164,7 +163,7 @@ function bindingsOf(access: Access, signer: string): readonly KubeObject[] {
 
 /** The CA certificates that API servers trust: two during a rotation. */
 function trustedCas(kube: KubeClient): readonly string[] {
-  return certificatesIn(Buffer.from(kube.config.getCurrentCluster()?.caData ?? '', 'base64').toString());
+  return certificatesIn(kube.ca);
 }
 
 const recordSchema = z.object({
@@ -183,11 +182,7 @@ interface FoundBinding {
 }
 
 async function readBindings(kube: KubeClient): Promise<readonly FoundBinding[]> {
-  const rbac = kube.api(kube.library.RbacAuthorizationV1Api);
-  const [everywhere, inNamespaces] = await Promise.all([
-    kube.request('list cluster role bindings', () => rbac.listClusterRoleBinding()),
-    kube.request('list role bindings', () => rbac.listRoleBindingForAllNamespaces()),
-  ]);
+  const [everywhere, inNamespaces] = await Promise.all([kube.list('ClusterRoleBinding'), kube.list('RoleBinding')]);
   const trusted = trustedCas(kube).map(caHash);
   return [...everywhere.items, ...inNamespaces.items].map((binding) => {
     const record = readRecord(binding.metadata?.annotations?.[RECORD_ANNOTATION]);
@@ -232,18 +227,10 @@ function standingIn(bindings: readonly FoundBinding[]): readonly ActiveAccess[] 
 }
 
 async function removeBindings(kube: KubeClient, bindings: readonly FoundBinding[]): Promise<void> {
-  const rbac = kube.api(kube.library.RbacAuthorizationV1Api);
   for (const { binding } of bindings) {
     const { name = '', namespace } = binding.metadata ?? {};
-    try {
-      await kube.request(`delete the binding ${name}`, () =>
-        namespace === undefined
-          ? rbac.deleteClusterRoleBinding({ name })
-          : rbac.deleteNamespacedRoleBinding({ name, namespace }),
-      );
-    } catch (error) {
-      // Another operator has already deleted the binding.
-      if (httpStatus(error) !== 404) throw error;
-    }
+    const kind = namespace === undefined ? 'ClusterRoleBinding' : 'RoleBinding';
+    // Another operator may have deleted the binding already.
+    await unlessMissing(kube.delete(`delete the binding ${name}`, kind, { name, namespace }));
   }
 }

@@ -1,11 +1,12 @@
 // The objects that quorate applies carry a label that finds them and a digest that tells whether they are up to date.
 import { createHash } from 'node:crypto';
-import type { KubernetesObject } from '@kubernetes/client-node';
-import { COMMON_KINDS, KINDS, NAME_ANNOTATION, type ObjectName } from '../../node/addons/addon.ts';
+import { COMMON_KINDS, KINDS, type Kind, NAME_ANNOTATION, type ObjectName } from '../../node/addons/addon.ts';
 import { ADDONS } from '../../node/addons/catalogue.ts';
 import type { KubeObject } from '../../node/object.ts';
-import { httpStatus, type KubeClient } from './client.ts';
-import { type Kind, listKind } from './list.ts';
+import type { KubernetesObject } from './api-types.ts';
+import type { KubeClient } from './client.ts';
+import { listKind } from './objects.ts';
+import { METADATA_ONLY } from './resources.ts';
 
 /** Kubernetes' recommended label for "who manages this object". */
 export const MANAGED_LABEL = 'app.kubernetes.io/managed-by';
@@ -57,7 +58,8 @@ export async function readAddons(kube: KubeClient): Promise<Record<string, strin
   const list = async (kinds: readonly Kind[]) =>
     (await Promise.all(kinds.map((kind) => listKind(kube, kind, MANAGED_SELECTOR)))).flat();
   const [definitions, others] = await Promise.all([
-    listDefinitions(kube),
+    // The schemas of Gateway API have a megabyte.
+    listKind(kube, KINDS.definition, MANAGED_SELECTOR, METADATA_ONLY),
     list([...OTHER_KINDS.values()].filter((kind) => kind !== KINDS.definition)),
   ]);
   const isDefined = ([apiVersion]: Kind) =>
@@ -70,23 +72,4 @@ export async function readAddons(kube: KubeClient): Promise<Record<string, strin
 
 function isOriginal({ metadata }: KubernetesObject): boolean {
   return (metadata?.annotations?.[NAME_ANNOTATION] ?? metadata?.name) === metadata?.name;
-}
-
-/** Only their metadata: the schemas of Gateway API have a megabyte. */
-function listDefinitions(kube: KubeClient): Promise<readonly KubernetesObject[]> {
-  const { ApiextensionsV1Api, setHeaderOptions } = kube.library;
-  const accept = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
-  return kube.request('list CustomResourceDefinition objects', async () => {
-    try {
-      const { items } = await kube
-        .api(ApiextensionsV1Api)
-        .listCustomResourceDefinition({ labelSelector: MANAGED_SELECTOR }, setHeaderOptions('Accept', accept));
-      // An empty list of metadata has null for its items.
-      return (items ?? []).map(({ metadata }) => ({ kind: KINDS.definition[1], metadata }));
-    } catch (error) {
-      // A starting API server briefly lacks API groups.
-      if (httpStatus(error) === 404) return [];
-      throw error;
-    }
-  });
 }

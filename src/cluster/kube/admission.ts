@@ -1,10 +1,12 @@
 // Whether the API admits a new pod to kube-system. The kubelet creates a mirror pod there for each static pod. If that
 // is rejected, no control plane change can be verified.
-import type { V1Pod } from '@kubernetes/client-node';
+
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
+import type { V1Pod } from './api-types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
+import type { ApiRequest } from './transport.ts';
 
 const NAMESPACE = 'kube-system';
 const CONFLICT = 409;
@@ -50,16 +52,12 @@ export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefin
  * undefined if a webhook does not support dry runs. Throws API_UNREACHABLE if reads fail too, ABORTED.
  */
 export async function dryRunPod(kube: KubeClient): Promise<PodRefusal | null | undefined> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const planes = await kube.request('list control plane pods', () =>
-    core.listNamespacedPod({ namespace: NAMESPACE, labelSelector: 'tier=control-plane' }),
-  );
+  const planes = await kube.list('Pod', { namespace: NAMESPACE, labelSelector: 'tier=control-plane' });
   const shown = planes.items.find(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined);
   const body = shown === undefined ? plainPod() : twinOf(shown);
   try {
-    await kube.request('create a pod (dry run)', () =>
-      core.createNamespacedPod({ namespace: NAMESPACE, body, dryRun: 'All' }, asKubelet(kube, shown?.spec?.nodeName)),
-    );
+    const headers = asKubelet(shown?.spec?.nodeName);
+    await kube.create('create a pod (dry run)', 'Pod', body, { query: { dryRun: 'All' }, headers });
     return null;
   } catch (error) {
     // Admission runs before the name conflict is detected, so a conflict means that the pod was admitted.
@@ -75,10 +73,8 @@ export async function dryRunPod(kube: KubeClient): Promise<PodRefusal | null | u
  * Impersonates the kubelet: its permissions apply, and webhooks may exempt it (kubernetes.io, "Dynamic Admission
  * Control", matchConditions).
  */
-function asKubelet({ library }: KubeClient, node: string | undefined) {
-  if (node === undefined) return undefined;
-  const user = library.setHeaderOptions('Impersonate-User', `system:node:${node}`);
-  return library.setHeaderOptions('Impersonate-Group', 'system:nodes', user);
+function asKubelet(node: string | undefined): ApiRequest['headers'] {
+  return node === undefined ? {} : { 'impersonate-user': `system:node:${node}`, 'impersonate-group': 'system:nodes' };
 }
 
 function twinOf({ metadata, spec }: V1Pod): V1Pod {
@@ -167,10 +163,10 @@ const UNITS: Readonly<Record<string, number>> = {
 
 /** The webhook configuration that defines a webhook, which is the object that users can edit. */
 async function webhookObject(kube: KubeClient, webhook: string): Promise<{ readonly by?: AdmissionBlocker }> {
-  const api = kube.api(kube.library.AdmissionregistrationV1Api);
-  const [validating, mutating] = await kube.request('list webhooks', () =>
-    Promise.all([api.listValidatingWebhookConfiguration(), api.listMutatingWebhookConfiguration()]),
-  );
+  const [validating, mutating] = await Promise.all([
+    kube.list('ValidatingWebhookConfiguration'),
+    kube.list('MutatingWebhookConfiguration'),
+  ]);
   const found = [
     ...validating.items.map((item) => ({ resource: 'validatingwebhookconfiguration', item })),
     ...mutating.items.map((item) => ({ resource: 'mutatingwebhookconfiguration', item })),

@@ -10,6 +10,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type Address, probeTcp } from './connects.ts';
+import type { ApiTarget } from './transport.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** Where to connect for an address of the API. */
@@ -18,6 +19,10 @@ export interface ApiRoute extends Address {
   readonly servername?: string;
   /** Only over SSH: why the last connection failed. */
   readonly failure?: () => string | undefined;
+}
+
+export function routedTarget({ host, port, servername }: ApiRoute): ApiTarget {
+  return { server: `https://${hostPort(host, port)}`, serverName: servername, proxy: undefined };
 }
 
 /** In the certificate of every API server, as in kubeadm. */

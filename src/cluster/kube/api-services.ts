@@ -15,9 +15,7 @@ export interface UnavailableApi {
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readUnavailableApis(kube: KubeClient): Promise<readonly UnavailableApi[]> {
   const [label = '', value] = MANAGED_SELECTOR.split('=');
-  const { items } = await kube.request('list APIServices', () =>
-    kube.api(kube.library.ApiregistrationV1Api).listAPIService(),
-  );
+  const { items } = await kube.list('APIService');
   return items.flatMap(({ metadata, spec, status }) => {
     const available = status?.conditions?.find(({ type }) => type === 'Available');
     if (available?.status === 'True') return [];

@@ -1,9 +1,10 @@
 // The objects through which new nodes, kube-proxy and the pod network find the API without its Service.
-import type { V1DaemonSet, V1Deployment, V1ObjectMeta, V1PodSpec } from '@kubernetes/client-node';
+
 import { hostPort } from '../../core/host-port.ts';
+import type { V1DaemonSet, V1Deployment, V1ObjectMeta, V1PodSpec } from './api-types.ts';
 import type { Workload } from './ca-bundle.ts';
-import { httpStatus, type KubeClient } from './client.ts';
-import { listKind } from './list.ts';
+import { type KubeClient, unlessMissing } from './client.ts';
+import { listKind } from './objects.ts';
 
 export const HOST_VARIABLE = 'KUBERNETES_SERVICE_HOST';
 export const PORT_VARIABLE = 'KUBERNETES_SERVICE_PORT';
@@ -41,11 +42,7 @@ type Controller = V1DaemonSet | V1Deployment;
 export async function readApiUsers(kube: KubeClient): Promise<ApiUser[]> {
   const [daemonSets, ...found] = await Promise.all([
     listKind<V1DaemonSet>(kube, ['apps/v1', 'DaemonSet']),
-    ...CONFIG_MAPS.map(([namespace, name]) =>
-      unlessMissing(kube, `read ${name}`, () =>
-        kube.api(kube.library.CoreV1Api).readNamespacedConfigMap({ namespace, name }),
-      ),
-    ),
+    ...CONFIG_MAPS.map(([namespace, name]) => unlessMissing(kube.get('ConfigMap', { namespace, name }))),
   ]);
   const maps = found.flatMap((map) => map ?? []);
   const holders = [...daemonSets.filter(isPodNetwork), ...maps.filter(({ data }) => data?.[HOST_VARIABLE])];
@@ -65,18 +62,8 @@ export async function readApiUsers(kube: KubeClient): Promise<ApiUser[]> {
 }
 
 async function deploymentsIn(kube: KubeClient, namespace: string): Promise<V1Deployment[]> {
-  const apps = kube.api(kube.library.AppsV1Api);
-  const list = await unlessMissing(kube, 'list deployments', () => apps.listNamespacedDeployment({ namespace }));
+  const list = await unlessMissing(kube.list('Deployment', { namespace }));
   return (list?.items ?? []).map((item) => ({ ...item, kind: 'Deployment' }));
-}
-
-async function unlessMissing<T>(kube: KubeClient, what: string, read: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await kube.request(what, read);
-  } catch (error) {
-    if (httpStatus(error) === 404) return undefined;
-    throw error;
-  }
 }
 
 const isPodNetwork = ({ metadata }: Controller): boolean => POD_NETWORK.test(metadata?.name ?? '');

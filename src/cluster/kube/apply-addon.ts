@@ -1,37 +1,26 @@
 // Writes one object of an add-on, without overwriting what belongs to the user.
 import { createHash, randomBytes } from 'node:crypto';
-import type { KubernetesObject } from '@kubernetes/client-node';
-import { messageOf } from '../../core/errors.ts';
-import { KINDS, type Seed } from '../../node/addons/addon.ts';
+import type { Seed } from '../../node/addons/addon.ts';
 import type { KubeObject } from '../../node/object.ts';
-import { addonKey, DIGEST_ANNOTATION, MANAGED_BY, MANAGED_LABEL } from './addons.ts';
-import { applyObject, FIELD_MANAGER, httpStatus, type KubeClient } from './client.ts';
-import { listKind } from './list.ts';
+import { DIGEST_ANNOTATION, MANAGED_BY, MANAGED_LABEL } from './addons.ts';
+import type { KubernetesObject } from './api-types.ts';
+import { type KubeClient, unlessMissing } from './client.ts';
+import type { Reference } from './objects.ts';
+import { applyObject, FIELD_MANAGER, listKind, requestObject } from './objects.ts';
+import { mergePatch } from './resources.ts';
 
 /** On a seed: the digest of its content when it was created. */
 const CREATED_ANNOTATION = 'quorate/created-as';
 
-type Reference = Pick<KubeObject, 'apiVersion' | 'kind' | 'metadata'>;
-
-/** `object` is complete and stamped. Throws the errors of KubeClient.request. */
+/** `object` is complete and stamped. Throws the errors of KubeClient. */
 export async function applyAddonObject(kube: KubeClient, object: KubeObject): Promise<void> {
   if ('seed' in object) return await plant(kube, object as Seed);
-  if (object.kind === KINDS.definition[1]) return await applyDefinition(kube, object);
   await applyObject(kube, object);
 }
 
-/** Undefined if the object or its kind does not exist. Throws the errors of KubeClient.request. */
-export function readObject(
-  kube: KubeClient,
-  { apiVersion, kind, metadata: { name, namespace } }: Reference,
-): Promise<KubernetesObject | undefined> {
-  const reference = { apiVersion, kind, metadata: { name, namespace } };
-  return kube.request(`read ${addonKey(reference)}`, () =>
-    kube.objects.read(reference).catch((error: unknown) => {
-      if (httpStatus(error) === 404 || messageOf(error).startsWith('Unrecognized API version')) return undefined;
-      throw error;
-    }),
-  );
+/** Undefined if the object or its kind does not exist. Throws the errors of KubeClient. */
+export function readObject(kube: KubeClient, reference: Reference): Promise<KubernetesObject | undefined> {
+  return unlessMissing(requestObject(kube, 'read', reference));
 }
 
 /** True if another tool or a person has created the object. A seed without a manager is the user's version of ours. */
@@ -56,11 +45,11 @@ async function plant(kube: KubeClient, { seed, ...object }: Seed): Promise<void>
     return await mark(kube, object, MANAGED_BY[MANAGED_LABEL], annotations?.[DIGEST_ANNOTATION] ?? '');
   const random = seed.randomKey && { stringData: { [seed.randomKey]: randomBytes(32).toString('base64') } };
   const wanted = { ...annotations, ...(await keptDefault(kube, object)) };
-  const create = (more: object, dryRun?: 'All') =>
-    kube.request(`create ${addonKey(object)}`, () => {
-      const metadata = { ...object.metadata, annotations: { ...wanted, ...more } };
-      return kube.objects.create({ ...object, ...random, metadata }, undefined, dryRun, FIELD_MANAGER);
-    });
+  const create = (more: object, dryRun?: 'All') => {
+    const metadata = { ...object.metadata, annotations: { ...wanted, ...more } };
+    const query = { dryRun, fieldManager: FIELD_MANAGER };
+    return requestObject(kube, 'create', object, { method: 'POST', body: { ...object, ...random, metadata }, query });
+  };
   // The dry run shows the object with the API's defaults.
   await create({ [CREATED_ANNOTATION]: contentDigest(await create({}, 'All')) });
 }
@@ -79,14 +68,11 @@ async function mark(
   manager: string | null,
   digest: string | null,
 ): Promise<void> {
-  const { apiVersion, kind } = reference;
-  const { name, namespace } = reference.metadata;
-  const marks = { labels: { [MANAGED_LABEL]: manager }, annotations: { [DIGEST_ANNOTATION]: digest } };
-  const patch = { apiVersion, kind, metadata: { name, namespace, ...marks } } as KubernetesObject;
-  const { MergePatch } = kube.library.PatchStrategy;
-  await kube.request(`label ${addonKey(reference)}`, () =>
-    kube.objects.patch(patch, undefined, undefined, FIELD_MANAGER, undefined, MergePatch),
-  );
+  const metadata = { labels: { [MANAGED_LABEL]: manager }, annotations: { [DIGEST_ANNOTATION]: digest } };
+  await requestObject(kube, 'label', reference, {
+    ...mergePatch({ metadata }),
+    query: { fieldManager: FIELD_MANAGER },
+  });
 }
 
 /** Of everything that a user can edit. */
@@ -96,26 +82,9 @@ function contentDigest(object: KubernetesObject): string {
   const marks = [metadata?.labels, metadata?.annotations].map((map) =>
     Object.entries(map ?? {}).filter(([key]) => !ours.includes(key)),
   );
+  // Clusters store digests of the fields in this order, which is not the API server's.
+  const sorted = Object.fromEntries(Object.entries(content).sort(([a], [b]) => (a < b ? -1 : 1)));
   return createHash('sha256')
-    .update(JSON.stringify([content, marks]))
+    .update(JSON.stringify([sorted, marks]))
     .digest('hex');
-}
-
-/** The library's serializer would drop `default`, `enum` and every `x-kubernetes-` field, so the body is replaced. */
-async function applyDefinition(kube: KubeClient, object: KubeObject): Promise<void> {
-  const { ApiextensionsV1Api, PatchStrategy, setHeaderMiddleware } = kube.library;
-  const header = setHeaderMiddleware('Content-Type', PatchStrategy.ServerSideApply);
-  const middleware: typeof header = {
-    ...header,
-    pre: (request) => {
-      request.setBody(JSON.stringify(object));
-      return header.pre(request);
-    },
-  };
-  const request = { name: object.metadata.name, body: {}, fieldManager: FIELD_MANAGER, force: true };
-  await kube.request(`apply ${addonKey(object)}`, () =>
-    kube
-      .api(ApiextensionsV1Api)
-      .patchCustomResourceDefinition(request, { middleware: [middleware], middlewareMergeStrategy: 'append' }),
-  );
 }

@@ -1,9 +1,11 @@
 // The CA bundle that pods trust (ConfigMap kube-root-ca.crt in every namespace), and which pods predate a change to it.
-import type { V1OwnerReference, V1Pod } from '@kubernetes/client-node';
+
 import { caBundleDigest } from '../../pki/inspect.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
+import type { V1OwnerReference, V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
+import { mergePatch } from './resources.ts';
 
 const CONFIG_MAP = 'kube-root-ca.crt';
 /** Pod template annotation: the CA bundle that the pods were last restarted for. It makes the restart idempotent. */
@@ -21,12 +23,9 @@ export interface Workload {
 
 /** Namespaces that do not have this CA bundle (PEM) yet. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function namespacesWithStaleCa(kube: KubeClient, caBundle: string): Promise<readonly string[]> {
-  const core = kube.api(kube.library.CoreV1Api);
   const [namespaces, maps] = await Promise.all([
-    kube.request('list namespaces', () => core.listNamespace()),
-    kube.request(`list ${CONFIG_MAP}`, () =>
-      core.listConfigMapForAllNamespaces({ fieldSelector: `metadata.name=${CONFIG_MAP}` }),
-    ),
+    kube.list('Namespace'),
+    kube.list('ConfigMap', { fieldSelector: `metadata.name=${CONFIG_MAP}` }),
   ]);
   const wanted = caBundleDigest(caBundle);
   const right = new Set(
@@ -42,11 +41,10 @@ export async function namespacesWithStaleCa(kube: KubeClient, caBundle: string):
 
 /** Add-ons that have not been restarted for this CA bundle. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function addonsWithStaleCa(kube: KubeClient, caBundle: string): Promise<readonly Workload[]> {
-  const apps = kube.api(kube.library.AppsV1Api);
   const selector = { labelSelector: MANAGED_SELECTOR };
   const [deployments, daemonSets] = await Promise.all([
-    kube.request('list deployments', () => apps.listDeploymentForAllNamespaces(selector)),
-    kube.request('list daemon sets', () => apps.listDaemonSetForAllNamespaces(selector)),
+    kube.list('Deployment', selector),
+    kube.list('DaemonSet', selector),
   ]);
   const found = [
     ...daemonSets.items.map((item) => ({ kind: 'DaemonSet' as const, item })),
@@ -69,12 +67,9 @@ export interface StaleCaWorkloads {
  * (ClientsAllowCARotation, 1.36), but that cannot be detected from outside. Throws API_UNREACHABLE, KUBE_FAILED.
  */
 export async function workloadsWithStaleCa(kube: KubeClient): Promise<StaleCaWorkloads> {
-  const core = kube.api(kube.library.CoreV1Api);
   const [pods, maps, own] = await Promise.all([
-    kube.request('list pods', () => core.listPodForAllNamespaces()),
-    kube.request(`list ${CONFIG_MAP}`, () =>
-      core.listConfigMapForAllNamespaces({ fieldSelector: `metadata.name=${CONFIG_MAP}` }),
-    ),
+    kube.list('Pod'),
+    kube.list('ConfigMap', { fieldSelector: `metadata.name=${CONFIG_MAP}` }),
     addonNames(kube),
   ]);
   const sinceMs = new Map(
@@ -137,25 +132,14 @@ function ofReplicaSet({ name }: V1OwnerReference, namespace: string, hash: strin
 /** Starts a rolling restart, unless one was already done for this CA bundle. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function restartForCaBundle(kube: KubeClient, { kind, namespace, name }: Workload, caBundle: string) {
   const annotations = { [CA_BUNDLE_ANNOTATION]: mark(caBundle) };
-  const object = {
-    apiVersion: 'apps/v1',
-    kind,
-    metadata: { namespace, name },
-    spec: { template: { metadata: { annotations } } },
-  };
-  const strategy = kube.library.PatchStrategy.MergePatch;
-  await kube.request(`restart ${kind} ${namespace}/${name}`, () =>
-    kube.objects.patch(object, undefined, undefined, undefined, undefined, strategy),
-  );
+  const patch = mergePatch({ spec: { template: { metadata: { annotations } } } });
+  await kube.patch(`restart ${kind} ${namespace}/${name}`, kind, { namespace, name }, patch);
 }
 
 /** Why a rollout is incomplete; undefined once it is complete. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function rolloutProblem(kube: KubeClient, workload: Workload): Promise<string | undefined> {
   const { kind, namespace, name } = workload;
-  const read = { apiVersion: 'apps/v1', kind, metadata: { namespace, name } };
-  const { metadata, spec, status } = (await kube.request(`read ${describeWorkload(workload)}`, () =>
-    kube.objects.read(read),
-  )) as RolledOut;
+  const { metadata, spec, status } = (await kube.get(kind, { namespace, name })) as RolledOut;
   if ((status?.observedGeneration ?? 0) < (metadata?.generation ?? 0))
     return 'its controller has not observed the change yet';
   const wanted = kind === 'DaemonSet' ? (status?.desiredNumberScheduled ?? 0) : (spec?.replicas ?? 1);

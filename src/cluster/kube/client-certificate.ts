@@ -1,9 +1,10 @@
 // Client certificates that the cluster signs (API group certificates.k8s.io). Only public keys are sent.
-import type { V1CertificateSigningRequest } from '@kubernetes/client-node';
+
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import { certificateRequest, type KeyPair, type LeafRequest, newPrivateKey } from '../../pki/certificate.ts';
+import type { V1CertificateSigningRequest } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 
 const SIGNER = 'kubernetes.io/kube-apiserver-client';
@@ -36,16 +37,13 @@ export async function newClientCertificate(
       expirationSeconds: Math.ceil(ttlMs / 1000),
     },
   };
-  const api = kube.api(kube.library.CertificatesV1Api);
-  const made = await kube.request(`request the certificate ${name}`, () =>
-    api.createCertificateSigningRequest({ body }),
-  );
+  const made = await kube.create(`request the certificate ${name}`, 'CertificateSigningRequest', body);
   try {
     await approve(kube, name, made);
     return { certificate: await signed(ctx, kube, name), privateKey };
   } finally {
     // Kubernetes itself deletes it after an hour.
-    await kube.request(`delete ${name}`, () => api.deleteCertificateSigningRequest({ name })).catch(() => {});
+    await kube.delete(`delete ${name}`, 'CertificateSigningRequest', { name }).catch(() => {});
   }
 }
 
@@ -55,11 +53,14 @@ async function approve(kube: KubeClient, name: string, request: V1CertificateSig
     status: 'True',
     reason: 'QuorateAccess',
     message: 'an administrator ran quorate kubeconfig --for',
-    lastUpdateTime: new Date(),
+    lastUpdateTime: new Date().toISOString(),
   };
   const body = { ...request, status: { ...request.status, conditions: [condition] } };
-  await kube.request(`approve the certificate ${name}`, () =>
-    kube.api(kube.library.CertificatesV1Api).replaceCertificateSigningRequestApproval({ name, body }),
+  await kube.replace(
+    `approve the certificate ${name}`,
+    'CertificateSigningRequest',
+    { name, subresource: 'approval' },
+    body,
   );
 }
 
@@ -71,9 +72,7 @@ async function signed(ctx: Context, kube: KubeClient, name: string): Promise<str
     isFinal: (error: unknown) => hasCode(error, 'KUBE_FAILED'),
   };
   await waitFor(ctx, wait, async () => {
-    const { status } = await kube.request(`read the certificate ${name}`, () =>
-      kube.api(kube.library.CertificatesV1Api).readCertificateSigningRequest({ name }),
-    );
+    const { status } = await kube.get('CertificateSigningRequest', { name });
     const refusal = status?.conditions?.find(({ type }) => type === 'Failed' || type === 'Denied');
     if (refusal !== undefined) {
       throw new QuorateError('KUBE_FAILED', `the cluster did not sign the certificate: ${refusal.message}`);

@@ -1,209 +1,170 @@
-// Wraps @kubernetes/client-node. Adds a timeout, the run's abort signal and quorate's error codes to every request.
-import https from 'node:https';
-import tls from 'node:tls';
-import type { KubeConfig, KubernetesObject, KubernetesObjectApi } from '@kubernetes/client-node';
+// The client of the Kubernetes API. Adds the run's abort signal, Retry-After and quorate's error codes to a transport.
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
-import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { Semaphore } from '../../core/semaphore.ts';
+import { parseJson } from '../../core/text.ts';
 import { abortError, sleep } from '../../core/wait.ts';
-import type { KubeObject } from '../../node/object.ts';
-import type { ApiRoute } from './api-route.ts';
+import { type ApiRoute, routedTarget } from './api-route.ts';
+import type { V1Status } from './api-types.ts';
+import { type Api, type ResourceCalls, resourceCalls } from './resources.ts';
+import {
+  type ApiRequest,
+  type ApiResponse,
+  type ApiTarget,
+  createTransport,
+  isIdempotent,
+  type Transport,
+} from './transport.ts';
 
-type Library = typeof import('./library.ts');
-type Configuration = ReturnType<Library['createConfiguration']>;
-
-/** quorate's name in managedFields, so that server-side apply knows whose fields are whose. */
-export const FIELD_MANAGER = 'quorate';
-/**
- * Must exceed the 10 s that an API server needs, per resource kind, to notice a dead external etcd member and fail over
- * (keepaliveTimeout in apiserver's storagebackend/factory/etcd3.go).
- */
-const REQUEST_TIMEOUT_MS = 15_000;
-/**
- * Over SSH each connection is a session, and sshd allows ten at once. A limit on the HTTP agent would hand a
- * connection on before node-fetch has finished with it.
- */
+/** The API server's own limit for a request. Admission webhooks may take half of it. */
+const SERVER_TIMEOUT_MS = 60_000;
+/** Over SSH each connection is a session, and sshd allows ten at once. */
 const FEW_CONNECTIONS = 4;
+/** As often as client-go (k8s.io/client-go rest/request.go, maxRetries). */
+const RETRIES = 10;
+/** Cap on Retry-After. Longer waits are up to the caller. */
+const LONGEST_PAUSE_MS = 30_000;
 
-/** A connection to one API server address, with one identity. */
-export interface KubeClient {
-  /** https://host:port it talks to. */
+interface Connection {
+  /** The URL that it talks to. */
   readonly server: string;
-  readonly library: Library;
-  readonly config: KubeConfig;
-  /** Makes a typed client: `kube.api(library.CoreV1Api)`. */
-  api<T>(type: new (configuration: Configuration) => T): T;
-  readonly objects: KubernetesObjectApi;
-  /** True once a request got no answer: connect again, perhaps to another server. */
+  /** The CA bundle that it trusts, as PEM. */
+  readonly ca: string;
+  /** Where it connects: over SSH, to a port of this host. */
+  readonly target: ApiTarget;
+  readonly notAfter: Transport['notAfter'];
+  /** True once a request got no response: connect again, perhaps to another server. */
   isBroken(): boolean;
-  /** Runs a request, described as `what` in errors. Throws KUBE_FAILED, API_UNREACHABLE or ABORTED. */
-  request<T>(what: string, work: () => Promise<T>): Promise<T>;
+  /** Runs `work` when a connection is free, and gives its errors their codes. `signal` replaces that of the run. */
+  use<T>(what: string, work: (transport: Transport, ctx: Context) => Promise<T>, signal?: AbortSignal): Promise<T>;
 }
 
-/** Creates a client from kubeconfig text, overriding its server with `server`. `way`: the route to that server. */
-export async function createKubeClient(
-  ctx: Context,
-  kubeconfig: string,
-  server: string,
-  way?: ApiRoute,
-): Promise<KubeClient> {
-  // Loaded on demand: it is most of the bundle, and half of the commands never need it.
-  const library = await import('./library.ts');
-  const config = new library.KubeConfig();
-  config.loadFromString(kubeconfig);
-  const cluster = config.getCurrentCluster();
-  if (!cluster) throw new QuorateError('KUBE_FAILED', 'the kubeconfig on the control plane names no current cluster');
-  const isOverSsh = way?.servername !== undefined;
-  const reached = isOverSsh
-    ? { server: `https://${hostPort(way.host, way.port)}`, tlsServerName: way.servername }
-    : { server };
-  config.clusters = config.clusters.map((entry) => (entry.name === cluster.name ? { ...entry, ...reached } : entry));
-  let agent: https.Agent | undefined;
-  const configuration = library.createConfiguration({
-    baseServer: new library.ServerConfiguration(reached.server, {}),
-    authMethods: { default: config },
-    promiseMiddleware: [
-      {
-        pre: async (request) => {
-          agent ??= withIdentity(request.getAgent() as https.Agent);
-          request.setAgent(agent);
-          request.setSignal(AbortSignal.any([ctx.signal, scaledTimeout(REQUEST_TIMEOUT_MS).signal]));
-          return request;
-        },
-        post: async (response) => response,
-      },
-    ],
-  });
+/**
+ * One API server address, with one identity. `what` describes a request in errors. All requests throw API_UNREACHABLE,
+ * ABORTED, and KUBE_FAILED for an error status.
+ */
+export interface KubeClient extends Connection, ResourceCalls {
+  readonly request: Api;
+  /** For headers, and for responses that are not JSON. */
+  send(what: string, path: string, request?: ApiRequest): Promise<ApiResponse>;
+  /** Ignores Retry-After, and returns an error status like any other. */
+  attempt(what: string, path: string, request?: ApiRequest): Promise<ApiResponse>;
+}
+
+/** A failure that the API server reported, so the connection works. */
+export class Refusal extends Error {
+  readonly status: number;
+  /** For an expired list: the token that continues from a newer snapshot. */
+  readonly next: string | undefined;
+
+  constructor(status: number, { message, metadata }: V1Status = {}) {
+    super(typeof message === 'string' && message !== '' ? message : `HTTP ${status}`);
+    this.status = status;
+    this.next = metadata?.continue;
+  }
+}
+
+/** Sends no request. `route`: where to connect for the target's server. */
+export async function createKubeClient(ctx: Context, target: ApiTarget, route?: ApiRoute): Promise<KubeClient> {
+  const { server, ca = '' } = target;
+  const isOverSsh = route?.servername !== undefined;
+  const reached = isOverSsh ? { ...target, ...routedTarget(route) } : target;
+  const transport = await createTransport(reached);
   const requests = new Semaphore(isOverSsh ? FEW_CONNECTIONS : Number.POSITIVE_INFINITY);
   let isBroken = false;
-  return {
-    server,
-    library,
-    config,
-    api: (type) => new type(configuration),
-    objects: new library.KubernetesObjectApi(configuration),
-    isBroken: () => isBroken,
-    request: async (what, work) => {
-      try {
-        return await requests.use({}, () => request(ctx, server, what, work));
-      } catch (error) {
-        isBroken ||= hasCode(error, 'API_UNREACHABLE');
-        throw error;
+  const use: Connection['use'] = async (what, work, signal = ctx.signal) => {
+    try {
+      return await requests.use({}, () => work(transport, { ...ctx, signal }));
+    } catch (error) {
+      if (signal.aborted) throw abortError(signal);
+      const reason = ctx.redactor.redact(messageOf(error));
+      if (error instanceof Refusal) {
+        const data = { status: error.status, reason, ...(error.next && { continue: error.next }) };
+        throw new QuorateError('KUBE_FAILED', `${what}: ${reason}`, { data });
       }
-    },
+      isBroken = true;
+      throw new QuorateError('API_UNREACHABLE', `${what}: ${server} did not answer: ${reason}`, { cause: error });
+    }
   };
-}
-
-/** A shared agent parses the certificates once. It reuses no connection: node-fetch then fails on Debian 13's Node.js. */
-function withIdentity(agent: https.Agent): https.Agent {
-  if (agent instanceof https.Agent) agent.options.secureContext = tls.createSecureContext(agent.options);
-  return agent;
+  return clientOf({ server, ca, target: reached, notAfter: transport.notAfter, isBroken: () => isBroken, use });
 }
 
 /** The client for a burst of small requests. All at once, each would need a connection and a TLS handshake. */
 export function overFewConnections(kube: KubeClient): KubeClient {
   const requests = new Semaphore(FEW_CONNECTIONS);
   let failure: unknown;
-  const request: KubeClient['request'] = async (what, work) => {
+  const use: Connection['use'] = async (what, work, signal) => {
     // The queued requests would time out one after another.
     if (failure !== undefined) throw failure;
     try {
-      return await kube.request(what, work);
+      return await kube.use(what, work, signal);
     } catch (error) {
       if (hasCode(error, 'API_UNREACHABLE')) failure = error;
       throw error;
     }
   };
-  return { ...kube, request: (what, work) => requests.use({}, () => request(what, work)) };
+  return clientOf({ ...kube, use: (what, work, signal) => requests.use({}, () => use(what, work, signal)) });
 }
 
-/** As often as client-go (k8s.io/client-go rest/request.go, maxRetries). */
-const RETRIES = 10;
-/** Cap on Retry-After. Longer waits are up to the caller. */
-const LONGEST_PAUSE_MS = 30_000;
+/** For slow requests. `connect` is called for each one, so that a long wait survives the loss of an API server. */
+export function apiOf({ signal }: Context, connect: () => Promise<KubeClient> | KubeClient): Api {
+  return async (what, path, request) =>
+    (await connect()).request(what, path, { timeoutMs: SERVER_TIMEOUT_MS, signal, ...request });
+}
 
-/** Retries `work` while the server sends Retry-After, as it does while filling its caches or when overloaded. */
-async function whenAsked<T>(ctx: Context, work: () => Promise<T>): Promise<T> {
+type Send = () => Promise<ApiResponse>;
+
+function clientOf(connection: Connection): KubeClient {
+  const method =
+    <T>(run: (send: Send, ctx: Context, request: ApiRequest) => Promise<T>) =>
+    (what: string, path: string, request: ApiRequest = {}): Promise<T> =>
+      connection.use(
+        what,
+        (transport, ctx) => run(() => transport.send(path, { ...request, signal: ctx.signal }), ctx, request),
+        request.signal,
+      );
+  const request = method(async (...args) => objectOf(await untilAccepted(...args))) as Api;
+  return {
+    ...connection,
+    ...resourceCalls(request),
+    request,
+    send: method(untilAccepted),
+    attempt: method((send) => send()),
+  };
+}
+
+/** Retries while the server sends Retry-After, as it does while filling its caches or when overloaded. */
+async function untilAccepted(send: Send, ctx: Context, request: ApiRequest): Promise<ApiResponse> {
   for (let attempt = 0; ; attempt++) {
-    try {
-      return await work();
-    } catch (error) {
-      const pauseMs = retryAfterMs(error);
-      if (pauseMs === undefined || attempt >= RETRIES) throw error;
-      await sleep(Math.min(pauseMs, LONGEST_PAUSE_MS), ctx);
-    }
+    const response = await send();
+    const { status, headers } = response;
+    if (status < 300) return response;
+    // After another server error, such as a timeout, a write may have been stored.
+    const isSafe = status === 429 || status === 503 || (status >= 500 && isIdempotent(request));
+    // API servers send seconds (RFC 9110, 10.2.3).
+    const seconds = Number(headers['retry-after']);
+    if (!isSafe || !Number.isFinite(seconds) || attempt >= RETRIES) throw new Refusal(status, statusOf(response));
+    await sleep(Math.min(Math.max(0, seconds) * 1000, LONGEST_PAUSE_MS), ctx);
   }
 }
 
-/** The Retry-After delay; undefined if there is none. API servers send it in seconds (RFC 9110, 10.2.3). */
-function retryAfterMs(error: unknown): number | undefined {
-  const status = httpStatus(error);
-  if (status !== 429 && (status === undefined || status < 500)) return undefined;
-  const seconds = Number((error as { headers?: Readonly<Record<string, string>> }).headers?.['retry-after']);
-  return Number.isFinite(seconds) ? Math.max(0, seconds) * 1000 : undefined;
+function objectOf({ text }: ApiResponse): object {
+  const value = parseJson(text);
+  if (typeof value !== 'object' || value === null) throw new Error('the response is not from a Kubernetes API');
+  return value;
 }
 
-async function request<T>(ctx: Context, server: string, what: string, work: () => Promise<T>): Promise<T> {
-  try {
-    return await whenAsked(ctx, work);
-  } catch (error) {
-    if (ctx.signal.aborted) throw abortError(ctx.signal);
-    const status = httpStatus(error);
-    if (status === undefined) {
-      throw new QuorateError('API_UNREACHABLE', `${what}: ${server} did not answer: ${messageOf(error)}`, {
-        cause: error,
-      });
-    }
-    const reason = ctx.redactor.redact(apiMessage(error));
-    const next = statusOf(error)?.metadata?.continue;
-    throw new QuorateError('KUBE_FAILED', `${what}: ${reason}`, {
-      data: { status, reason, ...(next ? { continue: next } : {}) },
-    });
-  }
+/** The Status object of an error response. A proxy's text becomes its message. */
+export function statusOf({ text }: ApiResponse): V1Status {
+  return (parseJson(text) ?? { message: text.trim().slice(0, 300) }) as V1Status;
 }
 
-/** The HTTP status of an API exception; undefined for a failure of the connection itself. */
+/** The HTTP status of a failed request; undefined for a failure of the connection itself. */
 export function httpStatus(error: unknown): number | undefined {
-  if (error instanceof QuorateError) return typeof error.data.status === 'number' ? error.data.status : undefined;
-  const code = (error as { code?: unknown } | null)?.code;
-  return typeof code === 'number' ? code : undefined;
+  return error instanceof QuorateError && typeof error.data.status === 'number' ? error.data.status : undefined;
 }
 
-/** The parts of a Status object that quorate reads (k8s.io/apimachinery, meta/v1 Status). */
-interface ApiStatus {
-  readonly message?: string;
-  /** For an expired list: the token that continues from a newer snapshot. */
-  readonly metadata?: { readonly continue?: string };
-  readonly details?: { readonly causes?: readonly { readonly message?: string }[] };
-}
-
-/** The Status object in the response; undefined where there is none. */
-export function statusOf(error: unknown): ApiStatus | undefined {
-  const { body } = (error ?? {}) as { body?: unknown };
-  return (typeof body === 'string' ? tryParse(body) : (body ?? undefined)) as ApiStatus | undefined;
-}
-
-/** The message of the Status object, without the headers that the library's own message carries. */
-function apiMessage(error: unknown): string {
-  const message = statusOf(error)?.message;
-  return typeof message === 'string' ? message : `HTTP ${httpStatus(error)}`;
-}
-
-function tryParse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return { message: text.slice(0, 300) };
-  }
-}
-
-/** Creates or updates an object by server-side apply, forcing conflicts. Throws the errors of KubeClient.request. */
-export async function applyObject(kube: KubeClient, object: KubeObject): Promise<void> {
-  const name = `${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`;
-  const strategy = kube.library.PatchStrategy.ServerSideApply;
-  await kube.request(`apply ${name}`, () =>
-    kube.objects.patch(object as KubernetesObject, undefined, undefined, FIELD_MANAGER, true, strategy),
-  );
+/** Undefined if the API has no such object or path. */
+export function unlessMissing<T>(request: Promise<T>): Promise<T | undefined> {
+  return request.catch((error: unknown) => (httpStatus(error) === 404 ? undefined : Promise.reject(error)));
 }

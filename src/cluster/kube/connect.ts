@@ -8,6 +8,7 @@ import { apiServerPortOf } from '../../spec/owners.ts';
 import { apiRouteTo } from './api-route.ts';
 import { createKubeClient, type KubeClient } from './client.ts';
 import type { Address } from './connects.ts';
+import { targetOf } from './credentials.ts';
 import { caOf, readOperatorKubeconfig } from './operator-kubeconfig.ts';
 import { type ApiProbe, probeApiServer } from './probe.ts';
 
@@ -44,7 +45,8 @@ export async function awaitKube(
 /** A client of one address of the API, whether it is ready or not. */
 export async function connectTo(ctx: Context, fleet: Fleet, kubeconfig: string, address: Address): Promise<KubeClient> {
   const way = await apiRouteTo(ctx, fleet, address);
-  return createKubeClient(ctx, kubeconfig, `https://${hostPort(address.host, address.port)}`, way);
+  const server = `https://${hostPort(address.host, address.port)}`;
+  return createKubeClient(ctx, { ...targetOf(kubeconfig), server }, way);
 }
 
 async function connectWith(

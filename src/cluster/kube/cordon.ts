@@ -1,4 +1,5 @@
-import { httpStatus, type KubeClient } from './client.ts';
+import { type KubeClient, unlessMissing } from './client.ts';
+import { mergePatch } from './resources.ts';
 
 /** Marks nodes that quorate has cordoned, with the reason. Nodes cordoned by people do not have it. */
 export const CORDONED_BY_ANNOTATION = 'quorate/cordoned-by';
@@ -23,21 +24,11 @@ async function setSchedulable(
   unschedulable: true | null,
   mark: string | null = null,
 ): Promise<void> {
-  const { library } = kube;
-  // In a merge patch (RFC 7386) null removes a field.
   const body = { metadata: { annotations: { [CORDONED_BY_ANNOTATION]: mark } }, spec: { unschedulable } };
-  await kube.request(what, () =>
-    kube
-      .api(library.CoreV1Api)
-      .patchNode({ name, body }, library.setHeaderOptions('Content-Type', library.PatchStrategy.MergePatch)),
-  );
+  await kube.patch(what, 'Node', { name }, mergePatch(body));
 }
 
 /** A Node that is already gone is fine. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function deleteNode(kube: KubeClient, node: string): Promise<void> {
-  try {
-    await kube.request(`delete node ${node}`, () => kube.api(kube.library.CoreV1Api).deleteNode({ name: node }));
-  } catch (error) {
-    if (httpStatus(error) !== 404) throw error;
-  }
+  await unlessMissing(kube.delete(`delete node ${node}`, 'Node', { name: node }));
 }

@@ -1,10 +1,11 @@
 // Drains a node, like `kubectl drain --ignore-daemonsets --delete-emptydir-data`.
-import type { V1Node, V1Pod } from '@kubernetes/client-node';
+
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Timeout } from '../../core/time-factor.ts';
 import { formatDuration, waitFor } from '../../core/wait.ts';
+import type { V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { cordonNode } from './cordon.ts';
 import { drainActionFor, evictPod, podName, podsOnNode } from './pods.ts';
@@ -84,7 +85,7 @@ export async function drainNode(
 
 /** Refuses pods without a controller unless forced, then cordons the node. */
 async function prepare({ kube, node, force, only }: Drain): Promise<void> {
-  const { spec } = await readNode(kube, node);
+  const { spec } = await kube.get('Node', { name: node });
   const pods = (await podsOnNode(kube, node)).filter(only);
   const unmanaged = pods.filter((pod) => drainActionFor(pod) === 'unmanaged').map(podName);
   if (unmanaged.length > 0 && !force) {
@@ -100,13 +101,9 @@ async function prepare({ kube, node, force, only }: Drain): Promise<void> {
   if (spec?.unschedulable !== true) await cordonNode(kube, node);
 }
 
-function readNode(kube: KubeClient, name: string): Promise<V1Node> {
-  return kube.request(`read node ${name}`, () => kube.api(kube.library.CoreV1Api).readNode({ name }));
-}
-
 /** Whether the node can terminate pods; warns if not. A node may become unreachable during the drain. */
 async function canEnd(ctx: Context, { kube, node }: Drain): Promise<boolean> {
-  const { status } = await readNode(kube, node);
+  const { status } = await kube.get('Node', { name: node });
   if (status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True')) return true;
   ctx.emit('warning', {
     text: `node ${node} does not answer: its pods are evicted, but it cannot confirm that they have stopped`,

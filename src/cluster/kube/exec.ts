@@ -1,10 +1,15 @@
 // Runs a program in a container through the API, as `kubectl exec` does.
-import { PassThrough, type Readable, Writable } from 'node:stream';
-import type { V1Status } from '@kubernetes/client-node';
+import type { Readable } from 'node:stream';
+import type { WebSocket } from 'ws';
 import type { Context } from '../../core/context.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
+import { parseJson } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
+import type { V1Status } from './api-types.ts';
 import type { KubeClient } from './client.ts';
+import { Refusal } from './client.ts';
+import { RESOURCES } from './kinds.ts';
+import { objectPath } from './resources.ts';
 
 export interface ContainerName {
   readonly namespace: string;
@@ -26,14 +31,6 @@ export interface ExecExit {
   readonly stderr: string;
 }
 
-/** The part of the library's socket that is used here. */
-interface Socket {
-  readonly readyState: number;
-  on(event: 'close' | 'pong' | 'message', listener: () => void): unknown;
-  ping(): void;
-  terminate(): void;
-}
-
 /** The kubelet does not kill a program when the client disconnects. This wrapper kills it when stdin closes. */
 export const KILL_ON_DISCONNECT = `exec 3<&0
 "$@" </dev/null & program=$!
@@ -42,7 +39,9 @@ wait $program; code=$?
 kill $reader 2>/dev/null
 exit $code`;
 
-const CLOSED = 3;
+/** The first byte of a message names its channel. Only v5, from Kubernetes 1.30, can close one. */
+const PROTOCOLS = ['v5.channel.k8s.io', 'v4.channel.k8s.io'];
+const [STDIN, STDOUT, STDERR, STATUS, CLOSE] = [0, 1, 2, 3, 255];
 const PING_MS = 5_000;
 /** A machine that has lost its power closes no connection. */
 const MISSED_PONGS = 5;
@@ -56,92 +55,79 @@ export function execInPod(
   kube: KubeClient,
   { namespace, pod, container }: ContainerName,
   argv: readonly string[],
-  { onOutput, stdin, onStart, responseTimeoutMs }: ExecStreams,
+  streams: ExecStreams,
 ): Promise<ExecExit> {
-  return kube.request(`run ${argv[0]} in pod ${namespace}/${pod}`, async () => {
-    const errors: Buffer[] = [];
-    const command = stdin === undefined ? ['sh', '-c', KILL_ON_DISCONNECT, 'quorate', ...argv] : [...argv];
+  const { stdin, responseTimeoutMs } = streams;
+  const query = new URLSearchParams({ container, stdin: 'true', stdout: 'true', stderr: 'true' });
+  for (const word of stdin ? argv : ['sh', '-c', KILL_ON_DISCONNECT, 'quorate', ...argv]) query.append('command', word);
+  const path = `${objectPath(RESOURCES.Pod, { namespace, name: pod, subresource: 'exec' })}?${query}`;
+  return kube.use(`run ${argv[0]} in pod ${namespace}/${pod}`, async (transport) => {
+    const { WebSocket } = await import('ws');
+    const [url, options] = await transport.upgrade(path);
+    const socket = new WebSocket(url, PROTOCOLS, options);
     const limit = responseTimeoutMs === undefined ? undefined : scaledTimeout(responseTimeoutMs);
     const signal = limit === undefined ? ctx.signal : AbortSignal.any([ctx.signal, limit.signal]);
+    const end = (): void => socket.terminate();
+    signal.addEventListener('abort', end);
     try {
-      const status = await new Promise<V1Status>((resolve, reject) => {
-        signal.addEventListener('abort', () => reject(tooLate(responseTimeoutMs)), { once: true });
-        new kube.library.Exec(kube.config)
-          .exec(
-            namespace,
-            pod,
-            container,
-            command,
-            sink(onOutput),
-            sink((chunk) => errors.push(chunk)),
-            stdin ?? new PassThrough(),
-            false,
-            resolve,
-          )
-          .then(
-            (socket) => {
-              guard(socket as unknown as Socket, signal, reject);
-              onStart?.();
-            },
-            (event: unknown) => reject(connectionError(event)),
-          );
-      });
-      return { exitCode: exitCodeOf(status), stderr: Buffer.concat(errors).toString().trim() };
+      if (signal.aborted) end();
+      return await untilExit(socket, streams);
+    } catch (error) {
+      throw signal.aborted ? tooLate(responseTimeoutMs) : error;
     } finally {
+      signal.removeEventListener('abort', end);
       limit?.end();
+      end();
     }
   });
 }
 
-function sink(onChunk: (chunk: Buffer) => void): Writable {
-  return new Writable({
-    write: (chunk: Buffer, _encoding, done) => {
-      onChunk(chunk);
-      done();
-    },
+async function untilExit(socket: WebSocket, { onOutput, stdin, onStart }: ExecStreams): Promise<ExecExit> {
+  const errors: Buffer[] = [];
+  const status = await new Promise<V1Status>((resolve, reject) => {
+    socket.on('error', reject).on('close', () => reject(new Error('the connection broke')));
+    socket.on('unexpected-response', (_request, { statusCode }) => reject(notUpgraded(statusCode)));
+    socket.on('message', (message: Buffer) => {
+      const [channel, data] = [message[0], message.subarray(1)];
+      // The server opens a channel with an empty message.
+      if (data.length === 0) return;
+      if (channel === STDOUT) onOutput(data);
+      if (channel === STDERR) errors.push(data);
+      if (channel === STATUS) resolve((parseJson(data.toString()) ?? {}) as V1Status);
+    });
+    socket.on('open', () => {
+      endWhenDead(socket);
+      stdin?.on('data', (chunk: Buffer | string) => socket.send(Buffer.concat([Buffer.of(STDIN), Buffer.from(chunk)])));
+      stdin?.on('end', () =>
+        socket.protocol === PROTOCOLS[0] ? socket.send(Buffer.of(CLOSE, STDIN)) : socket.close(),
+      );
+      onStart?.();
+    });
   });
+  return { exitCode: exitCodeOf(status), stderr: Buffer.concat(errors).toString().trim() };
 }
 
-/** Closes the connection on abort, and detects a dead connection with pings. */
-function guard(socket: Socket, signal: AbortSignal, onBroken: (error: Error) => void): void {
-  const end = () => socket.terminate();
+function endWhenDead(socket: WebSocket): void {
   let missed = 0;
-  const alive = () => {
+  const alive = (): void => {
     missed = 0;
   };
   const timer = setInterval(() => {
     missed += 1;
-    if (missed > MISSED_PONGS) end();
-    else if (socket.readyState < 2) socket.ping();
+    if (missed > MISSED_PONGS) socket.terminate();
+    else socket.ping();
   }, PING_MS);
-  const onClose = () => {
-    clearInterval(timer);
-    signal.removeEventListener('abort', end);
-    // Has no effect if the exit status has already arrived.
-    onBroken(new Error('the connection broke'));
-  };
-  socket.on('pong', alive);
-  socket.on('message', alive);
-  socket.on('close', onClose);
-  signal.addEventListener('abort', end, { once: true });
-  if (signal.aborted) end();
-  if (socket.readyState === CLOSED) onClose();
+  socket.on('pong', alive).on('message', alive);
+  socket.on('close', () => clearInterval(timer));
 }
 
 /** Has an HTTP status so that the client is not marked as broken: the API server did respond. */
-function tooLate(responseTimeoutMs = 0): Error {
-  const message = `no answer within ${scaled(responseTimeoutMs) / 1000} s`;
-  return Object.assign(new Error(message), { code: 504, body: { message } });
+function tooLate(responseTimeoutMs = 0): Refusal {
+  return new Refusal(504, { message: `no answer within ${scaled(responseTimeoutMs) / 1000} s` });
 }
 
-/** The library rejects with an event of its socket. */
-function connectionError(event: unknown): Error {
-  const { message = 'the connection was refused' } = (event ?? {}) as { readonly message?: string };
-  const code = Number(/server response: (\d+)/.exec(message)?.[1]);
-  if (Number.isNaN(code)) return new Error(message);
-  // A 5xx status means that the API server could not reach the kubelet. The library drops the response body.
-  const said = code < 500 ? `HTTP ${code}` : `the API server cannot reach the node (HTTP ${code})`;
-  return Object.assign(new Error(said), { code, body: { message: said } });
+function notUpgraded(status: number): Refusal {
+  return new Refusal(status, status < 500 ? {} : { message: `the API server cannot reach the node (HTTP ${status})` });
 }
 
 /** Throws when the program did not run at all. */
@@ -149,5 +135,5 @@ function exitCodeOf({ status, message, code, details }: V1Status): number {
   if (status === 'Success') return 0;
   const cause = details?.causes?.find(({ reason }) => reason === 'ExitCode');
   if (cause !== undefined) return Number(cause.message);
-  throw Object.assign(new Error(message), { code: code ?? 500, body: { message } });
+  throw new Refusal(code ?? 500, { message });
 }

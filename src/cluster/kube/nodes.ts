@@ -1,6 +1,7 @@
 import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/node-labels.ts';
 import type { MachineSpec, Taint } from '../../spec/types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
+import { mergePatch } from './resources.ts';
 import type { ObservedNode } from './types.ts';
 
 const CONFLICT = 409;
@@ -31,12 +32,10 @@ export async function patchNode(kube: KubeClient, name: string, marks: NodePatch
 }
 
 async function patchOnce(kube: KubeClient, name: string, marks: NodePatch): Promise<void> {
-  const { library } = kube;
   const { labels = {}, taints = [], withoutTaints = [] } = marks;
   // A strategic merge keys taints by key alone and would drop one of two effects, so the list is merged here. The
   // resourceVersion turns a concurrent change into a conflict instead of a lost update.
-  const core = kube.api(library.CoreV1Api);
-  const node = await kube.request(`read node ${name}`, () => core.readNode({ name }));
+  const node = await kube.get('Node', { name });
   const replaced = [...taints, ...withoutTaints];
   const kept = (node.spec?.taints ?? []).filter(
     ({ key, effect }) => !replaced.some((taint) => taint.key === key && taint.effect === effect),
@@ -45,9 +44,7 @@ async function patchOnce(kube: KubeClient, name: string, marks: NodePatch): Prom
     metadata: { labels, resourceVersion: node.metadata?.resourceVersion },
     spec: { taints: [...kept, ...taints], ...(node.spec?.providerID ? {} : { providerID: marks.providerID }) },
   };
-  await kube.request(`label node ${name}`, () =>
-    core.patchNode({ name, body }, library.setHeaderOptions('Content-Type', library.PatchStrategy.MergePatch)),
-  );
+  await kube.patch(`label node ${name}`, 'Node', { name }, mergePatch(body));
 }
 
 /** What differs from a node's role and from cluster.yaml, as `kubectl label` and `kubectl taint` write it. */

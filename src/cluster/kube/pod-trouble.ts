@@ -1,9 +1,12 @@
 // Why the pods of a workload do not run, according to the scheduler, the kubelet or the container's log.
-import type { CoreV1Event, V1ContainerStatus, V1Pod } from '@kubernetes/client-node';
+
 import { hasCode } from '../../core/errors.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
+import type { CoreV1Event, V1ContainerStatus, V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
+import { RESOURCES } from './kinds.ts';
 import { isReady, podName } from './pods.ts';
+import { objectPath } from './resources.ts';
 import type { KubeState } from './types.ts';
 
 type Workload = KubeState['workloads'][number];
@@ -39,7 +42,7 @@ export async function workloadProblems(
 ): Promise<Readonly<Record<string, WorkloadProblem>>> {
   const entries = await Promise.all(
     workloads.filter(lacksReadyReplicas).map(async (workload): Promise<[string, WorkloadProblem]> => {
-      const object = await readObject(kube, workload);
+      const object = await kube.get(workload.kind, workload);
       const [reason, edited] = await Promise.all([
         workloadReason(kube, workload, object),
         editedObjects(kube, workload, object),
@@ -72,22 +75,14 @@ interface Managed {
   }[];
 }
 
-async function readObject(kube: KubeClient, { kind, namespace, name }: Workload): Promise<WorkloadObject> {
-  return kube.request(`read ${kind} ${name}`, () =>
-    kube.objects.read({ apiVersion: 'apps/v1', kind, metadata: { namespace, name } }),
-  );
-}
-
 async function workloadReason(kube: KubeClient, workload: Workload, object: WorkloadObject): Promise<string> {
   const { namespace, kind, name, desired } = workload;
   if (desired === 0) return kind === 'Deployment' ? 'it is scaled to 0' : 'it matches no node';
   const labels = Object.entries(object.spec?.selector?.matchLabels ?? {});
-  const pods = await kube.request(`list the pods of ${name}`, () =>
-    kube.api(kube.library.CoreV1Api).listNamespacedPod({
-      namespace,
-      labelSelector: labels.map(([key, value]) => `${key}=${value}`).join(','),
-    }),
-  );
+  const pods = await kube.list('Pod', {
+    namespace,
+    labelSelector: labels.map(([key, value]) => `${key}=${value}`).join(','),
+  });
   const [pod] = pods.items.filter((candidate) => !isReady(candidate)).sort((a, b) => restartsOf(b) - restartsOf(a));
   if (pod !== undefined) return podNotReadyReason(kube, pod);
   // Pod creation may be failing. A Deployment reports that in a condition, a DaemonSet only in events.
@@ -130,12 +125,10 @@ function exitOf({ state, lastState }: V1ContainerStatus): string {
 async function lastWords(kube: KubeClient, { metadata }: V1Pod, container: V1ContainerStatus) {
   const { name = '', namespace = '' } = metadata ?? {};
   try {
-    const text = await kube.request(`read the log of ${name}`, () =>
-      kube
-        .api(kube.library.CoreV1Api)
-        .readNamespacedPodLog({ name, namespace, container: container.name, tailLines: LOG_LINES }),
-    );
-    const lines = String(text).trim().split('\n').filter(Boolean);
+    const path = objectPath(RESOURCES.Pod, { namespace, name, subresource: 'log' });
+    const query = { container: container.name, tailLines: LOG_LINES };
+    const { text } = await kube.send(`read the log of ${name}`, path, { query, headers: { accept: '*/*' } });
+    const lines = text.trim().split('\n').filter(Boolean);
     return lines.findLast((line) => TELLING.test(line)) ?? lines.at(-1);
   } catch (error) {
     if (hasCode(error, 'KUBE_FAILED', 'API_UNREACHABLE')) return undefined;
@@ -145,11 +138,7 @@ async function lastWords(kube: KubeClient, { metadata }: V1Pod, container: V1Con
 
 /** The newest warning about an object; undefined when there is none. Events are kept for an hour. */
 async function lastWarning(kube: KubeClient, namespace: string, name: string): Promise<string | undefined> {
-  const events = await kube.request(`list the events of ${name}`, () =>
-    kube
-      .api(kube.library.CoreV1Api)
-      .listNamespacedEvent({ namespace, fieldSelector: `involvedObject.name=${name},type=Warning` }),
-  );
+  const events = await kube.list('Event', { namespace, fieldSelector: `involvedObject.name=${name},type=Warning` });
   return [...events.items].sort((a, b) => timeOf(b) - timeOf(a))[0]?.message;
 }
 
@@ -169,11 +158,8 @@ async function editedObjects(
   object: WorkloadObject,
 ): Promise<readonly string[]> {
   const mounted = (object.spec?.template?.spec?.volumes ?? []).flatMap(({ configMap }) => configMap?.name ?? []);
-  const maps = await kube.request(`list the ConfigMaps of ${name}`, async () =>
-    mounted.length === 0
-      ? { items: [] }
-      : kube.api(kube.library.CoreV1Api).listNamespacedConfigMap({ namespace, labelSelector: MANAGED_SELECTOR }),
-  );
+  const maps =
+    mounted.length === 0 ? { items: [] } : await kube.list('ConfigMap', { namespace, labelSelector: MANAGED_SELECTOR });
   return [
     ...(isEdited(object.metadata) ? [`${kind.toLowerCase()}/${name}`] : []),
     ...maps.items.flatMap(({ metadata }) =>

@@ -1,6 +1,9 @@
 // Which pods a drain evicts, by the rules of `kubectl drain --ignore-daemonsets --delete-emptydir-data`.
-import type { V1Pod } from '@kubernetes/client-node';
-import { httpStatus, type KubeClient, statusOf } from './client.ts';
+import type { V1Pod } from './api-types.ts';
+import { type KubeClient, statusOf, unlessMissing } from './client.ts';
+import { RESOURCES } from './kinds.ts';
+import { objectPath } from './resources.ts';
+import type { ApiResponse } from './transport.ts';
 
 /** Marks a mirror pod. The static pod stops only when its manifest is removed. */
 export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
@@ -43,20 +46,12 @@ export function hasPodNetworkIp({ spec, status }: V1Pod): boolean {
 /** Ignores PodDisruptionBudgets. A pod that is already gone is fine. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function deletePod(kube: KubeClient, { metadata }: V1Pod): Promise<void> {
   const { name = '', namespace = '' } = metadata ?? {};
-  const core = kube.api(kube.library.CoreV1Api);
-  try {
-    await kube.request(`delete pod ${name}`, () => core.deleteNamespacedPod({ name, namespace }));
-  } catch (error) {
-    if (httpStatus(error) !== NOT_FOUND) throw error;
-  }
+  await unlessMissing(kube.delete(`delete pod ${name}`, 'Pod', { name, namespace }));
 }
 
 /** The pods that are bound to a node, including terminating pods. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function podsOnNode(kube: KubeClient, node: string): Promise<V1Pod[]> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const pods = await kube.request(`list the pods of node ${node}`, () =>
-    core.listPodForAllNamespaces({ fieldSelector: `spec.nodeName=${node}` }),
-  );
+  const pods = await kube.list('Pod', { fieldSelector: `spec.nodeName=${node}` });
   return pods.items;
 }
 
@@ -73,26 +68,19 @@ export async function evictPod(kube: KubeClient, pod: V1Pod): Promise<string | u
     metadata: { name, namespace },
     deleteOptions: uid === undefined ? {} : { preconditions: { uid } },
   };
-  const core = kube.api(kube.library.CoreV1Api);
-  return kube.request(`evict pod ${namespace}/${name}`, async () => {
-    try {
-      await core.createNamespacedPodEviction({ name, namespace, body });
-      return undefined;
-    } catch (error) {
-      const status = httpStatus(error);
-      if (status === undefined) throw error;
-      return status === NOT_FOUND ? undefined : refusal(error, status);
-    }
-  });
+  const path = objectPath(RESOURCES.Pod, { namespace, name, subresource: 'eviction' });
+  // A budget's refusal can have a Retry-After, but the drain reports it and tries again itself.
+  const response = await kube.attempt(`evict pod ${namespace}/${name}`, path, { method: 'POST', body });
+  return response.status < 300 || response.status === NOT_FOUND ? undefined : refusal(response);
 }
 
 /**
  * The causes name the budgets (`The disruption budget web needs 2 healthy pods and has 2 currently`), the message
  * does not.
  */
-function refusal(error: unknown, status: number): string {
-  const said = statusOf(error);
-  const causes = (said?.details?.causes ?? []).flatMap(({ message }) => (message ? [message] : []));
+function refusal(response: ApiResponse): string {
+  const said = statusOf(response);
+  const causes = (said.details?.causes ?? []).flatMap(({ message }) => (message ? [message] : []));
   if (causes.length > 0) return causes.join('; ');
-  return said?.message ?? `HTTP ${status}`;
+  return said.message || `HTTP ${response.status}`;
 }

@@ -1,14 +1,13 @@
-import https from 'node:https';
-import tls from 'node:tls';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
-import { type ApiRoute, apiRouteTo } from './api-route.ts';
+import { type ApiRoute, apiRouteTo, routedTarget } from './api-route.ts';
 import type { Address } from './connects.ts';
-import { apiIdentity } from './identity.ts';
+import { targetOf } from './credentials.ts';
 import { readOperatorKubeconfig } from './operator-kubeconfig.ts';
+import type { ApiTarget, Transport } from './transport.ts';
+import { createTransport } from './transport.ts';
 
 /** Whether an API server says that it can serve: /readyz answered with 200. */
 export interface ApiProbe {
@@ -31,56 +30,35 @@ const OVER_SSH_TIMEOUT_MS = 6_000;
 export async function probeApiServer(ctx: Context, fleet: Fleet, address: Address, ca: string): Promise<ApiProbe> {
   try {
     const route = await apiRouteTo(ctx, fleet, address);
-    const probe = await ask(ctx, route, agentFor(ca));
+    const probe = await ask(ctx, route, await anonymous({ ...routedTarget(route), ca }));
     if (probe.detail !== 'HTTP 401' || isOurs(fleet.spec, 'control-plane')) return probe;
     // The owner has disabled anonymous requests.
-    const secureContext = apiIdentity(await readOperatorKubeconfig(ctx, fleet));
-    return await ask(ctx, route, new https.Agent({ secureContext }));
+    const target = { ...targetOf(await readOperatorKubeconfig(ctx, fleet)), ...routedTarget(route) };
+    return await ask(ctx, route, await createTransport(target, 'new'));
   } catch (error) {
     return { ready: false, detail: messageOf(error) };
   }
 }
 
-function ask(ctx: Context, { host, port, servername, failure }: ApiRoute, agent: https.Agent): Promise<ApiProbe> {
-  const limit = scaledTimeout(servername === undefined ? PROBE_TIMEOUT_MS : OVER_SSH_TIMEOUT_MS);
-  const answer = new Promise<ApiProbe>((resolve) => {
-    const request = https.get(
-      {
-        host,
-        port,
-        ...(servername === undefined ? {} : { servername }),
-        path: '/readyz?verbose',
-        agent,
-        signal: AbortSignal.any([ctx.signal, limit.signal]),
-      },
-      (response) => {
-        let body = '';
-        response.setEncoding('utf8');
-        response.on('data', (chunk: string) => {
-          body += chunk;
-        });
-        response.on('error', (error) => resolve({ ready: false, detail: error.message }));
-        response.on('end', () => resolve(readAnswer(response.statusCode ?? 0, body)));
-      },
-    );
-    request.on('error', (error) =>
-      resolve({
-        ready: false,
-        detail:
-          error.name === 'AbortError' || error.name === 'TimeoutError' ? 'no answer' : (failure?.() ?? error.message),
-      }),
-    );
-  });
-  return answer.finally(limit.end);
+async function ask({ signal }: Context, { servername, failure }: ApiRoute, transport: Transport): Promise<ApiProbe> {
+  const timeoutMs = servername === undefined ? PROBE_TIMEOUT_MS : OVER_SSH_TIMEOUT_MS;
+  try {
+    const { status, text } = await transport.send('/readyz?verbose', { timeoutMs, signal });
+    return readAnswer(status, text);
+  } catch (error) {
+    const isLate = signal.aborted || (error as Error).name === 'TimeoutError';
+    return { ready: false, detail: isLate ? 'no answer' : (failure?.() ?? messageOf(error)) };
+  }
 }
 
-/** Agents by CA certificate (PEM). An agent parses the CA once and resumes TLS sessions, but keeps no connection. */
-const agents = new Map<string, https.Agent>();
+/** Each parses the CA once and resumes TLS sessions. None keeps a connection: a probe shows that new ones work. */
+const transports = new Map<string, Promise<Transport>>();
 
-function agentFor(ca: string): https.Agent {
-  const agent = agents.get(ca) ?? new https.Agent({ secureContext: tls.createSecureContext({ ca }) });
-  agents.set(ca, agent);
-  return agent;
+function anonymous(target: ApiTarget): Promise<Transport> {
+  const key = JSON.stringify(target);
+  const transport = transports.get(key) ?? createTransport(target, 'new');
+  transports.set(key, transport);
+  return transport;
 }
 
 function readAnswer(status: number, body: string): ApiProbe {

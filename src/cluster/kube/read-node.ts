@@ -4,5 +4,5 @@ import type { ObservedNode } from './types.ts';
 
 /** One Node object. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readNode(kube: KubeClient, name: string): Promise<ObservedNode> {
-  return toNode(await kube.request(`read node ${name}`, () => kube.api(kube.library.CoreV1Api).readNode({ name })));
+  return toNode(await kube.get('Node', { name }));
 }

@@ -1,8 +1,8 @@
-import type { V1Node, V1Pod } from '@kubernetes/client-node';
 import { parseRecord, RECORD_NAME } from '../../node/cluster-record.ts';
 import { POD_DIGEST_ANNOTATION } from '../../node/static-pod.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { readAddons } from './addons.ts';
+import type { V1Node, V1Pod } from './api-types.ts';
 import { readApiUsers } from './api-users.ts';
 import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
@@ -37,9 +37,8 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
 
 /** Reads only the state that changes by itself: cheap enough to poll. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readKubeState(kube: KubeClient, spec?: ClusterSpec): Promise<KubeState> {
-  const { library } = kube;
   const [version, nodes, leases, workloads, dnsPods, planePods] = await Promise.all([
-    kube.request('read the version', () => kube.api(library.VersionApi).getCode()),
+    kube.request<{ readonly gitVersion: string }>('read the version', '/version'),
     readNodes(kube),
     readLeases(kube),
     readWorkloads(kube, spec),
@@ -79,16 +78,13 @@ export const named = (name: string): Selector => ({ fieldSelector: `metadata.nam
 
 /** Every Node object, or those selected. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readNodes(kube: KubeClient, selector: Selector = {}): Promise<ObservedNode[]> {
-  const nodes = await kube.request('list nodes', () => kube.api(kube.library.CoreV1Api).listNode(selector));
+  const nodes = await kube.list('Node', selector);
   return nodes.items.map(toNode);
 }
 
 /** The leader of each component, by component name. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readLeases(kube: KubeClient): Promise<KubeState['leases']> {
-  const coordination = kube.api(kube.library.CoordinationV1Api);
-  const leases = await kube.request('list leases', () =>
-    coordination.listNamespacedLease({ namespace: 'kube-system' }),
-  );
+  const leases = await kube.list('Lease', { namespace: 'kube-system' });
   return Object.fromEntries(
     leases.items.flatMap(({ metadata, spec }) => {
       const program = componentOfLease(metadata?.name);
@@ -102,19 +98,13 @@ export async function readLeases(kube: KubeClient): Promise<KubeState['leases']>
 
 /** When the kubelet last renewed its Lease, in epoch ms by the node's clock. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readNodeHeartbeat(kube: KubeClient, node: string): Promise<number> {
-  const coordination = kube.api(kube.library.CoordinationV1Api);
-  const lease = await kube.request(`read the lease of ${node}`, () =>
-    coordination.readNamespacedLease({ namespace: 'kube-node-lease', name: node }),
-  );
+  const lease = await kube.get('Lease', { namespace: 'kube-node-lease', name: node });
   return new Date(lease.spec?.renewTime ?? 0).getTime();
 }
 
 /** Data of a ConfigMap in kube-system; undefined before it is written. */
 async function readConfigMap(kube: KubeClient, name: string): Promise<Record<string, string> | undefined> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const maps = await kube.request(`read ${name}`, () =>
-    core.listNamespacedConfigMap({ namespace: 'kube-system', ...named(name) }),
-  );
+  const maps = await kube.list('ConfigMap', { namespace: 'kube-system', ...named(name) });
   return maps.items[0]?.data;
 }
 
@@ -125,10 +115,7 @@ const CONTROL_PLANE_LABEL = 'tier=control-plane';
 
 /** Takes a selector because kube-system also has DaemonSet pods, one or more for every node. */
 async function readSystemPods(kube: KubeClient, labelSelector: string, fieldSelector?: string): Promise<V1Pod[]> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const pods = await kube.request(`list system pods with ${labelSelector}`, () =>
-    core.listNamespacedPod({ namespace: 'kube-system', labelSelector, fieldSelector }),
-  );
+  const pods = await kube.list('Pod', { namespace: 'kube-system', labelSelector, fieldSelector });
   return pods.items;
 }
 

@@ -1,6 +1,6 @@
 // Reads the state that must agree after a restore: API servers and their endpoints, nodes and their pods.
-import type { V1Pod } from '@kubernetes/client-node';
-import { httpStatus, type KubeClient } from './client.ts';
+import type { V1Pod } from './api-types.ts';
+import { type KubeClient, unlessMissing } from './client.ts';
 import { podsOnNode } from './pods.ts';
 
 /** Mirror pod annotation with the kubelet's UID for the pod (pkg/kubelet/types, ConfigHashAnnotationKey). */
@@ -8,19 +8,14 @@ const STATIC_UID_ANNOTATION = 'kubernetes.io/config.hash';
 
 /** The etcd revision that an API server serves: a list's resourceVersion. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readRevision(kube: KubeClient): Promise<number> {
-  const list = await kube.request('read the revision', () =>
-    kube.api(kube.library.CoreV1Api).listNamespace({ limit: 1 }),
-  );
+  const list = await kube.list('Namespace', { limit: 1 });
   return Number(list.metadata?.resourceVersion ?? 0);
 }
 
 /** Addresses behind the Service `kubernetes`, where pods reach the API. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readApiEndpoints(kube: KubeClient): Promise<readonly string[]> {
-  const discovery = kube.api(kube.library.DiscoveryV1Api);
   const labelSelector = 'kubernetes.io/service-name=kubernetes';
-  const slices = await kube.request('read the endpoints of the API', () =>
-    discovery.listNamespacedEndpointSlice({ namespace: 'default', labelSelector }),
-  );
+  const slices = await kube.list('EndpointSlice', { namespace: 'default', labelSelector });
   return slices.items.flatMap(({ endpoints }) => (endpoints ?? []).flatMap(({ addresses }) => addresses)).sort();
 }
 
@@ -37,7 +32,7 @@ export interface PodIdentity {
 
 /** Every pod that is bound to a node. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readPodIdentities(kube: KubeClient): Promise<readonly PodIdentity[]> {
-  const pods = await kube.request('list pods', () => kube.api(kube.library.CoreV1Api).listPodForAllNamespaces());
+  const pods = await kube.list('Pod');
   return pods.items.flatMap((pod) => (pod.spec?.nodeName ? [identityOf(pod, pod.spec.nodeName)] : []));
 }
 
@@ -52,15 +47,10 @@ function identityOf({ metadata, status }: V1Pod, node: string): PodIdentity {
 
 /** Force-deletes the pods of a lost node, so that they are recreated at once. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function forceDeletePodsOn(kube: KubeClient, node: string): Promise<void> {
-  const core = kube.api(kube.library.CoreV1Api);
   for (const { metadata } of await podsOnNode(kube, node)) {
     const { name = '', namespace = '' } = metadata ?? {};
-    try {
-      await kube.request(`delete pod ${namespace}/${name}`, () =>
-        core.deleteNamespacedPod({ name, namespace, gracePeriodSeconds: 0 }),
-      );
-    } catch (error) {
-      if (httpStatus(error) !== 404) throw error;
-    }
+    await unlessMissing(
+      kube.delete(`delete pod ${namespace}/${name}`, 'Pod', { name, namespace }, { gracePeriodSeconds: 0 }),
+    );
   }
 }

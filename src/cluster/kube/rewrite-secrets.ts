@@ -1,8 +1,9 @@
 // Writes every Secret again without changes, so that the API server encrypts it with its newest key.
-import type { V1Secret } from '@kubernetes/client-node';
+
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { throwIfAborted } from '../../core/wait.ts';
+import type { V1Secret } from './api-types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import { paginate } from './pages.ts';
 
@@ -18,15 +19,9 @@ const NOT_FOUND = 404;
 /** Returns the number of Secrets. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED. */
 export async function rewriteSecrets(ctx: Context, connect: () => Promise<KubeClient>): Promise<number> {
   let count = 0;
-  const pages = paginate<V1Secret>(connect, (kube, after) =>
-    kube.request('list Secrets', () =>
-      kube.api(kube.library.CoreV1Api).listSecretForAllNamespaces({
-        limit: PAGE,
-        ...(after === undefined ? {} : { _continue: after }),
-      }),
-    ),
-  );
-  for await (const { kube, items } of pages) {
+  const pages = paginate(async (after) => (await connect()).list('Secret', { limit: PAGE, continue: after }));
+  for await (const { items } of pages) {
+    const kube = await connect();
     await mapLimit(items, CONCURRENCY, (secret) => rewrite(kube, secret));
     count += items.length;
     throwIfAborted(ctx);
@@ -35,20 +30,19 @@ export async function rewriteSecrets(ctx: Context, connect: () => Promise<KubeCl
 }
 
 async function rewrite(kube: KubeClient, seen: V1Secret): Promise<void> {
-  const core = kube.api(kube.library.CoreV1Api);
   const { name = '', namespace = '' } = seen.metadata ?? {};
   const about = { name, namespace };
   let body = seen;
   for (let attempt = 1; ; attempt++) {
     try {
-      await kube.request(`rewrite Secret ${namespace}/${name}`, () => core.replaceNamespacedSecret({ ...about, body }));
+      await kube.replace(`rewrite Secret ${namespace}/${name}`, 'Secret', about, body, { isIdempotent: true });
       return;
     } catch (error) {
       if (httpStatus(error) === NOT_FOUND) return;
       if (httpStatus(error) !== CONFLICT || attempt >= ATTEMPTS) throw error;
     }
     try {
-      body = await kube.request(`read Secret ${namespace}/${name}`, () => core.readNamespacedSecret(about));
+      body = await kube.get('Secret', about);
     } catch (error) {
       if (httpStatus(error) === NOT_FOUND) return;
       throw error;

@@ -1,10 +1,12 @@
 // Bootstrap tokens: Secrets of type bootstrap.kubernetes.io/token in kube-system, in the form that kubeadm reads and
 // writes.
-import type { V1Secret } from '@kubernetes/client-node';
+
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { type BootstrapToken, bootstrapTokenSecret, newBootstrapToken } from '../../node/bootstrap-token.ts';
-import { applyObject, httpStatus, type KubeClient } from './client.ts';
+import type { V1Secret } from './api-types.ts';
+import { httpStatus, type KubeClient } from './client.ts';
+import { applyObject } from './objects.ts';
 
 const NAMESPACE = 'kube-system';
 const TOKEN_TYPE = 'bootstrap.kubernetes.io/token';
@@ -41,10 +43,7 @@ export async function createToken(
 
 /** All bootstrap tokens, sorted by expiry. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function listTokens(kube: KubeClient): Promise<readonly TokenInfo[]> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const secrets = await kube.request('list bootstrap tokens', () =>
-    core.listNamespacedSecret({ namespace: NAMESPACE, fieldSelector: `type=${TOKEN_TYPE}` }),
-  );
+  const secrets = await kube.list('Secret', { namespace: NAMESPACE, fieldSelector: `type=${TOKEN_TYPE}` });
   const never = Number.MAX_SAFE_INTEGER;
   return secrets.items.map(tokenInfo).sort((a, b) => (a.expiresMs ?? never) - (b.expiresMs ?? never));
 }
@@ -67,11 +66,11 @@ function tokenInfo({ data = {} }: V1Secret): TokenInfo {
 
 /** Throws TOKEN_NOT_FOUND, KUBE_FAILED, API_UNREACHABLE. */
 export async function revokeToken(kube: KubeClient, id: string): Promise<void> {
-  const core = kube.api(kube.library.CoreV1Api);
   try {
-    await kube.request(`revoke bootstrap token ${id}`, () =>
-      core.deleteNamespacedSecret({ namespace: NAMESPACE, name: `bootstrap-token-${id}` }),
-    );
+    await kube.delete(`revoke bootstrap token ${id}`, 'Secret', {
+      namespace: NAMESPACE,
+      name: `bootstrap-token-${id}`,
+    });
   } catch (error) {
     if (httpStatus(error) !== 404) throw error;
     throw new QuorateError('TOKEN_NOT_FOUND', `there is no bootstrap token with the id ${id}`, { data: { id } });

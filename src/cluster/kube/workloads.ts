@@ -1,8 +1,9 @@
 // The Deployments and DaemonSets that a cluster needs: quorate's add-ons, or the owner's DNS, proxy and pod network.
-import type { V1ObjectMeta } from '@kubernetes/client-node';
+
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
+import type { V1ObjectMeta } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import type { KubeState } from './types.ts';
 
@@ -17,16 +18,11 @@ interface Listed {
 
 /** Without `spec`, only quorate's add-ons. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readWorkloads(kube: KubeClient, spec?: ClusterSpec): Promise<KubeState['workloads']> {
-  const apps = kube.api(kube.library.AppsV1Api);
   const isLabelled = spec === undefined || isOurs(spec, 'dns');
   const labelled = { labelSelector: MANAGED_SELECTOR };
   const [deployments, daemonSets] = await Promise.all([
-    kube.request('list deployments', () =>
-      isLabelled
-        ? apps.listDeploymentForAllNamespaces(labelled)
-        : apps.listNamespacedDeployment({ namespace: 'kube-system' }),
-    ),
-    kube.request('list daemon sets', () => apps.listDaemonSetForAllNamespaces(isLabelled ? labelled : {})),
+    kube.list('Deployment', isLabelled ? labelled : { namespace: 'kube-system' }),
+    kube.list('DaemonSet', isLabelled ? labelled : {}),
   ]);
   const name = ({ metadata }: Listed) => ({ namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' });
   const needed = (pattern: RegExp) => (item: Listed) => isLabelled || pattern.test(name(item).name);

@@ -4,16 +4,8 @@ import { renderScript } from '../../node/script.ts';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { withoutCluster } from '../hubble/flow.ts';
 import type { KubeClient } from '../kube/client.ts';
+import type { CiliumNode } from '../kube/kinds.ts';
 import type { TunnelCheckFactory, TunnelRecords } from './tunnels.ts';
-
-/** The parts of a CiliumNode that are read (pkg/k8s/apis/cilium.io/v2/types.go). */
-interface CiliumNode {
-  readonly metadata: { readonly name: string };
-  readonly spec?: {
-    readonly addresses?: readonly { readonly type?: string; readonly ip?: string }[];
-    readonly health?: { readonly ipv4?: string };
-  };
-}
 
 /** Most suspects that an agent reports per check. A few are enough to show that it reaches no other node. */
 const SUSPECTS_EACH = 8;
@@ -24,13 +16,9 @@ const ASK_AGENT =
   jq -r '.nodes[]? | select((."health-endpoint"."primary-address".http.status // "") != "") | "suspect\\t\\(.name)"' |
   shuf -n ${SUSPECTS_EACH}`);
 
-/** Throws the errors of KubeClient.request. */
+/** Throws the errors of KubeClient. */
 export async function ciliumChecks(kube: KubeClient): Promise<TunnelCheckFactory> {
-  const custom = kube.api(kube.library.CustomObjectsApi);
-  const about = { group: 'cilium.io', version: 'v2', plural: 'ciliumnodes' };
-  const { items } = (await kube.request('list CiliumNodes', () => custom.listClusterCustomObject(about))) as {
-    readonly items: readonly CiliumNode[];
-  };
+  const { items } = await kube.list('CiliumNode');
   const targets = new Map(items.map((node) => [node.metadata.name, targetsOf(node)]));
   return (from, others) => {
     const known = others.filter((name) => (targets.get(name) ?? []).length > 0);

@@ -1,10 +1,10 @@
 // flannel's tunnels: a VXLAN device on each node, and kernel entries that locate the pods of other nodes.
 import { createHash } from 'node:crypto';
-import type { V1Node } from '@kubernetes/client-node';
 import { parseJson } from '../../core/text.ts';
 import { renderScript } from '../../node/script.ts';
 import askByArp from '../../node/scripts/ask-by-arp.pl';
 import tunnelsScript from '../../node/scripts/flannel-tunnels.sh';
+import type { V1Node } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import type { ProbedConnection } from './network.ts';
 import type { TunnelCheckFactory, TunnelRecords } from './tunnels.ts';
@@ -26,10 +26,10 @@ const SCRIPT = renderScript(tunnelsScript, { ASK_BY_ARP: askByArp });
 
 /**
  * Compares the entries of every pair with one command per node. All nodes should have identical entries, so a node
- * prints them only if their digest is wrong. Throws the errors of KubeClient.request.
+ * prints them only if their digest is wrong. Throws the errors of KubeClient.
  */
 export async function flannelChecks(kube: KubeClient): Promise<TunnelCheckFactory> {
-  const nodes = await kube.request('list nodes', () => kube.api(kube.library.CoreV1Api).listNode());
+  const nodes = await kube.list('Node');
   const ends = nodes.items.flatMap(tunnelEnd);
   const digest = digestOf(ends);
   return (from, others) => {

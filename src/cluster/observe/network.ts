@@ -95,9 +95,7 @@ export function readyNodes(spec: ClusterSpec, { kube, machines }: Observed): rea
 
 /** CoreDNS pods, ready or not: a crashing pod still has a network. */
 async function readDnsPods(kube: KubeClient): Promise<readonly DnsPod[]> {
-  const pods = await kube.request('list CoreDNS pods', () =>
-    kube.api(kube.library.CoreV1Api).listNamespacedPod({ namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' }),
-  );
+  const pods = await kube.list('Pod', { namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' });
   return pods.items.flatMap((pod) => {
     const { metadata, spec, status } = pod;
     const isThere = status?.phase === 'Running' && metadata?.deletionTimestamp === undefined;
@@ -120,9 +118,7 @@ async function blameAgents(
   const isItsWork = ({ cause }: ProbedConnection) =>
     cause === 'entry' || (cause === 'blocked' && spec.networking.cni === 'cilium');
   if (agent === undefined || !paths.some(isItsWork)) return paths;
-  const pods = await kube.request('list the pods of the pod network', () =>
-    kube.api(kube.library.CoreV1Api).listNamespacedPod(agent.pods),
-  );
+  const pods = await kube.list('Pod', agent.pods);
   const running = new Set(pods.items.filter(isReady).map((pod) => pod.spec?.nodeName));
   return paths.map((path) => {
     const at = [path.from, path.to].find((name) => !running.has(name));

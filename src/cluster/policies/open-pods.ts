@@ -1,10 +1,11 @@
 // The running pods that lose connections when the cluster starts to deny by default.
-import type { V1Pod } from '@kubernetes/client-node';
+
 import { exemptNamespaces } from '../../node/addons/catalogue.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type IsolatingPolicy, readIsolatingPolicies } from '../hubble/isolation.ts';
+import type { V1Pod } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { listKind } from '../kube/list.ts';
+import { listKind } from '../kube/objects.ts';
 import { hasPodNetworkIp } from '../kube/pods.ts';
 
 export interface UnisolatedPods {

@@ -5,6 +5,8 @@ import { firstLine } from '../../core/text.ts';
 import { configuredPlugins } from '../../node/api-server-config.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
+import { RESOURCES } from '../kube/kinds.ts';
+import { mergePatch, objectPath } from '../kube/resources.ts';
 
 const LABEL = 'pod-security.kubernetes.io/enforce';
 /** Namespaces checked in parallel. */
@@ -40,8 +42,7 @@ interface RefusedPods {
 export async function refusedPods(kube: KubeClient, spec: ClusterSpec): Promise<readonly RefusedPods[]> {
   const { level, exempt } = enforcedLevel(spec);
   if (level === 'privileged') return [];
-  const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('list namespaces', () => core.listNamespace());
+  const { items } = await kube.list('Namespace');
   const concerned = items.flatMap(({ metadata: { name = '', labels = {} } = {} }) =>
     exempt.includes(name) || LABEL in labels ? [] : [name],
   );
@@ -53,22 +54,19 @@ export async function refusedPods(kube: KubeClient, spec: ClusterSpec): Promise<
 }
 
 async function tryLevel(kube: KubeClient, name: string, level: string): Promise<readonly string[]> {
-  const { library } = kube;
-  const warnings: string[] = [];
-  const options = library.setHeaderOptions('Content-Type', library.PatchStrategy.MergePatch);
-  const { middleware: headers = [] } = options;
-  const middleware: typeof headers = headers.map(({ pre, post }) => ({
-    pre,
-    post: (response) => {
-      warnings.push(...parseWarningHeader(response.headers.warning));
-      return post(response);
-    },
-  }));
-  const body = { metadata: { labels: { [LABEL]: level } } };
+  const patch = {
+    ...mergePatch({ metadata: { labels: { [LABEL]: level } } }),
+    query: { dryRun: 'All' },
+    isIdempotent: true,
+  };
+  let warnings: readonly string[];
   try {
-    await kube.request(`try Pod Security in ${name}`, () =>
-      kube.api(library.CoreV1Api).patchNamespace({ name, body, dryRun: 'All' }, { ...options, middleware }),
+    const { headers } = await kube.send(
+      `try Pod Security in ${name}`,
+      objectPath(RESOURCES.Namespace, { name }),
+      patch,
     );
+    warnings = parseWarningHeader(headers.warning);
   } catch (error) {
     // For example a webhook that rejects dry runs. The other namespaces can still be checked.
     if (!hasCode(error, 'KUBE_FAILED')) throw error;

@@ -1,5 +1,3 @@
-// Whether network policies may be the reason that a connection of quorate's checks fails.
-import type { V1ObjectMeta } from '@kubernetes/client-node';
 import { DEFAULT_DENY_NAME } from '../../node/addons/cilium/default-deny.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -18,21 +16,12 @@ const namespace = 'kube-system';
 export async function readPolicyCoverage(kube: KubeClient, spec: ClusterSpec): Promise<PolicyCoverage> {
   const { cni } = spec.networking;
   if (cni === 'flannel' && !(await hasEnforcer(kube))) return { areEnforced: false, mayGuardDns: false };
-  const custom = kube.api(kube.library.CustomObjectsApi);
-  const cilium = { group: 'cilium.io', version: 'v2' };
-  const lists: readonly { readonly items: readonly { readonly metadata?: V1ObjectMeta }[] }[] = await kube.request(
-    'list network policies',
-    () =>
-      Promise.all([
-        kube.api(kube.library.NetworkingV1Api).listNamespacedNetworkPolicy({ namespace }),
-        ...(cni === 'cilium'
-          ? [
-              custom.listNamespacedCustomObject({ ...cilium, namespace, plural: 'ciliumnetworkpolicies' }),
-              custom.listClusterCustomObject({ ...cilium, plural: 'ciliumclusterwidenetworkpolicies' }),
-            ]
-          : []),
-      ]),
-  );
+  const lists = await Promise.all([
+    kube.list('NetworkPolicy', { namespace }),
+    ...(cni === 'cilium'
+      ? [kube.list('CiliumNetworkPolicy', { namespace }), kube.list('CiliumClusterwideNetworkPolicy')]
+      : []),
+  ]);
   // quorate's own policy leaves kube-system open.
   const own = DEFAULT_DENY_NAME;
   return { areEnforced: true, mayGuardDns: lists.some(({ items }) => items.some((one) => one.metadata?.name !== own)) };

@@ -1,6 +1,7 @@
 // NetworkPolicies that have no effect. The API accepts them with any pod network, so users assume they are enforced.
-import type { V1ObjectMeta } from '@kubernetes/client-node';
+
 import type { ClusterSpec } from '../../spec/types.ts';
+import type { V1ObjectMeta } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 
 /** DaemonSets that enforce policies beside flannel, by their upstream names. */
@@ -25,18 +26,13 @@ export async function readUnenforcedPolicies(
   { networking }: ClusterSpec,
 ): Promise<Readonly<Record<string, number>>> {
   if (networking.cni !== 'flannel') return {};
-  const { library } = kube;
-  const policies = await kube.request('list NetworkPolicies', () =>
-    kube.api(library.NetworkingV1Api).listNetworkPolicyForAllNamespaces(FROM_MEMORY),
-  );
+  const policies = await kube.list('NetworkPolicy', FROM_MEMORY);
   return policies.items.length === 0 || (await hasEnforcer(kube)) ? {} : countByNamespace(policies.items);
 }
 
 /** Whether one of ENFORCERS is installed. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function hasEnforcer(kube: KubeClient): Promise<boolean> {
-  const daemons = await kube.request('list DaemonSets', () =>
-    kube.api(kube.library.AppsV1Api).listDaemonSetForAllNamespaces(FROM_MEMORY),
-  );
+  const daemons = await kube.list('DaemonSet', FROM_MEMORY);
   return daemons.items.some(({ metadata }) => POLICY_ENFORCERS.includes(metadata?.name ?? ''));
 }
 

@@ -205,8 +205,7 @@ export function createSetWriter(prefix: string, client: Client): SetWriter {
 
 /** Values of the registers that have one. */
 export async function readApiRegisters(kube: KubeClient): Promise<Readonly<Record<string, string>>> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('list registers', () => core.listNamespacedConfigMap({ namespace: NAMESPACE }));
+  const { items } = await kube.list('ConfigMap', { namespace: NAMESPACE });
   const registers = items.filter(({ metadata }) => (API_REGISTERS as readonly string[]).includes(metadata?.name ?? ''));
   return Object.fromEntries(
     registers.flatMap(({ metadata, data }) => (data?.value === undefined ? [] : [[metadata?.name, data.value]])),
@@ -215,19 +214,16 @@ export async function readApiRegisters(kube: KubeClient): Promise<Readonly<Recor
 
 /** Removes the sets of earlier drills. */
 export async function removeSets(kube: KubeClient): Promise<void> {
-  const core = kube.api(kube.library.CoreV1Api);
-  await kube.request('remove the sets of earlier drills', () =>
-    core.deleteCollectionNamespacedConfigMap({ namespace: NAMESPACE, labelSelector: SET_LABEL }),
-  );
+  await kube.deleteAll('remove the sets of earlier drills', 'ConfigMap', {
+    namespace: NAMESPACE,
+    labelSelector: SET_LABEL,
+  });
 }
 
 /** The elements of a set; none if it does not exist. */
 export async function readSet(kube: KubeClient, name: string): Promise<readonly string[]> {
-  const core = kube.api(kube.library.CoreV1Api);
   try {
-    const { data } = await kube.request(`read ${name}`, () =>
-      core.readNamespacedConfigMap({ namespace: NAMESPACE, name }),
-    );
+    const { data } = await kube.get('ConfigMap', { namespace: NAMESPACE, name });
     return Object.keys(data ?? {});
   } catch (error) {
     if (httpStatus(error) === 404) return [];

@@ -1,7 +1,8 @@
 // The drill's workload as an application's users reach it: at a LoadBalancer address, through the gateway, or as the
 // only pod of a StatefulSet.
-import type { V1Pod, V1Service } from '@kubernetes/client-node';
-import { applyObject, type KubeClient } from '../../cluster/kube/client.ts';
+import type { V1Pod, V1Service } from '../../cluster/kube/api-types.ts';
+import type { KubeClient } from '../../cluster/kube/client.ts';
+import { applyObject } from '../../cluster/kube/objects.ts';
 import { isReady } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { hostPort } from '../../core/host-port.ts';
@@ -148,14 +149,12 @@ async function readyPods(kube: KubeClient, namespace: string, labels: object): P
   const labelSelector = Object.entries(labels)
     .map((pair) => pair.join('='))
     .join(',');
-  const { items } = await kube.request(`list the pods of ${namespace}`, () =>
-    kube.api(kube.library.CoreV1Api).listNamespacedPod({ namespace, labelSelector }),
-  );
+  const { items } = await kube.list('Pod', { namespace, labelSelector });
   return items.filter((pod) => isReady(pod) && pod.metadata?.deletionTimestamp === undefined);
 }
 
 function readService(kube: KubeClient, id: { readonly name: string; readonly namespace: string }): Promise<V1Service> {
-  return kube.request(`read Service ${id.name}`, () => kube.api(kube.library.CoreV1Api).readNamespacedService(id));
+  return kube.get('Service', id);
 }
 
 function nodePortOn({ machines }: ClusterSpec, node: string, { spec }: V1Service): Omit<Application, 'node'> {
@@ -163,18 +162,11 @@ function nodePortOn({ machines }: ClusterSpec, node: string, { spec }: V1Service
   return { address: findByName(machines, node)?.address ?? '', port };
 }
 
-interface L2Status {
-  readonly status?: { readonly node?: string; readonly serviceName?: string; readonly serviceNamespace?: string };
-}
-
 /** The Service's address, and the node that answers ARP requests for it. */
 async function announced(kube: KubeClient, { metadata, status }: V1Service): Promise<Application | string> {
   const address = status?.loadBalancer?.ingress?.[0]?.ip;
   if (address === undefined) return `Service ${metadata?.name} has no address; services.addresses may be used up`;
-  const where = { group: 'metallb.io', version: 'v1beta1', plural: 'servicel2statuses', namespace: METALLB_NAMESPACE };
-  const { items } = (await kube.request("list MetalLB's announcements", () =>
-    kube.api(kube.library.CustomObjectsApi).listNamespacedCustomObject(where),
-  )) as { readonly items: readonly L2Status[] };
+  const { items } = await kube.list('ServiceL2Status', { namespace: METALLB_NAMESPACE });
   const nodes = items.flatMap(({ status: { node, serviceName, serviceNamespace } = {} }) =>
     serviceName === metadata?.name && serviceNamespace === metadata?.namespace ? (node ?? []) : [],
   );

@@ -1,7 +1,8 @@
 // A pod that a NetworkPolicy protects, and clients that try its ports through a NodePort of another node: one that the
 // policy always allows, one that only the first version allows, and one that neither does.
-import type { V1Pod } from '@kubernetes/client-node';
-import { applyObject, type KubeClient } from '../../cluster/kube/client.ts';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
+import type { KubeClient } from '../../cluster/kube/client.ts';
+import { applyObject } from '../../cluster/kube/objects.ts';
 import { isReady } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -112,8 +113,7 @@ export async function changePolicy(ctx: Context, tools: ProbeTools): Promise<voi
 
 /** Removes the pod of an earlier repetition. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function removePolicyTestPod(kube: KubeClient): Promise<void> {
-  const core = kube.api(kube.library.CoreV1Api);
-  await kube.request('delete the NetworkPolicy test pod', () => core.deleteCollectionNamespacedPod(OURS));
+  await kube.deleteAll('delete the NetworkPolicy test pod', 'Pod', OURS);
 }
 
 export interface PolicyTestPod {
@@ -123,14 +123,11 @@ export interface PolicyTestPod {
 
 /** undefined: this drill has no such pod. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function findPolicyTestPod(kube: KubeClient): Promise<PolicyTestPod | undefined> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('look for the NetworkPolicy test pod', () => core.listNamespacedPod(OURS));
+  const { items } = await kube.list('Pod', OURS);
   const isThere = (pod: V1Pod) => pod.metadata?.deletionTimestamp === undefined && isReady(pod);
   const node = items.find(isThere)?.spec?.nodeName;
   if (node === undefined) return undefined;
-  const { spec } = await kube.request('read the Service of the NetworkPolicy test pod', () =>
-    core.readNamespacedService({ namespace: NAMESPACE, name: NAME }),
-  );
+  const { spec } = await kube.get('Service', { namespace: NAMESPACE, name: NAME });
   return {
     node,
     nodePorts: Object.fromEntries((spec?.ports ?? []).map(({ name = '', nodePort }) => [name, nodePort])),

@@ -3,7 +3,7 @@
 import type tls from 'node:tls';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
-import { apiIdentity } from '../../cluster/kube/identity.ts';
+import { apiIdentity } from '../../cluster/kube/credentials.ts';
 import { machineOfHost } from '../../cluster/observe/lease-holders.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';

@@ -24,10 +24,7 @@ export interface ServiceAddress {
 
 /** Throws KUBE_FAILED if there is no Service. */
 export async function readServiceAddress(kube: KubeClient): Promise<ServiceAddress> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const { spec } = await kube.request("read the drill's Service", () =>
-    core.readNamespacedService({ namespace: NAMESPACE, name: WORKLOAD }),
-  );
+  const { spec } = await kube.get('Service', { namespace: NAMESPACE, name: WORKLOAD });
   const port = spec?.ports?.[0];
   if (spec?.clusterIP === undefined || port?.nodePort === undefined)
     throw new QuorateError('KUBE_FAILED', `Service ${NAMESPACE}/${WORKLOAD} has no address or no NodePort`);

@@ -2,8 +2,9 @@
 
 import { imageReference } from '../../artifacts/catalog.ts';
 import { rolloutProblem } from '../../cluster/kube/ca-bundle.ts';
-import { applyObject, httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { awaitKube } from '../../cluster/kube/connect.ts';
+import { applyObject } from '../../cluster/kube/objects.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -145,30 +146,24 @@ export async function prepareWorkload(ctx: Context, tools: ProbeTools): Promise<
 /** The nodes of an adopted cluster may have no access to another image. */
 async function ownersCoreDnsImage(kube: KubeClient, spec: ClusterSpec): Promise<string | undefined> {
   if (isOurs(spec, 'dns')) return undefined;
-  const { items } = await kube.request('list CoreDNS pods', () =>
-    kube.api(kube.library.CoreV1Api).listNamespacedPod({ namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' }),
-  );
+  const { items } = await kube.list('Pod', { namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' });
   return items.flatMap((pod) => pod.spec?.containers ?? []).find(({ name }) => name === 'coredns')?.image;
 }
 
 /** Restarts the pods if they share workers: the scheduler then spreads them. */
 async function spreadPods(kube: KubeClient, workers: number): Promise<string | true> {
-  const core = kube.api(kube.library.CoreV1Api);
   const ours = { namespace: NAMESPACE, labelSelector: SELECTOR };
-  const { items } = await kube.request("list the drill's pods", () => core.listNamespacedPod(ours));
+  const { items } = await kube.list('Pod', ours);
   const active = items.filter(({ metadata }) => metadata?.deletionTimestamp === undefined);
   const nodes = new Set(active.map(({ spec }) => spec?.nodeName));
   if (nodes.size >= Math.min(active.length, workers)) return true;
-  await kube.request("restart the drill's pods", () => core.deleteCollectionNamespacedPod(ours));
+  await kube.deleteAll("restart the drill's pods", 'Pod', ours);
   return 'its pods are being spread over the workers';
 }
 
 /** A terminating namespace accepts changes, and then loses them. */
 async function isBeingRemoved(kube: KubeClient): Promise<boolean> {
-  const core = kube.api(kube.library.CoreV1Api);
-  const { items } = await kube.request('look for the drill namespace', () =>
-    core.listNamespace({ fieldSelector: `metadata.name=${NAMESPACE}` }),
-  );
+  const { items } = await kube.list('Namespace', { fieldSelector: `metadata.name=${NAMESPACE}` });
   return items.some(({ metadata }) => metadata?.deletionTimestamp !== undefined);
 }
 
@@ -179,9 +174,8 @@ async function isBeingRemoved(kube: KubeClient): Promise<boolean> {
 export async function removeWorkload(ctx: Context, fleet: Fleet): Promise<void> {
   await removeFromEtcd(ctx, fleet, 'everything');
   const kube = await awaitKube(ctx, fleet, API_DEADLINE_MS);
-  const core = kube.api(kube.library.CoreV1Api);
   try {
-    await kube.request('delete the drill namespace', () => core.deleteNamespace({ name: NAMESPACE }));
+    await kube.delete('delete the drill namespace', 'Namespace', { name: NAMESPACE });
   } catch (error) {
     // 404: not found; 409: it is being removed.
     if (![404, 409].includes(httpStatus(error) ?? 0)) throw error;

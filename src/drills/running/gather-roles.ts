@@ -94,12 +94,11 @@ async function moveLease(
 
 /** Releases the lease like client-go's ReleaseOnCancel. */
 async function release(kube: KubeClient, name: string): Promise<void> {
-  const coordination = kube.api(kube.library.CoordinationV1Api);
   const about = { name, namespace: 'kube-system' };
-  const lease = await kube.request(`read the lease ${name}`, () => coordination.readNamespacedLease(about));
+  const lease = await kube.get('Lease', about);
   const body = { ...lease, spec: { ...lease.spec, holderIdentity: '', leaseDurationSeconds: 1 } };
   try {
-    await kube.request(`release the lease ${name}`, () => coordination.replaceNamespacedLease({ ...about, body }));
+    await kube.replace(`release the lease ${name}`, 'Lease', about, body);
   } catch (error) {
     // 409: the lease changed since it was read, so the next poll decides.
     if (httpStatus(error) !== 409) throw error;

@@ -1,5 +1,5 @@
 // Finds the addresses of watched Services, and checks that everything responds before a fault.
-import type { V1Service } from '@kubernetes/client-node';
+import type { V1Service } from '../../cluster/kube/api-types.ts';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
@@ -21,11 +21,8 @@ export async function resolveWatches(kube: KubeClient, watches: readonly Watch[]
 }
 
 async function readService(kube: KubeClient, { namespace, service }: WatchedService): Promise<V1Service> {
-  const core = kube.api(kube.library.CoreV1Api);
   try {
-    return await kube.request(`read Service ${namespace}/${service}`, () =>
-      core.readNamespacedService({ namespace, name: service }),
-    );
+    return await kube.get('Service', { namespace, name: service });
   } catch (error) {
     if (httpStatus(error) !== 404) throw error;
     throw new QuorateError('USAGE', `--watch: the cluster has no Service ${namespace}/${service}`, {

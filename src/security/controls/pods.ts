@@ -1,5 +1,5 @@
 // Controls 5.2: what Pod Security lets into your namespaces, and what runs there already.
-import type { V1Container } from '@kubernetes/client-node';
+import type { V1Container } from '../../cluster/kube/api-types.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames, type ClusterControl, type ClusterFacts, toFinding } from '../control.ts';
 import { type Pod, userNamespaces, userPods } from '../objects.ts';

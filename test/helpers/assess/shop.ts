@@ -1,9 +1,10 @@
 // A small cluster as API objects: three control planes, three workers in three zones, and a shop with known weaknesses.
-import type { KubernetesObject } from '@kubernetes/client-node';
+
 import { recordObjects, SOURCES } from '../../../src/assess/collect/sources.ts';
 import { assess } from '../../../src/assess/model/index.ts';
 import type { Recording } from '../../../src/assess/recording.ts';
 import type { Assessment } from '../../../src/assess/report/words.ts';
+import type { KubernetesObject } from '../../../src/cluster/kube/api-types.ts';
 
 export type ApiObject = KubernetesObject & Record<string, unknown>;
 

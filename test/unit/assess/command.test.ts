@@ -163,7 +163,7 @@ describe('a kubeconfig', () => {
   it('runs its plugin again when the credentials have expired', async () => {
     const script = `printf '{"status":{"token":"token-%s","expirationTimestamp":"2020-01-01T00:00:00Z"}}' $$`;
     const client = await open(await write({ exec: { command: 'sh', args: ['-c', script] } }));
-    const token = async () => (await client.connect()).config.getCurrentUser()?.token;
+    const token = async () => (await client.connect()).target.token;
     expect(await token()).not.toBe(await token());
   });
 

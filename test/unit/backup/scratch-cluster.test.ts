@@ -1,7 +1,9 @@
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type ApiAccess, countObjects } from '../../../src/backup/scratch-cluster.ts';
+import { countObjects } from '../../../src/backup/scratch-cluster.ts';
+import type { KubeClient } from '../../../src/cluster/kube/client.ts';
+import { createKubeClient } from '../../../src/cluster/kube/client.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { createCa, loadCa } from '../../../src/pki/certificate.ts';
 
@@ -9,7 +11,7 @@ const NAMES = Array.from({ length: 250 }, (_, i) => `secret-${i}`);
 /** Paths and what was accepted, in order. */
 const asked: string[] = [];
 let server: ReturnType<typeof createServer>;
-let access: ApiAccess;
+let access: KubeClient;
 
 beforeAll(async () => {
   const nowMs = Date.now();
@@ -30,19 +32,19 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
 
-  access = { port, caCertificate: ca.certificate, client: pair };
+  access = await createKubeClient(silentContext(), { server: `https://127.0.0.1:${port}`, ca: ca.certificate });
 });
 afterAll(() => new Promise((resolve) => server.close(resolve)));
 
 describe('objects of the rehearsal', () => {
   it('are counted without their content, all of them read or only the first', async () => {
-    expect(await countObjects(silentContext(), access, '/secrets', true)).toEqual({ count: 250, first: 'a/secret-0' });
+    expect(await countObjects(access, '/secrets', true)).toEqual({ count: 250, first: 'a/secret-0' });
     expect(asked).toHaveLength(3);
     for (const line of asked) expect(line).toContain('as=PartialObjectMetadataList');
-    expect(await countObjects(silentContext(), access, '/secrets', false)).toEqual({ count: 250, first: 'a/secret-0' });
+    expect(await countObjects(access, '/secrets', false)).toEqual({ count: 250, first: 'a/secret-0' });
   });
 
   it('may be none', async () => {
-    expect(await countObjects(silentContext(), access, '/empty', true)).toEqual({ count: 0 });
+    expect(await countObjects(access, '/empty', true)).toEqual({ count: 0 });
   });
 });

@@ -4,7 +4,11 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { kubeconfigOf } from '../../../src/cluster/kube/credentials.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { startProxy } from '../../helpers/api-proxy.ts';
+import { startApi } from '../../helpers/kube-server.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-cli-'));
 const launcher = join(dir, 'package', 'quorate');
@@ -105,6 +109,13 @@ describe('the npm package', () => {
       expect(texts).toMatch(new RegExp(`^${name} [0-9.]+ \\(.+\\)\n=+\n\n.*[Ll]icense`, 'm'));
   });
 
+  it("holds neither node-fetch, nor a second YAML parser, nor the Kubernetes library's generated code", () => {
+    const read = (path: string) => readFileSync(join(dir, 'package', path), 'utf8');
+    expect(read('dist/package/THIRD-PARTY-LICENSES.txt').match(/^(node-fetch|js-yaml) \d.*/gm)).toBeNull();
+    const code = packed.files.map(({ path }) => path).filter((path) => path.endsWith('.js'));
+    expect(code.filter((path) => /attributeTypeMap|["'](node:)?punycode["']/.test(read(path)))).toEqual([]);
+  });
+
   it('says what to do when npm did not build the program', async () => {
     const unbuilt = join(dir, 'unbuilt');
     mkdirSync(unbuilt);
@@ -188,6 +199,22 @@ describe('the bundled CLI', () => {
     // As a terminal does it: to the whole process group.
     running.stdout.once('data', () => process.kill(-(running.pid ?? 0), 'SIGINT'));
     expect(await running).toMatchObject({ exitCode: 130, stdout: 'kubelet: one', stderr: '' });
+  });
+
+  it('reaches an API server, also through a proxy, without a deprecation warning', async () => {
+    const api = await startApi(silentContext(), () => ({ body: { items: [] } }));
+    onTestFinished(api.close);
+    const { server } = api.kube;
+    const proxy = await startProxy('socks5', server);
+    for (const target of [{ server }, { server, proxy: proxy.url }]) {
+      writeFileSync(join(dir, 'kubeconfig'), kubeconfigOf(target));
+      // Node.js 20 then prints the warnings of later versions.
+      const options = { reject: false, env: { ...env, NODE_PENDING_DEPRECATION: '1' }, cwd: dir };
+      const { stdout, stderr } = await execa(launcher, ['assess', '--kubeconfig', 'kubeconfig', '-o', 'json'], options);
+      expect(stderr).not.toContain('Warning');
+      expect(JSON.parse(stdout)).not.toHaveProperty('error');
+    }
+    expect(proxy.targets).not.toEqual([]);
   });
 
   it('loads heavy modules only when they are needed', async () => {

@@ -39,6 +39,31 @@ describe('house rules', () => {
     expect(offenders(/import .*\bstringify\b.* from 'yaml'/, others)).toEqual([]);
   });
 
+  it('the Kubernetes API has one client, and every other user of HTTP has a reason', () => {
+    const reasons = {
+      'src/artifacts/download/connect.ts': 'downloads',
+      'src/cluster/kube/exec.ts': 'a WebSocket on a connection of the client',
+      'src/cluster/kube/transport.ts': 'the client',
+      'src/drills/probes/http2.ts': 'measures outages, so it must not retry',
+      'src/drills/watched/probes.ts': "the user's applications",
+    };
+    const http = /^(?!import type ).*(from |import\()'((node:)?http[s2]?|node-fetch|undici|ws)'|(?<![.\w])fetch\(/m;
+    const users = sourcesBelow('src').filter(
+      ({ path, text }) => !/^src\/dashboard\/ui\/|\.d\.ts$/.test(path) && http.test(text),
+    );
+    expect(users.map(({ path }) => path).sort()).toEqual(Object.keys(reasons));
+  });
+
+  it("the Kubernetes library's types, which claim dates and renamed fields, come through api-types.ts", () => {
+    const users = [...FILES, ...sourcesBelow('bench')].filter(({ text }) =>
+      /(from |import\()'@kubernetes\//.test(text),
+    );
+    expect(users.map(({ path }) => path).sort()).toEqual([
+      'src/cluster/kube/api-types.ts',
+      'src/cluster/kube/credentials.ts',
+    ]);
+  });
+
   it('local machines get special treatment only through the table of differences', () => {
     const shared = /^src\/(node|change|backup|certificates|security|drills|doctor\/machines|cluster\/health)\//;
     const files = sourcesBelow('src').filter(({ path }) => shared.test(path));

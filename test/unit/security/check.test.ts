@@ -90,15 +90,16 @@ describe('the API', () => {
   it('is asked once for each kind of object', async () => {
     const metadata = { name: 'own', namespace: 'own' };
     // As while Cilium's operator starts: its group exists, but has no policies yet.
-    const resources = [{ kind: 'NetworkPolicy', name: 'networkpolicies', namespaced: true }];
-    const body = { resources, items: [{ metadata, spec: { podSelector: {} } }] };
-    const { kube, requests, close } = await startApi(recordingContext(), () => ({ body }));
+    const body = { items: [{ metadata, spec: { podSelector: {} } }] };
+    const { kube, requests, close } = await startApi(recordingContext(), ({ path }) =>
+      path.includes('cilium') ? undefined : { body },
+    );
     try {
       const { isolated, daemons, roles, bindings, pods } = await readObjects(kube);
       expect({ isolated, daemons }).toEqual({ isolated: ['own'], daemons: ['own'] });
       expect([roles.length, bindings.length, pods[0]?.metadata?.name]).toEqual([2, 2, 'own']);
-      const paths = requests.map(({ path }) => path).filter((path) => !/\/v\d$/.test(path));
-      expect([paths.length, new Set(paths).size]).toEqual([9, 9]);
+      const paths = requests.map(({ path }) => path);
+      expect([paths.length, new Set(paths).size]).toEqual([11, 11]);
     } finally {
       await close();
     }

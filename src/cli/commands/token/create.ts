@@ -62,8 +62,7 @@ export async function newToken(
 
 /** With the CA certificate hash, so that no other server can pose as the cluster. */
 function joinCommand(spec: ClusterSpec, kube: KubeClient, token: string): string {
-  const ca = Buffer.from(kube.config.getCurrentCluster()?.caData ?? '', 'base64').toString();
-  const pin = ['--discovery-token-ca-cert-hash', caHash(ca)];
+  const pin = ['--discovery-token-ca-cert-hash', caHash(kube.ca)];
   return shellJoin(['kubeadm', 'join', spec.endpoint.authority, '--token', token, ...pin]);
 }
 

@@ -4,7 +4,7 @@ import type tls from 'node:tls';
 import { apiRouteTo } from '../../../cluster/kube/api-route.ts';
 import { readOperatorKubeconfig } from '../../../cluster/kube/connect.ts';
 import type { Address } from '../../../cluster/kube/connects.ts';
-import { apiIdentity } from '../../../cluster/kube/identity.ts';
+import { apiIdentity } from '../../../cluster/kube/credentials.ts';
 import type { ApiProbe } from '../../../cluster/kube/probe.ts';
 import { COMPONENT_LEASES } from '../../../cluster/kube/read.ts';
 import type { Context } from '../../../core/context.ts';

@@ -51,8 +51,7 @@ beforeEach(async () => {
   isRefused = false;
   ctx = recordingContext();
   api = await startApi(ctx, (request) => csrAnswer(request) ?? rbacAnswer(request));
-  const cluster = api.kube.config.clusters[0] ?? expect.fail('has a cluster');
-  api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(ca.certificate).toString('base64') }];
+  Object.assign(api.kube, { ca: ca.certificate });
 });
 afterEach(() => api.close());
 
@@ -287,8 +286,7 @@ describe('people with access', () => {
     await give({ for: 'alice' });
     const { certificate } = await createCa('kubernetes', Date.now());
     const trust = (bundle: string) => {
-      const cluster = api.kube.config.clusters[0] ?? expect.fail('has a cluster');
-      api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(bundle).toString('base64') }];
+      Object.assign(api.kube, { ca: bundle });
     };
     trust(certificate + ca.certificate);
     expect((await listAccess(api.kube)).access).toHaveLength(1);

@@ -51,8 +51,7 @@ const secret = (data: Record<string, string>): Secret => ({
 
 async function withCa(): Promise<string> {
   const { certificate } = (await generateSharedMaterial(silentContext())).cas.ca;
-  const cluster = api.kube.config.clusters[0] ?? expect.fail('has a cluster');
-  api.kube.config.clusters = [{ ...cluster, caData: Buffer.from(certificate).toString('base64') }];
+  Object.assign(api.kube, { ca: certificate });
   return certificate;
 }
 

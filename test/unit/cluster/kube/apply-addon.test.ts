@@ -56,6 +56,13 @@ it("a seed that has only the API's defaults may be deleted", async () => {
   expect(await releaseIfEdited(api.kube, CLASS)).toBe(false);
 });
 
+it('a seed that an earlier release created counts as unedited', async () => {
+  const annotations = { 'quorate/created-as': '54bad13a3f202c54aacca36a8089e4540757e83a8b1b0041c956a559e57dc174' };
+  const fields = { provisioner: 'p', reclaimPolicy: 'Delete', allowVolumeExpansion: true };
+  classes.set('local', { metadata: { name: 'local', annotations }, ...fields });
+  expect(await releaseIfEdited(api.kube, CLASS)).toBe(false);
+});
+
 it.each([
   ['a removed annotation', (object: Stored) => delete object.metadata.annotations?.[DEFAULT]],
   ['a changed field', (object: Stored) => Object.assign(object, { reclaimPolicy: 'Retain' })],

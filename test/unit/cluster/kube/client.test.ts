@@ -1,5 +1,5 @@
-// What the client does when an API server asks for patience.
-import { afterEach, describe, expect, it } from 'vitest';
+// Retries, pages and types of the client.
+import { afterEach, describe, expect, expectTypeOf, it } from 'vitest';
 import { readNodes } from '../../../../src/cluster/kube/read.ts';
 import { rewriteSecrets } from '../../../../src/cluster/kube/rewrite-secrets.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -60,6 +60,28 @@ describe('a list whose later pages have expired', () => {
 
   it('is given up without one', async () => {
     const kube = await start(() => failure(410, 'expired'));
-    await expect(rewriteSecrets(silentContext(), async () => kube)).rejects.toThrow('list Secrets: expired');
+    await expect(rewriteSecrets(silentContext(), async () => kube)).rejects.toThrow('list secrets: expired');
+  });
+});
+
+describe('objects', () => {
+  it('have the fields and times of the API, also for the compiler', async () => {
+    const spec = { renewTime: '2026-01-02T03:04:05.678901Z', unknownToTheLibrary: true };
+    const kube = await start(({ body }) => ({ body: body ?? { spec, items: null, metadata: { continue: 'next' } } }));
+    const place = { namespace: 'a', name: 'b' };
+    const lease = await kube.get('Lease', place);
+    expect((await kube.replace('renew', 'Lease', place, lease)).spec).toEqual(spec);
+    expect((await kube.list('Pod')).metadata?.continue).toBe('next');
+    expectTypeOf(lease.metadata?.creationTimestamp).toEqualTypeOf<string | undefined>();
+    expectTypeOf<{ spec: { renewTime: string } }>().not.toExtend<typeof lease>();
+    const policy = await kube.get('NetworkPolicy', place);
+    type Rule = NonNullable<NonNullable<typeof policy.spec>['ingress']>[number];
+    expectTypeOf<keyof Rule>().toEqualTypeOf<'from' | 'ports'>();
+  });
+
+  it('without a name are not deleted: that path is their collection', async () => {
+    const kube = await start(() => ({ body: {} }));
+    await expect(kube.delete('delete', 'Pod', { namespace: 'a', name: '' })).rejects.toThrow('has no name');
+    expect(asked()).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
-import type { V1Pod } from '@kubernetes/client-node';
 import { afterEach, describe, expect, it } from 'vitest';
+import type { V1Pod } from '../../../../src/cluster/kube/api-types.ts';
 import { cordonNode, deleteNode, uncordonNode } from '../../../../src/cluster/kube/cordon.ts';
 import { drainNode } from '../../../../src/cluster/kube/drain.ts';
 import { toNode } from '../../../../src/cluster/kube/read.ts';

@@ -48,10 +48,8 @@ beforeAll(async () => {
     sockets.push(socket);
     // In chunks, as an API server sends long answers.
     response.setHeader('content-type', 'application/json').flushHeaders();
-    const resources = [{ name: 'daemonsets', kind: 'DaemonSet', namespaced: true }];
     const answers: Readonly<Record<string, object>> = {
       '/version': { gitVersion: 'v1.36.3' },
-      '/apis/apps/v1': { kind: 'APIResourceList', resources },
       '/apis/apps/v1/daemonsets': { kind: 'DaemonSetList', items: [] },
     };
     response.end(JSON.stringify(answers[url?.replace(/[/]?([?].*)?$/, '') ?? ''] ?? 'ok'));
@@ -140,13 +138,11 @@ it("talks to the API over SSH, and checks the server's certificate", async () =>
   const fleet = fleetOf();
   const kube = await connectKube(ctx, fleet);
   expect(kube.server).toBe('https://10.88.0.10:6443');
-  const version = await kube.request('read the version', () => kube.api(kube.library.VersionApi).getCode());
-  expect(version.gitVersion).toBe('v1.36.3');
-  // More than sshd allows at once. node-fetch takes long answers for broken ones if a connection is used again.
-  const list = () => kube.request('list DaemonSets', () => kube.objects.list('apps/v1', 'DaemonSet'));
-  const lists = await Promise.all(Array.from({ length: 20 }, list));
-  expect(lists.map(({ kind }) => kind)).toEqual(Array(20).fill('DaemonSetList'));
-  expect(new Set(sockets).size).toBe(sockets.length);
+  expect(await kube.request('read the version', '/version')).toEqual({ gitVersion: 'v1.36.3' });
+  // More than sshd allows at once.
+  const lists = await Promise.all(Array.from({ length: 20 }, () => kube.list('DaemonSet')));
+  expect(lists.map(({ items }) => items)).toEqual(Array(20).fill([]));
+  expect(new Set(sockets).size).toBeLessThan(sockets.length);
   const { certificate: other } = await createCa('kubernetes', Date.now());
   expect(await probeApiServer(ctx, fleet, CP1, other)).toMatchObject({ ready: false });
 });

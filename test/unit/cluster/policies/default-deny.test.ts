@@ -1,6 +1,6 @@
-import type { V1Pod } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { hasPolicy, isolatingPolicies } from '../../../../src/cluster/hubble/isolation.ts';
+import type { V1Pod } from '../../../../src/cluster/kube/api-types.ts';
 import { unisolatedPods } from '../../../../src/cluster/policies/open-pods.ts';
 import { exemptNamespaces } from '../../../../src/node/addons/catalogue.ts';
 import { defaultDenyPolicy } from '../../../../src/node/addons/cilium/default-deny.ts';

@@ -18,15 +18,14 @@ function clusterOf(whenGivenUp: () => string) {
   const { tools, log } = recordingTools(makeSpec());
   const lease = { metadata: { name: 'kube-scheduler' }, spec: { holderIdentity: 'cp2_1' } };
   const coordination = {
-    listNamespacedLease: async () => ({ items: [lease] }),
-    readNamespacedLease: async () => lease,
-    replaceNamespacedLease: async () => {
+    list: async () => ({ items: [lease] }),
+    get: async () => lease,
+    replace: async () => {
       log.push('given up');
       lease.spec.holderIdentity = whenGivenUp();
     },
   };
-  const request = (_what: string, work: () => unknown) => work();
-  const kube = async () => ({ library: {}, api: () => coordination, request }) as unknown as KubeClient;
+  const kube = async () => coordination as unknown as KubeClient;
   const left = new Set<string>();
   const store: DrillTools['store'] = {
     add: async ({ id }) => void left.add(id),
