@@ -2,8 +2,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ADDRESSES, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustRun } from '../support/cli.ts';
+import { unpackDebianNode } from '../support/debian-node.ts';
 import { expectHealthy } from '../support/health.ts';
 import { clustersOnHost, kernelSettings, traces } from '../support/host-state.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
@@ -26,7 +27,7 @@ interface Label {
   readonly contentHash: string;
 }
 
-const up = (file: string = CLUSTER_FILE) => mustRun(['up', '--yes', '-f', file]);
+const up = (file: string) => mustRun(['up', '--yes', '-f', file]);
 const down = () => mustRun(['down', '--yes', '-f', CLUSTER_FILE]);
 let clustersBefore: readonly string[];
 let settingsBefore: string;
@@ -42,8 +43,17 @@ afterAll(async () => {
 });
 
 describe('a cluster of three control planes and two workers', () => {
-  it('is built by up, and is healthy', async () => {
-    await up();
+  it("is built by up, and is healthy, with Debian 13's Node.js", async () => {
+    const { env, version, runs, remove } = await unpackDebianNode();
+    onTestFinished(remove);
+    await mustRun(['up', '--yes', '-f', CLUSTER_FILE], { env });
+    await mustRun(['health', '--wait', '10m', '-f', CLUSTER_FILE], { env });
+    expect(JSON.parse((await mustRun(['version', '-o', 'json'], { env })).stdout)).toMatchObject({ node: version });
+    const commands = (await runs()).flatMap((line) => /quorate\.js (\w+)/.exec(line)?.[1] ?? []);
+    expect(commands).toEqual(['up', 'health', 'version']);
+  });
+
+  it("is healthy with this host's Node.js", async () => {
     await expectHealthy();
     expect(await json<Status>('status')).toMatchObject({ quorum: { voters: 3, up: 3 } });
   });

@@ -2,9 +2,10 @@
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { codeInText, page, section, shellLines } from '../helpers/pages.ts';
 import { LAUNCHER, mustRun, ROOT } from '../support/cli.ts';
+import { chosenNode, type DebianNode } from '../support/debian-node.ts';
 import { clustersOnHost, traces } from '../support/host-state.ts';
 import { AGNHOST, loadAgnhostOnto } from '../support/image.ts';
 import { typeLine } from '../support/terminal.ts';
@@ -19,12 +20,17 @@ async function claim(cluster: string): Promise<() => Promise<void>> {
 }
 
 describe('the quick start of the README', () => {
-  beforeAll(() => claim('demo'));
+  let node: Pick<DebianNode, 'env' | 'remove'> | undefined;
+  beforeAll(async () => {
+    node = await chosenNode();
+    return claim('demo');
+  });
+  afterAll(() => node?.remove());
 
   // `make test` runs suites such as this one.
   const lines = shellLines(section(page('README.md'), 'Quick start')).filter((line) => line !== 'make test');
 
-  it.each(lines)('%s', (line) => typeLine(line, { cwd: ROOT }));
+  it.each(lines)('%s', (line) => typeLine(line, { cwd: ROOT, env: node?.env }));
 
   it('leaves nothing on this host', async () => {
     expect(lines).toContain('make down');
