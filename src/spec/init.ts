@@ -125,9 +125,11 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
       # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
   # default has upstream's timeouts; fast detects failures in less than half the time.
   failover: default
-  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine.
+  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
   monitoring:
     enabled: false
+    # Where alerts go (docs/guides/monitoring.md).
+    # alertmanagerConfig: ~/alertmanager.yml
 ${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: ${options.single === true}
   # ${countComment(options)}

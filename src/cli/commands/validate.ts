@@ -1,6 +1,7 @@
 import { Argument, Option } from 'commander';
 import { specPolicyNotes } from '../../cluster/policies/notes.ts';
 import { count } from '../../core/terminal/format.ts';
+import { productionNotes } from '../../doctor/production-notes.ts';
 import { loadSpec } from '../../spec/load.ts';
 import { controlPlanes, etcdMachines, machinesOf } from '../../spec/types.ts';
 import { failureTolerance, quorum } from '../../spec/voters.ts';
@@ -10,7 +11,7 @@ import { DEFAULT_FILE } from '../global-options.ts';
 export const command: CommandDefinition = {
   kind: 'Validation',
   description:
-    'Reports every problem of a cluster file with its line, its column and a fix. Contacts no machine. The exit code is 0 if there are only warnings.',
+    'Reports every problem of a cluster file with its line, its column and a fix. For hosts over SSH, also says if backups stay on the control planes or monitoring is off. Contacts no machine. The exit code is 0 if there are only warnings.',
   examples: [
     ['quorate validate', 'checks ./cluster.yaml'],
     ['quorate validate prod.yaml', 'another file'],
@@ -35,7 +36,7 @@ export async function run(session: Session, { args }: Invocation<object, [string
     quorum: quorum(voters),
     tolerance: failureTolerance(voters),
     problems: warnings,
-    notes: specPolicyNotes(spec),
+    notes: [...specPolicyNotes(spec), ...productionNotes(spec)],
   };
   const machines = `${count(data.controlPlanes, 'control plane')}, ${count(data.workers, 'worker')}`;
   return {

@@ -9,6 +9,10 @@ export interface Note {
   readonly id:
     | 'policies-not-enforced'
     | 'pods-not-limited'
+    | 'backups-not-copied'
+    | 'not-monitored'
+    | 'alerts-not-sent'
+    | 'virtual-ip-network'
     | 'api-unavailable'
     | 'next-boot'
     | 'not-highly-available'
