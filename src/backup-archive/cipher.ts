@@ -1,5 +1,5 @@
 // The interface of a backup cipher. An identity is a private key, and a recipient is its public key.
-import { type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
+import { describeExit, type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, QuorateError } from '../core/errors.ts';
 import { hostInstall } from '../core/package-hints.ts';
@@ -43,7 +43,7 @@ export interface Decryption {
 const BYTES_PER_MS = 10_000;
 const BASE_TIMEOUT_MS = 60_000;
 
-/** Runs a decryption program. Throws HOST_TOOL_MISSING and DISK_FULL; other failures are in the result. */
+/** Runs a decryption program. Throws HOST_TOOL_MISSING, DISK_FULL and COMMAND_FAILED, but not for an exit code. */
 export async function runDecryptor(
   ctx: Context,
   decryption: Decryption,
@@ -67,6 +67,8 @@ export async function runDecryptor(
     throw new QuorateError('COMMAND_TIMED_OUT', text, { cause });
   });
   if (/no space left on device/i.test(result.stderr)) throw diskFullError(decryption);
+  // A crash or the OOM killer says nothing about the backup.
+  if (result.signal !== null) throw new QuorateError('COMMAND_FAILED', `${argv[0]} ${describeExit(result)}`);
   return result;
 }
 

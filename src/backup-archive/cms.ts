@@ -3,6 +3,7 @@ import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { Context } from '../core/context.ts';
+import { hasCode, QuorateError } from '../core/errors.ts';
 import {
   type Cipher,
   type Decryption,
@@ -13,6 +14,7 @@ import {
 } from './cipher.ts';
 import { cmsKeys } from './cms-keys.ts';
 import { decodeValues } from './der.ts';
+import { decryptCommand, opensslProblem } from './openssl.ts';
 import { readTar } from './read-tar.ts';
 
 /** A part is held in memory. Machines write much smaller ones. */
@@ -58,24 +60,34 @@ async function openPart(ctx: Context, decryption: Decryption, name: string, part
   if (expectedBytes === undefined)
     throw damagedArchiveError(decryption, `${name} is not a CMS message with AES-256-GCM`);
   const [key, output] = [join(decryption.directory, 'identity'), join(decryption.directory, 'part')];
-  const argv = ['openssl', 'cms', '-decrypt', '-binary', '-inform', 'DER', '-inkey', key] as const;
+  const argv = decryptCommand(key);
   try {
     for (const identity of decryption.identities) {
       await writeFile(key, `${identity}\n`, { mode: 0o600 });
       const { exitCode, stderr } = await runDecryptor(ctx, decryption, argv, { stdin: part, stdoutFile: output });
-      if (exitCode === 0) {
-        const plain = await readFile(output);
-        // openssl does not notice when its last write fails.
-        if (plain.length < expectedBytes) throw diskFullError(decryption);
-        return plain;
-      }
+      const plain = exitCode === 0 ? await readFile(output) : undefined;
+      if (plain !== undefined && plain.length >= expectedBytes) return plain;
+      await requireOpenssl(ctx, decryption);
+      // openssl does not notice when its last write fails.
+      if (plain !== undefined) throw diskFullError(decryption);
       const isAboutKey = stderr.includes('using private key') || stderr.includes(key);
       if (!isAboutKey) throw damagedArchiveError(decryption, `${name}: openssl says "${stderr.split('\n')[0]}"`);
     }
     return undefined;
+  } catch (error) {
+    // The test has a better hint for a program that is missing.
+    if (error instanceof QuorateError && hasCode(error.cause, 'COMMAND_NOT_FOUND'))
+      await requireOpenssl(ctx, decryption);
+    throw error;
   } finally {
     await Promise.all([key, output].map((path) => rm(path, { force: true })));
   }
+}
+
+/** Only an openssl that decrypts a sample may blame the backup or the key. */
+async function requireOpenssl(ctx: Context, { directory }: Decryption): Promise<void> {
+  const problem = await opensslProblem(ctx, directory);
+  if (problem !== undefined) throw new QuorateError('HOST_TOOL_MISSING', problem.text, { hint: problem.fix });
 }
 
 /** The content's size, if a full-length GCM tag covers it. openssl also decrypts with a short or missing tag. */

@@ -73,7 +73,7 @@ export const ERRORS = {
   },
   HOST_TOOL_MISSING: {
     family: 'precondition',
-    meaning: 'a program that quorate needs is not installed on this host',
+    meaning: 'a program that quorate needs is not installed on this host, or is too old',
     hint: 'run: quorate doctor',
   },
   HOST_UNFIT: {

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cms } from '../../../src/backup-archive/cms.ts';
 import { type OpenArchiveOptions, openArchive } from '../../../src/backup-archive/open.ts';
 import { LIST_SCRIPT, mergeListings, parseListing } from '../../../src/backup-archive/store.ts';
@@ -96,6 +96,36 @@ a=part-000000.cms b=part-000001.cms c=part-000002.cms; ${change}; tar -b 1 -cf .
     const others = [other, other.replace('MIG', 'AAA'), readFileSync(join(dir, 'identity'), 'utf8')];
     for (const identity of identities) await open(path, { identities: [...others, identity] });
     await expect(open(path, { identities: others })).rejects.toMatchObject({ code: 'ARCHIVE_LOCKED' });
+  });
+
+  it.each([
+    ['lacks the command', 'echo "invalid command cms" >&2; exit 1', 'HOST_TOOL_MISSING'],
+    ['blames the key', 'echo "Error decrypting CMS using private key" >&2; exit 4', 'HOST_TOOL_MISSING'],
+    ['prints nothing', 'exit 0', 'HOST_TOOL_MISSING'],
+    ['is killed', 'kill -9 $$', 'COMMAND_FAILED'],
+  ])('is neither damaged nor locked if openssl %s', async (_what, script, code) => {
+    await setUpFips();
+    const path = made();
+    put('other-openssl', `#!/bin/sh\n${script}\n`, 0o755);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv('QUORATE_OPENSSL', join(dir, 'other-openssl'));
+    await expect(open(path)).rejects.toMatchObject({ code });
+    expect(names(join(dir, 'work'))).toEqual([]);
+  });
+
+  it.each([
+    ['QUORATE_OPENSSL', 'nowhere'],
+    ['OPENSSL_CONF', 'strict.cnf'],
+  ])('opens after the hint for a wrong %s', async (variable, file) => {
+    await setUpFips();
+    const path = made();
+    put('strict.cnf', 'openssl_conf = a\n[a]\nalg_section = b\n[b]\ndefault_properties = provider=none\n');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv(variable, join(dir, file));
+    const { code, hint } = await open(path).catch((error) => error);
+    expect(code).toBe('HOST_TOOL_MISSING');
+    vi.stubEnv(variable, shell(`${/export .*/.exec(hint)}; printf %s "$${variable}"`));
+    expect((await open(path)).meta.machine).toBe('cp1');
   });
 
   it('is decrypted by the passphrase of the key in its label', async () => {
