@@ -6,6 +6,7 @@ import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { relaxedIfBuilt } from './host/fips-backups.ts';
 import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, thisHost } from './host/index.ts';
 import { isLocal, warning } from './host/types.ts';
 import { inspectionRequests, type MachineResult, runMachineChecks } from './machines/index.ts';
@@ -44,8 +45,8 @@ export async function doctor(ctx: Context, spec: ClusterSpec, options: DoctorOpt
     ctx.emit('condition.changed', { condition: check.title, state, detail: result.evidence, elapsedMs });
     checks.push(result);
   }
-  const { checks: ofMachines, uninspected } = await checkMachines(ctx, spec, options);
-  const all = [...checks, ...ofMachines];
+  const { checks: ofMachines, uninspected, machines } = await checkMachines(ctx, spec, options);
+  const all = [...checks.map((result) => relaxedIfBuilt(result, { machines })), ...ofMachines];
   return {
     cluster: spec.name,
     ...(isOurs(spec, 'host') ? {} : { adopted: true }),
@@ -59,9 +60,9 @@ async function checkMachines(
   ctx: Context,
   spec: ClusterSpec,
   options: DoctorOptions,
-): Promise<Pick<DoctorReport, 'checks' | 'uninspected'>> {
+): Promise<Pick<DoctorReport, 'checks' | 'uninspected'> & Pick<Observed, 'machines'>> {
   // Only root can enter local machines; a check of this host reports that.
-  if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [] };
+  if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [], machines: {} };
   const fleet = openFleet(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: DISK_MS });
   // The cluster's record has Cilium's tunnel port.
@@ -72,9 +73,10 @@ async function checkMachines(
   });
   const answers = answerResults(spec, observed);
   const seen = reachableMachines({ spec, observed });
-  if (seen.length === 0) return { checks: answers };
+  if (seen.length === 0) return { checks: answers, machines: observed.machines };
   const uninspected = seen.flatMap(({ machine, inspection }) => (inspection === undefined ? [machine.name] : []));
   return {
+    machines: observed.machines,
     checks: [...answers, ...runMachineChecks({ spec, observed })],
     ...(uninspected.length === 0 ? {} : { uninspected }),
   };

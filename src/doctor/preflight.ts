@@ -7,6 +7,7 @@ import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { fipsBackupsCheck, relaxedIfBuilt } from './host/fips-backups.ts';
 import { HOST_CHECKS, type HostResult, installCommand, runHostCheck, thisHost } from './host/index.ts';
 import { type MachineResult, machineProblems } from './machines/index.ts';
 import { isNewMachine, reachableMachines } from './machines/types.ts';
@@ -20,6 +21,7 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   root: 'NOT_ROOT',
   'local-tools': 'HOST_TOOL_MISSING',
   'ssh-tools': 'HOST_TOOL_MISSING',
+  'fips-backups': 'HOST_TOOL_MISSING',
   subnets: 'NETWORK_CLASH',
   vip: 'VIP_TAKEN',
   sources: 'ARTIFACT_UNAVAILABLE',
@@ -29,8 +31,8 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
 export const QUICK_DISK_TEST_MS = 200;
 
 /**
- * Checks this host only if machines will be created on it. Throws an error with every failure: the code of the first
- * failed check of this host, FOREIGN_MACHINE or MACHINE_UNFIT. Emits a warning for other problems.
+ * Throws an error with every failure: the code of the first failed check of this host, FOREIGN_MACHINE or
+ * MACHINE_UNFIT. Emits a warning for other problems.
  */
 export async function preflight(
   ctx: Context,
@@ -39,7 +41,7 @@ export async function preflight(
   bundle?: BundleOpener,
 ): Promise<void> {
   const seen = Object.values(observed.machines);
-  if (seen.some(({ state }) => state === 'absent')) await checkThisHost(ctx, spec, bundle);
+  await checkThisHost(ctx, spec, observed, bundle);
   refuseForeignMachines(spec, observed);
   const problems = machineProblems({ spec, observed });
   refuseUnfit(problems.filter(({ state }) => state === 'failed'));
@@ -53,21 +55,30 @@ export async function preflight(
 }
 
 function refuseUnfit(failures: readonly MachineResult[]): void {
-  const [first] = failures;
-  if (first === undefined) return;
+  if (failures.length === 0) return;
   throw new QuorateError('MACHINE_UNFIT', failures.map(({ evidence }) => evidence).join('\n'), {
-    hint: first.fix ?? 'run: quorate doctor',
+    hint: [...new Set(failures.map(({ fix }) => fix ?? 'run: quorate doctor'))].join('\n'),
     data: { failures: failures.map(({ id, machines, evidence, fix }) => ({ id, machines, evidence, fix })) },
   });
 }
 
-async function checkThisHost(ctx: Context, spec: ClusterSpec, bundle?: BundleOpener): Promise<void> {
+async function checkThisHost(
+  ctx: Context,
+  spec: ClusterSpec,
+  observed: Observed,
+  bundle?: BundleOpener,
+): Promise<void> {
   const question = { host: thisHost(), spec, bundle };
-  const checks = HOST_CHECKS.filter(({ id }) => !LEFT_TO_DOCTOR.includes(id));
-  const results = await Promise.all(checks.map((check) => runHostCheck(ctx, check, question)));
+  const createsMachines = Object.values(observed.machines).some(({ state }) => state === 'absent');
+  const checks = createsMachines ? HOST_CHECKS.filter(({ id }) => !LEFT_TO_DOCTOR.includes(id)) : [fipsBackupsCheck];
+  const results = await Promise.all(
+    checks.map(async (check) => relaxedIfBuilt(await runHostCheck(ctx, check, question), observed)),
+  );
   const failures = results.filter(({ state }) => state === 'failed');
   const [first] = failures;
   if (!first) {
+    for (const { id, state, evidence, fix } of results)
+      if (id === fipsBackupsCheck.id && state === 'warning') ctx.emit('warning', { text: `${evidence}; ${fix}` });
     // A clock without NTP is usual in containers.
     for (const { title, evidence } of results.filter(({ id, unchecked }) => unchecked && id !== 'clock'))
       ctx.emit('warning', { text: `not checked: ${title}: ${evidence}` });

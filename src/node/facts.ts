@@ -1,4 +1,5 @@
 // What is known about a machine.
+import type { CgroupFacts } from './cgroup-facts.ts';
 import type { EndpointFacts } from './endpoint-facts.ts';
 import type { AdoptedMark, Layout } from './layout.ts';
 
@@ -79,8 +80,13 @@ export interface Disk {
   readonly isReadOnly?: true;
 }
 
+export interface LinkNetwork {
+  readonly device: string;
+  readonly cidr: string;
+}
+
 /** Read by one script in each observation (scripts/facts.sh). */
-export interface MachineFacts {
+export interface MachineFacts extends CgroupFacts {
   readonly hostname: string;
   readonly os: { readonly id: string; readonly versionId: string; readonly name: string };
   readonly kernel: string;
@@ -94,7 +100,6 @@ export interface MachineFacts {
   readonly disks: readonly Disk[];
   /** Directories whose file system does not respond: `/var/lib/etcd: Input/output error`. */
   readonly unmeasured?: readonly string[];
-  readonly cgroup: 'v1' | 'v2';
   /** false: OOM scores cannot be lowered, and containerd and the kubelet have to know. */
   readonly hasCapSysResource: boolean;
   /** Hard limit of open files. */
@@ -102,6 +107,8 @@ export interface MachineFacts {
   readonly interface: string;
   /** IPv4 addresses, including the virtual IP while the machine holds it. */
   readonly addresses: readonly string[];
+  /** The IPv4 networks that the machine reaches without a router. Absent if `ip` lists nothing. */
+  readonly networks?: readonly LinkNetwork[];
   /** The global IPv6 addresses of `interface`. */
   readonly addresses6?: readonly string[];
   /** Interfaces on which the kernel has learnt an IPv6 default route from a router. */

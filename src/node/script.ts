@@ -8,6 +8,7 @@ import * as paths from './paths.ts';
 import layoutAwk from './scripts/layout.awk';
 import apt from './scripts/lib/apt.sh';
 import certificates from './scripts/lib/certificates.sh';
+import cgroups from './scripts/lib/cgroups.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
 import deleteTrees from './scripts/lib/delete.sh';
 import describeProgram from './scripts/lib/describe-program.sh';
@@ -52,6 +53,7 @@ const CONSTANTS: ScriptConstants = {
 const LIBRARY: Readonly<Record<string, string>> = {
   apt,
   certificates,
+  cgroups,
   'cluster-paths': clusterPaths,
   delete: deleteTrees,
   'describe-program': describeProgram,

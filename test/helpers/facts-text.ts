@@ -6,6 +6,7 @@ import type { MachineFacts } from '../../src/node/facts.ts';
 export function factsText(facts: MachineFacts): string {
   const records = [
     ...Object.entries(plainFacts(facts)).map(([name, value]) => ['fact', name, value]),
+    ['cgroup', 'version', facts.cgroup],
     ...facts.running.map((name) => ['running', name]),
     ...Object.entries(facts.startedMs ?? {}).map(([name, atMs]) => ['started', name, ticks(atMs)]),
     ['address', 'lo', '127.0.0.1/8'],
@@ -61,7 +62,6 @@ function plainFacts(facts: MachineFacts): Record<string, string | number> {
     // Bit 24 is CAP_SYS_RESOURCE.
     capabilities: facts.hasCapSysResource ? '000001ffffffffff' : '000001fffeffffff',
     nofile: facts.nofileHard,
-    cgroup: facts.cgroup,
     ...(facts.cluster === undefined ? {} : { cluster: facts.cluster }),
     ...(facts.hasEnvoy === undefined ? {} : { envoy: facts.hasEnvoy ? 'yes' : 'no' }),
     ...(facts.hasEtcdData ? { 'etcd-data': 'yes' } : {}),

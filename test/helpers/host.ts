@@ -4,6 +4,7 @@ import type { BundleOpener } from '../../src/artifacts/bundle/open.ts';
 import { silentContext } from '../../src/core/context.ts';
 import type { Host, HostCommandResult } from '../../src/doctor/host/host.ts';
 import { HOST_CHECKS, runHostCheck } from '../../src/doctor/host/index.ts';
+import { CGROUP_SCRIPT } from '../../src/doctor/host/kernel.ts';
 import type { HostCheck } from '../../src/doctor/host/types.ts';
 import { demoSpec } from '../../src/spec/init.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
@@ -34,7 +35,6 @@ const FILES: Readonly<Record<string, string>> = {
   '/proc/cpuinfo': 'processor\t: 0\nprocessor\t: 1\n',
   '/proc/swaps': 'Filename Type Size Used Priority\n',
   '/proc/filesystems': 'nodev\tsysfs\nnodev\toverlay\n\text4\n',
-  '/sys/fs/cgroup/cgroup.controllers': 'cpuset cpu io memory hugetlb pids\n',
   '/proc/sys/fs/inotify/max_user_instances': '128\n',
   '/etc/resolv.conf': 'nameserver 192.0.2.53\n',
 };
@@ -44,6 +44,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
     '[{"dst":"default","gateway":"192.0.2.1","dev":"eth0"},{"dst":"192.0.2.0/24","dev":"eth0","prefsrc":"192.0.2.7"}]',
   'ip -4 -json addr show': '[{"ifname":"eth0","addr_info":[{"local":"192.0.2.7"}]}]',
   unshare: '',
+  [`sh -c ${CGROUP_SCRIPT}`]: 'cgroup\tversion\tv2\n',
   'timedatectl show': 'yes\n',
   'nft list ruleset': '',
 };

@@ -7,9 +7,11 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { shellQuote } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { apiPortOf } from '../../node/layout.ts';
+import type { CgroupFacts } from '../../node/cgroup-facts.ts';
+import { apiPortOf, flagOf } from '../../node/layout.ts';
 import { ETCD_CLIENT_PORT, ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
+import { isOlder } from '../../spec/versions.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { compareWithKubeadm, type Obstacle, refuseObstacles, refuseUnequal } from './compare.ts';
 import { type KubeadmConfig, readKubeadmConfig } from './config.ts';
@@ -60,9 +62,27 @@ export async function checkJoins(ctx: Context, tools: Toolbox, observed: Observe
       if (!hasCode(check.reason, 'KUBEADM_UNFIT')) throw check.reason;
       return [{ text: check.reason.message, hint: check.reason.hint }];
     });
-    return [...refused, ...(await hostObstacles(ctx, host, machine, model, config))];
+    return [
+      ...refused,
+      ...cgroupObstacles(machine.name, facts, model.facts, config),
+      ...(await hostObstacles(ctx, host, machine, model, config)),
+    ];
   });
   refuseObstacles(obstacles.flat(), what);
+}
+
+/** The kubelet gets the settings of `model`, a node that works. */
+export function cgroupObstacles(
+  name: string,
+  host: CgroupFacts,
+  model: Model['facts'],
+  { cluster, kubelet }: KubeadmConfig,
+): readonly Obstacle[] {
+  const flag = flagOf(model.layout.components.kubelet, 'fail-cgroupv1');
+  const refusesV1 = String(flag ?? kubelet.failCgroupV1 ?? !isOlder(cluster.kubernetesVersion, 'v1.35.0')) !== 'false';
+  if (host.cgroup === 'v2' || model.cgroup === 'v1' || !refusesV1) return [];
+  const hint = `on ${name}, add systemd.unified_cgroup_hierarchy=1 to the kernel command line; then reboot`;
+  return [{ text: `${name} cannot join: the kubelet does not start with cgroup v1`, hint }];
 }
 
 const HOST_SCRIPT = `[ "$(wc -l < /proc/swaps)" -le 1 ] || echo swap

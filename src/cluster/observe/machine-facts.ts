@@ -7,6 +7,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { HOST_PACKAGES } from '../../machines/packages.ts';
 import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
 import { MANAGED_PATHS, OBSERVED_UNITS } from '../../node/catalogue.ts';
+import { parseCgroupFacts } from '../../node/cgroup-facts.ts';
 import { parseEndpointFacts } from '../../node/endpoint-facts.ts';
 import type {
   BackupState,
@@ -22,6 +23,7 @@ import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
 import { type InspectionRequest, inspectionEnvironment, parseInspection } from './inspect-host.ts';
 import { DATA_DIRECTORIES, parseKernelFacts } from './kernel-facts.ts';
+import { parseNetworkFacts } from './network-facts.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from './next-boot.ts';
 import type { ObservedMachine } from './observed.ts';
 
@@ -126,10 +128,10 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     cpus: number('cpus'),
     memoryBytes: number('memory-kib') * 1024,
     ...parseKernelFacts(of),
-    cgroup: facts.cgroup === 'v2' ? 'v2' : 'v1',
+    ...parseCgroupFacts(of('cgroup')),
     hasCapSysResource: ((BigInt(`0x${facts.capabilities || '0'}`) >> CAP_SYS_RESOURCE) & 1n) === 1n,
     nofileHard: facts.nofile === 'unlimited' ? 1_048_576 : number('nofile'),
-    ...networkFacts(of, address),
+    ...parseNetworkFacts(of, address),
     clockSkewMs: skewOf(number('now') / 1e6, number(facts.end === undefined ? 'now' : 'end') / 1e6, at),
     ...etcdUserOf(of('etcd-user')[0]),
     files: parseFiles(of('stat'), of('sum')),
@@ -289,19 +291,4 @@ export function parseBackends(lines: readonly string[]): Record<string, string> 
     (row) => row.length > status && row[backend] === CHECKED && !['FRONTEND', 'BACKEND'].includes(row[name] ?? ''),
   );
   return Object.fromEntries(servers.map((row) => [row[name] ?? '', row[status] ?? '']));
-}
-
-function networkFacts(
-  of: (kind: string) => readonly (readonly string[])[],
-  address: string,
-): Pick<MachineFacts, 'interface' | 'addresses' | 'addresses6' | 'advertisedInterfaces'> {
-  const listed = (kind: string) => of(kind).map(([name = '', cidr = '']) => ({ name, ip: cidr.split('/')[0] ?? '' }));
-  const addresses = listed('address');
-  const own = addresses.find(({ ip }) => ip === address)?.name ?? '';
-  return {
-    interface: own,
-    addresses: addresses.map(({ ip }) => ip).filter((ip) => ip !== '127.0.0.1'),
-    addresses6: listed('address6').flatMap(({ name, ip }) => (name === own ? ip : [])),
-    advertisedInterfaces: [...new Set(of('advertised').flat())].sort(),
-  };
 }

@@ -6,6 +6,7 @@ import { throwIfAborted } from '../../core/wait.ts';
 import { sourcesCheck, votersCheck } from './cluster.ts';
 import { forwardPolicyCheck, networkServicesCheck } from './conflicts.ts';
 import { diskLatencyCheck } from './disk-latency.ts';
+import { fipsBackupsCheck } from './fips-backups.ts';
 import { cgroupCheck, ciliumCheck, kernelNetworkCheck, nofileCheck, overlayCheck, sysctlCheck } from './kernel.ts';
 import { defaultRouteCheck, endpointNameCheck, portCheck, subnetCheck, vipCheck, vrrpCheck } from './networks.ts';
 import { cacheDiskCheck, cpuCheck, diskCheck, memoryCheck, swapCheck } from './resources.ts';
@@ -35,6 +36,7 @@ export const HOST_CHECKS: readonly HostCheck[] = [
   localToolsCheck,
   sshToolsCheck,
   backupToolsCheck,
+  fipsBackupsCheck,
   memoryCheck,
   cpuCheck,
   swapCheck,

@@ -1,7 +1,10 @@
+import { parseCgroupFacts } from '../../node/cgroup-facts.ts';
 import { MINIMUM_SYSCTLS } from '../../node/kernel-settings.ts';
+import { renderScript } from '../../node/script.ts';
 import tryBpf from '../../node/scripts/try-bpf.pl';
+import { cgroupProblem } from '../cgroups.ts';
 import type { Host } from './host.ts';
-import { failed, type HostCheck, type HostFinding, ok, skipped, unchecked, warning } from './types.ts';
+import { failed, type HostCheck, ok, skipped, unchecked, warning } from './types.ts';
 
 /** A kernel feature, and a command that tries it in a temporary network namespace. */
 interface Feature {
@@ -92,33 +95,20 @@ async function hasFilesystem(host: Host, name: string): Promise<boolean> {
     .some((line) => line.trim().split(/\s+/).at(-1) === name);
 }
 
-/** The cgroup controllers that the kubelet and runc need. */
-const CONTROLLERS = ['cpu', 'cpuset', 'memory', 'pids'] as const;
+export const CGROUP_SCRIPT: string = renderScript('. lib/cgroups.sh\ncgroup_facts\n');
 
 export const cgroupCheck: HostCheck = {
   id: 'cgroups',
   title: 'the cgroup controllers for pods are enabled',
   onlyLocal: true,
-  run: async (_ctx, { host }) => {
-    const unified = (await host.read('/sys/fs/cgroup/cgroup.controllers'))?.trim();
-    if (unified !== undefined) return judge('v2', unified.split(/\s+/));
-    const table = (await host.read('/proc/cgroups')) ?? '';
-    const rows = table.split('\n').map((line) => line.split(/\s+/));
-    return judge(
-      'v1',
-      rows.flatMap(([name = '', , , enabled]) => (enabled === '1' ? [name] : [])),
-    );
+  run: async (ctx, { host }) => {
+    const { exitCode, stdout, stderr } = await host.run(ctx, ['sh', '-c', CGROUP_SCRIPT]);
+    if (exitCode !== 0) return unchecked(`the test failed to run: ${stderr.trim()}`);
+    const facts = parseCgroupFacts(stdout.split('\n').map((line) => line.split('\t').slice(1)));
+    const problem = cgroupProblem(facts);
+    return problem === undefined ? ok(`cgroup ${facts.cgroup}`) : failed(problem.what, problem.fix);
   },
 };
-
-function judge(version: string, present: readonly string[]): HostFinding {
-  const missing = CONTROLLERS.filter((name) => !present.includes(name));
-  if (missing.length === 0) return ok(`cgroup ${version} with ${CONTROLLERS.join(', ')}`);
-  return failed(
-    `cgroup ${version} without ${missing.join(', ')}`,
-    `boot the kernel with: cgroup_enable=${missing.join(',')}`,
-  );
-}
 
 /** With low limits, kubelets fail with "too many open files" after some minutes. */
 export const sysctlCheck: HostCheck = {

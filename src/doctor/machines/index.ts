@@ -10,8 +10,10 @@ import {
   machineMemoryCheck,
   machineSystemCheck,
 } from './capacity.ts';
+import { machineCgroupCheck } from './cgroups.ts';
 import { addressCheck, foreignClusterCheck, identityCheck } from './identity.ts';
 import { dnsServerCheck, forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
+import { nativeRoutingCheck, serviceAddressesCheck, virtualIpNetworkCheck } from './on-link.ts';
 import { egressCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
 import { unattendedRebootCheck } from './reboots.ts';
@@ -25,8 +27,12 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   identityCheck,
   addressCheck,
   virtualIpCheck,
+  virtualIpNetworkCheck,
+  serviceAddressesCheck,
+  nativeRoutingCheck,
   foreignClusterCheck,
   machineSystemCheck,
+  machineCgroupCheck,
   machineCpuCheck,
   machineMemoryCheck,
   machineDiskCheck,
@@ -72,7 +78,7 @@ export function runMachineChecks(question: MachineCheckInput): readonly MachineR
 function groupAlike(problems: readonly MachineProblem[]): (readonly MachineProblem[])[] {
   const groups = new Map<string, MachineProblem[]>();
   for (const problem of problems) {
-    const key = `${problem.state} ${problem.what}`;
+    const key = `${problem.state} ${problem.what} ${problem.isFixedThere ? problem.fix : ''}`;
     groups.set(key, [...(groups.get(key) ?? []), problem]);
   }
   return [...groups.values()];
@@ -82,5 +88,6 @@ function resultOf(id: string, title: string, group: readonly MachineProblem[]): 
   const [first] = group as readonly [MachineProblem, ...MachineProblem[]];
   const machines = group.map(({ machine }) => machine);
   const subject = machines.length === 1 ? first.machine : `each of ${machines.join(', ')}`;
-  return { id, title, state: first.state, evidence: `${subject} ${first.what}`, fix: first.fix, machines };
+  const fix = first.isFixedThere ? `on ${subject}, ${first.fix}` : first.fix;
+  return { id, title, state: first.state, evidence: `${subject} ${first.what}`, fix, machines };
 }

@@ -16,6 +16,8 @@ export interface MachineProblem {
   readonly what: string;
   /** A command or a change to cluster.yaml. */
   readonly fix: string;
+  /** `fix` is for the machine itself. Results put `on NAME, ` before it, with all machines that need the same fix. */
+  readonly isFixedThere?: true;
 }
 
 export interface MachineCheck {

@@ -1,6 +1,6 @@
 // The facts that each check needs. Without them a check finds no problem, although there may be one.
 import { differsIn } from '../../spec/local-differences.ts';
-import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
+import { type ClusterSpec, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
 import { type MachineCheckInput, type ReachableMachine, reachableMachines } from './types.ts';
 
 /** Returns what is missing, or false. */
@@ -10,6 +10,8 @@ export const NOT_INSPECTED = 'the inspection did not finish; it needs perl';
 
 const inspected: Need = ({ inspection }) => inspection === undefined && NOT_INSPECTED;
 const addresses: Need = ({ facts }) => facts.addresses.length === 0 && '`ip` lists no address';
+const networks: Need = (seen, spec) =>
+  addresses(seen, spec) || (seen.facts.interface === '' && 'no interface has its address');
 const rules: Need = ({ machine, facts }) => isNode(machine) && facts.tables === undefined && '`nft` cannot list rules';
 
 /** Local machines share this host, which has its own checks. */
@@ -30,6 +32,9 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
   ],
   'machine-address': [addresses],
   'machine-virtual-ip': [(seen, spec) => spec.endpoint.vip !== undefined && addresses(seen, spec)],
+  'machine-virtual-ip-network': [(seen, spec) => loadBalancers(spec).includes(seen.machine) && networks(seen, spec)],
+  'machine-service-addresses': [(seen, spec) => (spec.services?.addresses ?? []).length > 0 && networks(seen, spec)],
+  'machine-native-routing': [(seen, spec) => spec.networking.cilium?.routing === 'native' && networks(seen, spec)],
   'machine-system': [ofHosts(inspected), ofHosts(({ facts }) => facts.kernel === '' && 'its kernel is unknown')],
   'machine-disk': [ofHosts(({ facts }) => facts.disks.length === 0 && 'no file system was measured')],
   'machine-disk-latency': [ofHosts(latency)],

@@ -3,6 +3,7 @@
 # paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
 # LOOK (look.pl) and NEXT_BOOT (next-boot.sh).
 # Every quorate command runs this on every machine, so it uses shell builtins where it can.
+. lib/cgroups.sh
 . lib/endpoint.sh
 . lib/etcd-disk.sh
 . lib/foreign.sh
@@ -37,7 +38,7 @@ fact cpus "$(getconf _NPROCESSORS_ONLN)"
 while read -r key value _; do [ "$key" = MemTotal: ] && fact memory-kib "$value" && break; done < /proc/meminfo
 while read -r key value _; do [ "$key" = CapBnd: ] && fact capabilities "$value" && break; done < /proc/1/status
 while read -r a b _ _ hard _; do [ "$a $b" = 'Max open' ] && fact nofile "$hard" && break; done < /proc/1/limits
-[ -f /sys/fs/cgroup/cgroup.controllers ] && fact cgroup v2 || fact cgroup v1
+cgroup_facts
 [ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH"
 foreign
 encoded adopted "$ADOPTED_PATH"
@@ -156,6 +157,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   echo @table; timeout $((10 * TIME_FACTOR)) nft list tables 2>/dev/null && echo listed
   echo @owner; getent passwd etcd; getent group etcd
   echo @address; ip -o addr show 2>/dev/null
+  echo @route; ip -o -4 route show table all 2>/dev/null
   # With 0, a network manager handles the advertisements itself.
   echo @advertised
   ip -6 route show default proto ra 2>/dev/null | while read -r route; do
@@ -185,6 +187,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   kind == "owner" { split($0, field, ":"); owner = owner "\t" field[3] }
   kind == "address" && $3 == "inet6" && / scope global/ && !/ dadfailed/ { print "address6\t" $2 "\t" $4 }
   kind == "address" && $3 == "inet" { print "address\t" $2 "\t" $4 }
+  kind == "route" && $2 == "dev" && !/ scope host/ { print "on-link\t" $3 "\t" $1 }
   kind == "sum" { print "sum\t" $1 "\t" substr($0, 67) }
   kind ~ /^(unit|image|pinned|table|haproxy|setting|advertised)$/ { print kind "\t" $0 }
   END { print "etcd-user" owner }'

@@ -32,6 +32,7 @@ for (grep({ /^filter/ } lines('/proc/net/ip_tables_names')) ? qx(iptables-legacy
 
 say_fields('missing', 'systemd as its init') unless -d '/run/systemd/system';
 say_fields('missing', 'apt-get') unless -x '/usr/bin/apt-get';
+say_fields('missing', 'seccomp in its kernel') unless grep { /^Seccomp:/ } lines('/proc/self/status');
 my $known = join('', map { lines("/lib/modules/$kernel/modules.$_") } 'dep', 'builtin');
 for my $module (split ' ', $modules) {
   next if $known eq '' || -d "/sys/module/$module" || $known =~ m{/$module\.ko};

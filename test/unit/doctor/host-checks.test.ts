@@ -99,27 +99,6 @@ describe('host checks', () => {
     ],
     ['overlayfs', 'no overlayfs', { files: { '/proc/filesystems': '\text4\n' } }, 'failed', /overlay/, /modprobe/],
     [
-      'cgroups',
-      'no memory controller on v2',
-      { files: { '/sys/fs/cgroup/cgroup.controllers': 'cpuset cpu pids' } },
-      'failed',
-      /v2 without memory/,
-      /cgroup_enable=memory/,
-    ],
-    [
-      'cgroups',
-      'no pids controller on v1',
-      {
-        files: {
-          '/sys/fs/cgroup/cgroup.controllers': '',
-          '/proc/cgroups': '#name\thier\tnum\tenabled\ncpu\t1\t1\t1\ncpuset\t1\t1\t1\nmemory\t1\t1\t1\npids\t1\t1\t0\n',
-        },
-      },
-      'failed',
-      /v1 without pids/,
-      /pids/,
-    ],
-    [
       'open-files',
       'a low hard limit',
       { files: { '/proc/self/limits': 'Max open files  1024  2048  files\n' } },

@@ -77,7 +77,7 @@ describe('a check of machines', () => {
     ],
     ['the speed of the disk', { inspection: { ...inspection, disk: undefined } }, {}, 'disk-latency'],
     ['its file systems', {}, { disks: [] }, 'disk'],
-    ['its addresses', {}, { addresses: [] }, 'address virtual-ip'],
+    ['its addresses', {}, { addresses: [] }, 'address virtual-ip virtual-ip-network'],
     ['its ids', {}, { bootId: '', machineId: '' }, 'identity'],
     ['its kernel', {}, { kernel: '' }, 'system'],
     ['nft', {}, { tables: undefined }, 'forwarding'],

@@ -24,7 +24,7 @@ const RECORDS = [
   'fact\tmemory-kib\t1024',
   'fact\tcapabilities\t000001fffeffffff',
   'fact\tnofile\t20000',
-  'fact\tcgroup\tv1',
+  'cgroup\tversion\tv1',
   'fact\tetcd-data\tyes',
   'address\tlo\t127.0.0.1/8',
   'address\thost0\t10.87.0.11/24',

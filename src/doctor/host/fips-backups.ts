@@ -1,0 +1,31 @@
+import { opensslProblem } from '../../backup-archive/openssl.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { workDir } from '../../core/paths.ts';
+import { createScratchDir } from '../../core/scratch.ts';
+import { cipherNameOf } from '../../spec/backup-ciphers.ts';
+import { isNewMachine } from '../machines/types.ts';
+import { failed, type HostCheck, type HostFinding, ok, skipped } from './types.ts';
+
+export const fipsBackupsCheck: HostCheck = {
+  id: 'fips-backups',
+  title: 'openssl decrypts FIPS backups',
+  run: async (ctx, { spec }) => {
+    if (cipherNameOf(spec) !== 'cms') return skipped('the cluster does not use fips');
+    const scratch = await createScratchDir(workDir(), 'openssl');
+    const problem = await opensslProblem(ctx, scratch.path).finally(scratch.remove);
+    return problem === undefined ? ok('it decrypted a sample') : failed(problem.text, problem.fix);
+  },
+};
+
+/** That check refuses only a new cluster: any operator must be able to repair one that exists. */
+export function relaxedIfBuilt<T extends HostFinding & Pick<HostCheck, 'id'>>(
+  result: T,
+  { machines, wipeForeign }: Pick<Observed, 'machines' | 'wipeForeign'>,
+): T {
+  if (result.id !== fipsBackupsCheck.id || result.state !== 'failed') return result;
+  const isBuilt = Object.values(machines).some(
+    ({ name, state, facts }) =>
+      state === 'stopped' || (facts !== undefined && !isNewMachine(facts) && !wipeForeign?.includes(name)),
+  );
+  return isBuilt ? { ...result, state: 'warning' } : result;
+}

@@ -1,0 +1,36 @@
+import { findByName } from '../../core/per-object.ts';
+import { differsIn } from '../../spec/local-differences.ts';
+import { isNode } from '../../spec/types.ts';
+import { cgroupProblem } from '../cgroups.ts';
+import {
+  type MachineCheck,
+  type MachineCheckInput,
+  type MachineProblem,
+  type ReachableMachine,
+  reachableMachines,
+} from './types.ts';
+
+export const machineCgroupCheck: MachineCheck = {
+  id: 'machine-cgroups',
+  title: 'every node has the cgroup controllers for pods',
+  find: (question) =>
+    reachableMachines(question).flatMap((seen): MachineProblem[] => {
+      const { machine, facts, isNew } = seen;
+      if (!isNode(machine) || differsIn('checks', machine)) return [];
+      const problem = cgroupProblem(facts, isNew ? undefined : `run here: quorate machine reboot ${machine.name}`);
+      if (problem === undefined) return [];
+      const state = isNew && !hasReadyPeer(question, seen) ? 'failed' : 'warning';
+      return [{ machine: machine.name, state, what: `has ${problem.what}`, fix: problem.fix, isFixedThere: true }];
+    }),
+};
+
+/** A cluster that runs on such hosts must be able to replace one. */
+function hasReadyPeer(question: MachineCheckInput, { facts }: ReachableMachine): boolean {
+  return reachableMachines(question).some(
+    (other) =>
+      !other.isNew &&
+      other.facts.cgroup === facts.cgroup &&
+      facts.missingCgroups?.controllers.every((name) => other.facts.missingCgroups?.controllers.includes(name)) &&
+      findByName(question.observed.kube?.nodes, other.machine.name)?.ready,
+  );
+}
