@@ -31,7 +31,7 @@ export interface OpensslProblem {
   readonly fix: string;
 }
 
-/** Decrypts a sample: LibreSSL has a version 3 too, and a configuration can disable algorithms. Writes to `directory`. */
+/** Decrypts a sample: LibreSSL has a version 3 too, and openssl.cnf can disable algorithms. Writes to `directory`. */
 export async function opensslProblem(ctx: Context, directory: string): Promise<OpensslProblem | undefined> {
   const keyPath = join(directory, 'sample-key');
   const key = createPrivateKey({ key: Buffer.from(SAMPLE_KEY, 'hex'), format: 'der', type: 'sec1' });

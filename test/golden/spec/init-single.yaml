@@ -30,9 +30,11 @@ spec:
       # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
   # default has upstream's timeouts; fast detects failures in less than half the time.
   failover: default
-  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine.
+  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
   monitoring:
     enabled: false
+    # Where alerts go (docs/guides/monitoring.md).
+    # alertmanagerConfig: ~/alertmanager.yml
   # For applications (docs/guides/storage-and-ingress.md).
   # Free addresses of the machines' network, which MetalLB gives to Services of type LoadBalancer.
   services:

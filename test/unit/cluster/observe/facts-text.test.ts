@@ -15,9 +15,14 @@ describe('the text of facts, for benches and tests', () => {
       expect(facts).toBeDefined();
       if (facts === undefined) return;
       const at = 1_795_000_000_000;
+      const networks = [{ device: facts.interface, cidr: spec.machineNetwork?.subnet }];
       const text = clockText(at + 70) + factsText(facts);
       // The clock is 70 ms later than the moment of asking, which took no time.
-      expect(parseMachineFacts(text, address, { fromMs: at, toMs: at })).toEqual({ ...facts, clockSkewMs: 70 });
+      expect(parseMachineFacts(text, address, { fromMs: at, toMs: at })).toEqual({
+        ...facts,
+        networks,
+        clockSkewMs: 70,
+      });
     },
   );
 });
