@@ -63,10 +63,13 @@ export async function run({ ctx }: Session, { options }: Invocation<Flags>): Pro
   const isPrinted = file === '-';
   if (!isPrinted) await writeNew(file, content, force);
   const next = isPrinted || file === DEFAULT_FILE ? 'quorate up' : shellJoin(['quorate', 'up', '-f', file]);
+  // The addresses of SSH hosts are only examples.
+  const validate = shellJoin(['quorate', 'validate', ...(file === DEFAULT_FILE ? [] : ['-f', file])]);
+  const first = choices.driver === 'ssh' ? `; enter your hosts, and check it with: ${validate}` : '';
   return {
     data: { file: isPrinted ? null : file, content, next },
     text: ({ style, glyphs }) =>
-      isPrinted ? content : `${style.green(glyphs.ok)} wrote ${file}\nnext: ${style.bold(next)}`,
+      isPrinted ? content : `${style.green(glyphs.ok)} wrote ${file}${first}\nnext: ${style.bold(next)}`,
   };
 }
 
