@@ -124,6 +124,8 @@ Host *
     'RemoteForward 2222 /nonexistent/socket\n ExitOnForwardFailure yes',
     'PermitLocalCommand yes\n LocalCommand echo hello\n VisualHostKey yes\n LogLevel DEBUG',
     'SessionType none\n StdinNull yes\n ForkAfterAuthentication yes',
+    `ProxyJump root@${jump.address},root@${jump.address}:22`,
+    `ProxyCommand ssh -F "$QUORATE_SSH_CONFIG" -q -W %h:%p root@${jump.address}`,
     'ControlMaster yes\n ControlPath /nonexistent/%C',
   ])('works with %j', async (settings) => {
     configure(`Host behind\n User alice\n ${settings}`);

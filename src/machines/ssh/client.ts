@@ -76,7 +76,7 @@ export function configArgv(target: SshTarget): readonly string[] {
   return ['ssh', '-G', ...destinationArguments(target)];
 }
 
-/** A line for the user's shell that connects as quorate does. Every printed ssh command for a machine comes from here. */
+/** A line for the user's shell that connects as quorate does. Every hint for a machine uses it. */
 export function sshCommand(target: Destination, options: readonly string[] = []): string {
   // Shells expand ~ only outside of quotes.
   const quote = (word: string) => (word.startsWith('~/') ? `~/${shellQuote(word.slice(2))}` : shellQuote(word));
