@@ -11,7 +11,19 @@ import { traces } from '../support/host-state.ts';
 const CLUSTER = 'installed';
 const INIT = ['init', '--name', CLUSTER, '--control-planes', '1', '--workers', '0'];
 
-const NPM_FILES = ['LICENSE', 'README.md', 'dist', 'docs', 'package.json', 'quorate', 'schema'];
+const NPM_FILES = [
+  'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'LICENSE',
+  'README.md',
+  'SECURITY.md',
+  'deploy',
+  'dist',
+  'docs',
+  'package.json',
+  'quorate',
+  'schema',
+];
 
 interface Installation {
   /** Where the package is. */

@@ -2,13 +2,14 @@
 import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import manifest from '../../../package.json' with { type: 'json' };
 import { type BundleFile, QUORATE_PROGRAM } from '../../artifacts/bundle/format.ts';
 import { purl, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { hostFile } from '../../artifacts/bundle/write.ts';
 import { type NodeRuntime, nodeRuntime } from '../../artifacts/node-runtime.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { readTextOrUndefined } from '../../core/file.ts';
+import { exists, readTextOrUndefined } from '../../core/file.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { VERSION } from '../version.ts';
 
@@ -18,8 +19,14 @@ const HERE = {
   root: fileURLToPath(new URL('../../', import.meta.url)),
 };
 
-/** Files shipped beside the built program, as package.json lists them for npm. */
-const BESIDE = ['quorate', 'package.json', 'LICENSE', 'README.md', 'schema/cluster.schema.json'];
+/** Files beside the built program: those that npm always packs, and those that package.json lists. */
+const BESIDE = [
+  'quorate',
+  'package.json',
+  'LICENSE',
+  'README.md',
+  ...manifest.files.filter((path) => path !== 'dist/package'),
+];
 /** The first path where the launcher looks for Node.js. */
 export const NODE_PATH = 'bin/node';
 
@@ -40,10 +47,10 @@ export async function cliDistribution(ctx: Context, from = HERE): Promise<CliDis
       problem: 'quorate runs from its source code, so the bundle does not include quorate',
     };
   }
-  const docs = (await filesBelow(join(from.root, 'docs'))).filter((path) => path.endsWith('.md'));
+  const beside = await Promise.all(BESIDE.map((pattern) => filesMatching(from.root, pattern)));
   const sources = [
     ...built.map((path) => [`dist/package/${path}`, join(from.built, path)] as const),
-    ...[...BESIDE, ...docs.map((path) => `docs/${path}`)].map((path) => [path, join(from.root, path)] as const),
+    ...beside.flat().map((path) => [path, join(from.root, path)] as const),
   ];
   const files = await Promise.all(sources.map(([path, source]) => hostFile(join(QUORATE_PROGRAM, path), source)));
   const own = await ownComponent(from.built, QUORATE_PROGRAM);
@@ -71,6 +78,15 @@ export function nodeComponent(
 ): SbomComponent {
   const identity = { name: 'node', version, purl: purl('generic', 'node', version) };
   return { type: 'platform', ...identity, licence: 'MIT', sha256, path, url };
+}
+
+/** `pattern`: a file or a directory below `root`. A `*` stands for a part of one name. */
+async function filesMatching(root: string, pattern: string): Promise<readonly string[]> {
+  const top = pattern.replace(/\/[^/]*\*.*/, '');
+  const below = await filesBelow(join(root, top));
+  const found = below.length === 0 && (await exists(join(root, top))) ? [top] : below.map((path) => join(top, path));
+  const matcher = new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '[^/]*')}(/|$)`);
+  return found.filter((path) => matcher.test(path));
 }
 
 /** Relative paths, sorted. Without hidden files, such as the stamp of a build. */

@@ -1,6 +1,6 @@
 // The CLI as it is shipped: packed by npm, and run outside the checkout.
 import { spawn } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -9,6 +9,8 @@ import { kubeconfigOf } from '../../../src/cluster/kube/credentials.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { startProxy } from '../../helpers/api-proxy.ts';
 import { startApi } from '../../helpers/kube-server.ts';
+import { page, shellLines } from '../../helpers/pages.ts';
+import { missingFromManual } from '../../helpers/shipped-manual.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-cli-'));
 const launcher = join(dir, 'package', 'quorate');
@@ -70,10 +72,13 @@ describe('the npm package', () => {
   it('has the program, the docs, the schema and the licences, and nothing else', () => {
     const others = packed.files
       .map(({ path }) => path)
-      .filter((path) => !/^dist\/package\/[^/]+\.js(\.map)?$|^docs\/.+\.md$/.test(path));
+      .filter((path) => !/^dist\/package\/[^/]+\.js(\.map)?$|^docs\/.+\.(md|png|svg)$|^deploy\/aws\//.test(path));
     expect(others.sort()).toEqual([
+      'CHANGELOG.md',
+      'CONTRIBUTING.md',
       'LICENSE',
       'README.md',
+      'SECURITY.md',
       'dist/package/THIRD-PARTY-LICENSES.txt',
       'dist/package/dashboard/app.css',
       'dist/package/dashboard/app.js',
@@ -84,14 +89,23 @@ describe('the npm package', () => {
     ]);
   });
 
-  it('has the pages that quorate names', () => {
-    const files = packed.files.map(({ path }) => path);
-    for (const page of ['runbooks/README.md', 'guides/drills.md', 'guides/dashboard.md', 'reference/cluster-yaml.md'])
-      expect(files).toContain(`docs/${page}`);
+  it('has all that its manual and its messages refer to', () => {
+    expect(missingFromManual(join(dir, 'package'))).toEqual([]);
+  });
+
+  it('has the whole module for AWS, which the guide copies', async () => {
+    const [copy = ''] = shellLines(page('docs/guides/aws.md'));
+    mkdirSync(join(dir, 'links'));
+    symlinkSync(launcher, join(dir, 'links/quorate'));
+    await execa('sh', ['-c', copy], { cwd: dir, env: { PATH: `${join(dir, 'links')}:${process.env.PATH}` } });
+    const copied = await execa('find', ['aws', '-type', 'f'], { cwd: dir, lines: true });
+    const tracked = await execa('git', ['ls-files', 'aws', ':!*.gitignore'], { cwd: 'deploy', lines: true });
+    expect(copied.stdout.sort()).toEqual(tracked.stdout.sort());
   });
 
   it('is small, and installs nothing else', () => {
-    expect(packed.size).toBeLessThan(4_000_000);
+    // The manual's pictures are 1.2 MB of it.
+    expect(packed.size).toBeLessThan(5_000_000);
     const manifest = JSON.parse(readFileSync(join(dir, 'package', 'package.json'), 'utf8'));
     expect(manifest).not.toHaveProperty('dependencies');
   });

@@ -23,6 +23,9 @@ it('quorate is in bundles as npm installs it, with Node.js and the libraries tha
     'schema/cluster.schema.json': '{}',
     'docs/guides/downloads.md': '',
     'docs/images/page.png': '',
+    'deploy/aws/examples/rke2/main.tf': '',
+    'deploy/aws/examples/rke2/terraform.tfstate': '',
+    'deploy/aws/examples/rke2/.terraform/main.tf': '',
     'src/cli/main.ts': '',
   };
   for (const [path, content] of Object.entries(files)) {
@@ -34,10 +37,12 @@ it('quorate is in bundles as npm installs it, with Node.js and the libraries tha
     'quorate/LICENSE',
     'quorate/README.md',
     'quorate/bin/node',
+    'quorate/deploy/aws/examples/rke2/main.tf',
     'quorate/dist/package/THIRD-PARTY-LICENSES.txt',
     'quorate/dist/package/dashboard/app.js',
     'quorate/dist/package/quorate.js',
     'quorate/docs/guides/downloads.md',
+    'quorate/docs/images/page.png',
     'quorate/package.json',
     'quorate/quorate',
     'quorate/schema/cluster.schema.json',
