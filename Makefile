@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
-.PHONY: help setup setup-tests setup-aws up down status check test test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
@@ -16,6 +16,9 @@ setup: node_modules/.ready ## install what a cluster needs: npm and Debian packa
 
 setup-tests: node_modules/.ready ## also install test dependencies, such as a browser
 	@sh scripts/setup-host.sh tests
+
+setup-install:
+	@sh scripts/setup-host.sh install
 
 setup-aws: node_modules/.ready
 	@sh scripts/setup-host.sh aws
@@ -36,7 +39,7 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 test: setup-tests ## run check, then test the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check browser balancers main
 
-test-all: setup-tests setup-aws ## run all suites except test-vm and test-arm64, skipping those that passed for this commit; takes hours (root)
+test-all: setup-tests setup-install setup-aws ## run all suites except test-vm and test-arm64, skipping those that passed for this commit; takes hours (root)
 	@$(TEST) --resume check browser balancers main $(SUITES)
 
 # For .github/workflows/nightly.yml.
@@ -60,7 +63,7 @@ test-adopt: ## clusters that kubeadm built: adopt, back up, grow to three, upgra
 test-assess: ## quorate assess against a real API server and scheduler, without a cluster
 test-contract: ## machine drivers, host errors, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13
-test-install: ## install from an archive, the npm package and git
+test-install: setup-install ## install from an archive, the npm package and git; the scripts of the workflows
 test-manual: ## the commands of the first pages, typed into a terminal
 test-clusters: ## interrupted runs, hosts over SSH, external etcd
 test-look: ## a new cluster: status, workloads, ports, kubeadm's commands

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the Debian packages that this host lacks: `setup-host.sh` for a cluster on this host, with `tests`, `vm` or
-# `arm64` also for those tests, with `aws` only for those. Without root it only names them. A unit test compares the first
-# list with what quorate looks for.
+# `arm64` also for those tests, with `check`, `install` or `aws` only for those. Without root it only names them.
+# A unit test compares the first list with what quorate looks for.
 set -eu
 
 # A program on the PATH, or a file, and the package that has it.
@@ -19,13 +19,21 @@ gcc                  gcc
 pkg-config           pkg-config
 /etc/ssl/certs/ca-certificates.crt ca-certificates
 '
+check='
+age                  age
+jq                   jq
+rclone               rclone
+shellcheck           shellcheck
+socat                socat
+'
+install='
+gh                   gh
+pipx                 pipx
+'
 tests='
 busybox              busybox
 chromium             chromium
 nmap                 nmap
-rclone               rclone
-shellcheck           shellcheck
-socat                socat
 ssh                  openssh-client
 '
 vm='
@@ -50,11 +58,13 @@ ssh                  openssh-client
 '
 case ${1:-cluster} in
   cluster) needs=$cluster ;;
-  tests) needs=$cluster$tests ;;
+  check) needs=$check ;;
+  install) needs=$install ;;
+  tests) needs=$cluster$check$tests ;;
   vm) needs=$cluster$vm ;;
   arm64) needs=$cluster$arm64 ;;
   aws) needs=$aws ;;
-  *) echo "usage: setup-host.sh [tests|vm|arm64|aws]" >&2; exit 2 ;;
+  *) echo "usage: setup-host.sh [check|install|tests|vm|arm64|aws]" >&2; exit 2 ;;
 esac
 
 missing=$(printf '%s' "$needs" | while read -r what package; do

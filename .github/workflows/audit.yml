@@ -11,11 +11,11 @@ permissions:
   contents: read
 
 jobs:
-  npm:
+  audit:
     strategy:
       fail-fast: false
       matrix:
-        directory: [".", site]
+        file: [package-lock.json, site/package-lock.json, site/requirements.txt, test/aws/requirements.txt]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
@@ -25,16 +25,6 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
-      # quorate bundles its packages, so all of them are devDependencies.
-      - run: npm audit --include=dev
-        working-directory: ${{ matrix.directory }}
-
-  python:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 10
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          persist-credentials: false
-      - run: pipx run pip-audit --require-hashes --disable-pip --requirement site/requirements.txt
-      - run: pipx run pip-audit --require-hashes --disable-pip --requirement test/aws/requirements.txt
+      - run: sh scripts/ci/audit.sh "$FILE"
+        env:
+          FILE: ${{ matrix.file }}

@@ -29,5 +29,5 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - name: Install the tools without which unit tests are skipped
-        run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends age rclone shellcheck socat
+        run: sudo sh scripts/setup-host.sh check
       - run: make check

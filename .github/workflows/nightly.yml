@@ -20,7 +20,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "targets=$(make list-tests | jq --raw-input --compact-output 'split(" ")')" >> "$GITHUB_OUTPUT"
+        run: sh scripts/ci/list-suites.sh
 
   suite:
     needs: list
@@ -48,14 +48,13 @@ jobs:
       TARGET: ${{ matrix.target }}
     steps:
       - name: Install what the README asks for
-        run: apt-get update -q && apt-get install -y -q ca-certificates git jq make nodejs npm
+        run: apt-get update -q && apt-get install -y -q ca-certificates git make nodejs npm
       - uses: actions/checkout@v4
         with:
           # The upgrade tests build an earlier commit.
           fetch-depth: 0
           persist-credentials: false
-      - run: git config --global --add safe.directory "$PWD"
-      - run: make "$TARGET"
+      - run: sh scripts/ci/run-suite.sh "$TARGET"
       - uses: actions/upload-artifact@v4
         if: always()
         with:

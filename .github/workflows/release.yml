@@ -7,6 +7,8 @@ on:
 permissions:
   contents: read
 
+concurrency: release-${{ github.ref }}
+
 jobs:
   build:
     runs-on: ubuntu-24.04
@@ -18,19 +20,13 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
-      - name: Compare the tag with the version
-        run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: make check
-      # npm's provenance needs the repository, which a fork has to name for itself.
-      - name: Name the repository in the package
-        run: |
-          git update-index --assume-unchanged package.json
-          npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-      - run: make release
+      - run: sh scripts/ci/build-release.sh
       - uses: actions/upload-artifact@v4
         with:
           name: release
           path: dist/release
+          overwrite: true
 
   start:
     needs: build
@@ -44,16 +40,17 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 10
     steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
       - uses: actions/download-artifact@v4
         with:
           name: release
+          path: dist/release
       - name: Unpack and run
         env:
           PLATFORM: ${{ matrix.platform }}
-        run: |
-          tar -xzf quorate-*-"$PLATFORM".tar.gz --strip-components 1
-          ./quorate version
-          ./quorate validate
+        run: sh scripts/ci/start-archive.sh "$PLATFORM"
 
   publish:
     needs: start
@@ -65,19 +62,21 @@ jobs:
       id-token: write
       attestations: write
     steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
       - uses: actions/download-artifact@v4
         with:
           name: release
+          path: dist/release
       - uses: actions/setup-node@v4
         with:
           node-version: 24
       - uses: actions/attest-build-provenance@v3
         with:
-          subject-checksums: SHA256SUMS
-      - name: Publish on GitHub
+          subject-checksums: dist/release/SHA256SUMS
+      # The package's settings on npm name this workflow as a trusted publisher, so npm needs no token.
+      - name: Publish on GitHub and npm
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes ./*
-      # The package's settings on npm name this workflow as a trusted publisher, so there is no token.
-      - name: Publish on npm
-        run: npm publish ./quorate-*.tgz --access public
+        run: sh scripts/ci/publish.sh

@@ -32,37 +32,20 @@ jobs:
       NO_COLOR: "1"
     steps:
       - name: Install what the README asks for
-        run: apt-get update -q && apt-get install -y -q ca-certificates git jq make nodejs npm
+        run: apt-get update -q && apt-get install -y -q ca-certificates git make nodejs npm
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
       - run: make setup
       - name: Start the demo from official downloads
-        env:
-          GOPROXY: "off"
-        run: |
-          ./quorate up --cluster demo --yes -o json | tee up.json
-          ./quorate artifacts list
-          jq --exit-status '.components.official > 0 and .components.built == 0' up.json
+        run: sh scripts/ci/upstream.sh up demo ./quorate
       - name: Run a drill
-        run: ./quorate drill run api-server-kill --cluster demo --light-probes --yes --html drill.html
+        run: sh scripts/ci/upstream.sh drill demo ./quorate
       - name: Back up, rehearse and restore, with no server to download from
-        env:
-          HTTPS_PROXY: http://127.0.0.1:1
-          GOPROXY: "off"
-        run: |
-          ./quorate kubectl create configmap kept --from-literal=word=upstream
-          ./quorate etcd snapshot save
-          ./quorate kubectl delete configmap kept
-          ./quorate etcd snapshot rehearse
-          ./quorate restore latest --confirm demo
-          ./quorate health --wait
-          test "$(./quorate kubectl get configmap kept -o 'jsonpath={.data.word}')" = upstream
+        run: sh scripts/ci/upstream.sh restore demo ./quorate
       - name: Show the cluster after a failure
         if: failure()
-        run: |
-          ./quorate status || true
-          ./quorate runs show --cluster demo
+        run: sh scripts/ci/upstream.sh show demo ./quorate
       - uses: actions/upload-artifact@v4
         if: always()
         with:
@@ -83,9 +66,6 @@ jobs:
         with:
           node-version: 20
       - run: make lock
-      - name: Show what to commit
-        if: always()
-        run: git diff src/artifacts/lock.json
       - uses: actions/upload-artifact@v4
         if: always()
         with:

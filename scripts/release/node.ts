@@ -28,11 +28,17 @@ export interface NodeFiles {
 }
 
 /** `from`: the URL of Node.js's downloads or of a mirror, or `npm`. The files are unpacked into `directory`. */
-export async function fetchNode(ctx: Context, platform: Platform, from: string, directory: string): Promise<NodeFiles> {
+export async function fetchNode(
+  ctx: Context,
+  platform: Platform,
+  from: string,
+  directory: string,
+  version: string = NODE_VERSION,
+): Promise<NodeFiles> {
   await mkdir(directory, { recursive: true });
   const { archive, top, url } = await (from === 'npm'
-    ? fromNpm(ctx, platform, directory)
-    : fromDownloads(ctx, platform, from));
+    ? fromNpm(ctx, platform, directory, version)
+    : fromDownloads(ctx, platform, from, version));
   await unpack(ctx, archive, directory);
   await rm(archive);
   await rename(join(directory, top), join(directory, 'node'));
@@ -49,17 +55,17 @@ interface Download {
   readonly url: string;
 }
 
-async function fromDownloads(ctx: Context, platform: Platform, downloads: string): Promise<Download> {
-  const top = `node-${NODE_VERSION}-${PLATFORMS[platform].node}`;
-  const release = `${downloads.replace(/\/$/, '')}/${NODE_VERSION}`;
+async function fromDownloads(ctx: Context, platform: Platform, downloads: string, version: string): Promise<Download> {
+  const top = `node-${version}-${PLATFORMS[platform].node}`;
+  const release = `${downloads.replace(/\/$/, '')}/${version}`;
   const published = { url: `${release}/${top}.tar.gz`, checksumUrl: `${release}/SHASUMS256.txt` };
   const { path } = await downloadPublished(ctx, releaseNetwork(), published, {});
   return { archive: path, top, url: published.url };
 }
 
 /** Copies that the Node.js project does not publish itself. The SBOM names them. */
-async function fromNpm(ctx: Context, platform: Platform, directory: string): Promise<Download> {
-  const name = `${PLATFORMS[platform].npm}@${NODE_VERSION.slice(1)}`;
+async function fromNpm(ctx: Context, platform: Platform, directory: string, version: string): Promise<Download> {
+  const name = `${PLATFORMS[platform].npm}@${version.slice(1)}`;
   const argv = ['npm', 'pack', '--silent', '--ignore-scripts', name];
   const { stdout } = await runCommand(ctx, argv, { cwd: directory, timeoutMs: 0 });
   return { archive: join(directory, stdout.trim()), top: 'package', url: `pkg:npm/${name}` };

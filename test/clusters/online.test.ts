@@ -54,6 +54,9 @@ const inside = (argv: readonly string[], more: object = {}) =>
   execa('nsenter', [...entering(), ...argv], { env: { ...env, ...more }, extendEnv: false, stdin: 'ignore' });
 const quorate = async (...args: string[]): Promise<string> => (await inside([launcher, '-f', FILE, ...args])).stdout;
 const json = async <T>(...args: string[]): Promise<T> => JSON.parse(await quorate(...args, '-o', 'json')) as T;
+/** A step of upstream.yml. */
+const weekly = (step: string) =>
+  inside(['sh', 'scripts/ci/upstream.sh', step, NAME, launcher, '-f', FILE], { REPORTS: dir });
 
 async function ready(process: ResultPromise): Promise<void> {
   await Promise.race([once(process.stdout ?? process, 'data'), process]);
@@ -117,7 +120,8 @@ describe('with a replica of upstream', () => {
 
   it('a cluster starts from an empty cache while 2 % of packets are lost, and nothing is compiled', async () => {
     await execa('nsenter', [...entering(), 'nft', '-f', '-'], { input: LOSS });
-    const { components, conditions } = await json<UpReport>('up', '--yes');
+    await weekly('up');
+    const { components, conditions } = JSON.parse(readFileSync(join(dir, 'up.json'), 'utf8')) as UpReport;
     const { artifacts } = await json<ArtifactReport>('artifacts', 'list');
     expect(components).toEqual({ official: artifacts.length, built: 0, fromBundle: 0, notCached: 0 });
     expect(conditions.filter(({ state }) => state === 'failed')).toEqual([]);
@@ -136,6 +140,11 @@ describe('then, without any network', () => {
 
   it('up ends with where the components came from', async () => {
     expect(await quorate('up', '--yes')).toMatch(/\ncomponents: \d+ official, 0 built here$/);
+  });
+
+  it('the weekly workflow restores a backup, and shows the run', async () => {
+    await weekly('restore');
+    expect((await weekly('show')).stdout).toContain(`cluster ${NAME}`);
   });
 
   it('the cluster is backed up, rehearsed and restored', async () => {
