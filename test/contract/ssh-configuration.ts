@@ -124,7 +124,7 @@ Host *
     'RemoteForward 2222 /nonexistent/socket\n ExitOnForwardFailure yes',
     'PermitLocalCommand yes\n LocalCommand echo hello\n VisualHostKey yes\n LogLevel DEBUG',
     'SessionType none\n StdinNull yes\n ForkAfterAuthentication yes',
-    `ProxyJump root@${jump.address},root@${jump.address}:22`,
+    `ProxyJump root@${jump.address},root@127.0.0.1`,
     `ProxyCommand ssh -F "$QUORATE_SSH_CONFIG" -q -W %h:%p root@${jump.address}`,
     'ControlMaster yes\n ControlPath /nonexistent/%C',
   ])('works with %j', async (settings) => {
@@ -177,6 +177,7 @@ Host *
     [`Host behind\n ProxyJump carol@${jump.address}`, /the jump host of .* rejected .*carol@/],
     [`Host behind\n User alice\n ProxyJump ${jump.address}:2`, /port 2: Connection refused$/],
     ['Host behind\n User alice\n Port 2', /Connection refused$/],
+    [`Host behind\n ProxyCommand sh -c 'echo the token has expired >&2'`, /token has expired/],
     ['Usr alice', /line 1: Bad configuration option: usr/],
   ] as const)('names the cause with %j', async ([config, cause]) => {
     configure(config);

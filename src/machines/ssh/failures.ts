@@ -10,7 +10,8 @@ import type { Login, SshTarget } from './target.ts';
 const CHANGED_KEY = /REMOTE HOST IDENTIFICATION HAS CHANGED|^Host key for .* has changed/m;
 const UNKNOWN_KEY = /^Host key verification failed|^No .* host key is known for/m;
 const DENIED = /^.*(Permission denied \(|Too many authentication failures).*/m;
-/** Behind a jump host, the last line says only that the connection was closed. */
+/** What ssh adds to the message of a jump host or a ProxyCommand. */
+const CLOSED = /closed by UNKNOWN|_exchange_identification|UNKNOWN.*Broken pipe/;
 const NO_CONNECTION = /^.*(connect to host|Could not resolve|open failed|banner exchange).*/m;
 
 export function loginError(login: Login, stderr: string): QuorateError {
@@ -24,11 +25,7 @@ export function loginError(login: Login, stderr: string): QuorateError {
     return new QuorateError('SSH_HOST_KEY_UNKNOWN', message, { data, hint });
   }
   const denied = DENIED.exec(stderr)?.[0];
-  if (denied === undefined)
-    return unreachableError(
-      target,
-      NO_CONNECTION.exec(stderr)?.[0] || lastLine(stderr) || 'ssh failed without a message',
-    );
+  if (denied === undefined) return unreachableError(target, causeIn(stderr));
   const message = isClosedByProxy(login, stderr)
     ? `the jump host of ${machine} (${host}) rejected the SSH login`
     : `${machine} (${host}) rejected the SSH login of ${user}`;
@@ -36,10 +33,18 @@ export function loginError(login: Login, stderr: string): QuorateError {
   return new QuorateError('SSH_AUTH_FAILED', `${message}: ${denied}`, { data, hint });
 }
 
-/** True if a jump host or a ProxyCommand has ended the connection. Newer clients say nothing at LogLevel ERROR. */
+function causeIn(stderr: string): string {
+  const telling = stderr
+    .split('\n')
+    .filter((line) => !CLOSED.test(line))
+    .join('\n');
+  return NO_CONNECTION.exec(telling)?.[0] || lastLine(telling) || lastLine(stderr) || 'ssh failed without a message';
+}
+
+/** True if a jump host or a ProxyCommand has ended the connection. LogLevel ERROR can hide ssh's own message. */
 export function isClosedByProxy({ settings }: Login, stderr: string): boolean {
   const hasProxy = (settings.proxyjump ?? settings.proxycommand) !== undefined;
-  return hasProxy && /^\s*$|closed by UNKNOWN|_exchange_identification/.test(stderr);
+  return hasProxy && (stderr.trim() === '' || CLOSED.test(stderr));
 }
 
 /** True if the machine has not seen the user's name, so another user would fail too. */
