@@ -9,7 +9,7 @@ import { QuorateError } from '../core/errors.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { fipsBackupsCheck, relaxedIfBuilt } from './host/fips-backups.ts';
 import { HOST_CHECKS, type HostResult, installCommand, runHostCheck, thisHost } from './host/index.ts';
-import { type MachineResult, machineProblems } from './machines/index.ts';
+import { distinctFixes, type MachineResult, machineProblems } from './machines/index.ts';
 import { isNewMachine, reachableMachines } from './machines/types.ts';
 import { NOT_INSPECTED } from './machines/unchecked.ts';
 
@@ -57,7 +57,7 @@ export async function preflight(
 function refuseUnfit(failures: readonly MachineResult[]): void {
   if (failures.length === 0) return;
   throw new QuorateError('MACHINE_UNFIT', failures.map(({ evidence }) => evidence).join('\n'), {
-    hint: [...new Set(failures.map(({ fix }) => fix ?? 'run: quorate doctor'))].join('\n'),
+    hint: distinctFixes(failures).join('\n'),
     data: { failures: failures.map(({ id, machines, evidence, fix }) => ({ id, machines, evidence, fix })) },
   });
 }

@@ -1,4 +1,4 @@
-// Entries that the cluster creates in its directories. In a symlink, a mount point or beside backups, a wipe deletes only these.
+// What the cluster creates in its directories. In a symlink, a mount point or beside backups, a wipe deletes only this.
 import { KUBERNETES_DIR } from '../pki/names.ts';
 import { ETCD_DATA_DIR } from './paths.ts';
 

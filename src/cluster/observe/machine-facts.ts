@@ -77,7 +77,7 @@ export async function inspectMachine(
   ctx: Context,
   machine: Machine,
   { request, backupDirectory, nextBoot }: ExtraFactsRequest = {},
-): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'inspection' | 'boot'>> {
+): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'inspection' | 'ufwRules' | 'boot'>> {
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
   const env = {
@@ -92,8 +92,10 @@ export async function inspectMachine(
   // Uses the whole interval, not the command's own duration: the SSH login can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
   const inspection = request === undefined ? undefined : parseInspection(stdout);
+  const ufwRules = stdout.match(/(?<=^ufw\t).+/gm);
   return {
     facts,
+    ...(ufwRules === null ? {} : { ufwRules }),
     ...(inspection === undefined ? {} : { inspection }),
     ...(nextBoot ? { boot: parseNextBoot(stdout) ?? null } : {}),
   };

@@ -19,6 +19,8 @@ export interface ObservedMachine {
   /** Present when it runs and answers. */
   readonly facts?: MachineFacts;
   readonly inspection?: HostInspection;
+  /** `iptables -S` where ufw is on. Read with every inspection, also one that is only for new machines. */
+  readonly ufwRules?: readonly string[];
   /** The boot configuration. null: it was requested, but could not be read. */
   readonly boot?: NextBoot | null;
   /** Why there are no facts. */

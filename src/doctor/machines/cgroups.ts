@@ -20,7 +20,7 @@ export const machineCgroupCheck: MachineCheck = {
       const problem = cgroupProblem(facts, isNew ? undefined : `run here: quorate machine reboot ${machine.name}`);
       if (problem === undefined) return [];
       const state = isNew && !hasReadyPeer(question, seen) ? 'failed' : 'warning';
-      return [{ machine: machine.name, state, what: `has ${problem.what}`, fix: problem.fix, isFixedThere: true }];
+      return [{ machine: machine.name, state, what: `has ${problem.what}`, fix: `on ${machine.name}, ${problem.fix}` }];
     }),
 };
 

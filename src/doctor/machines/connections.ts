@@ -35,13 +35,14 @@ function udpPorts(spec: ClusterSpec): readonly string[] {
   );
 }
 
-/** False for the tunnel port that this cluster does not use. */
-export function isPortUsed({ spec, observed }: MachineCheckInput, port: string): boolean {
+export function usedUdpPorts({ spec, observed }: MachineCheckInput): readonly number[] {
   const found = withPreviousNetwork(spec, observed);
-  return (
-    !port.endsWith('/udp') ||
-    [...podNetworkOf(found).tunnelPorts(found), ...addonPorts(spec, 'udp')].includes(Number.parseInt(port, 10))
-  );
+  return [...podNetworkOf(found).tunnelPorts(found), ...addonPorts(spec, 'udp')];
+}
+
+/** False for the tunnel port that this cluster does not use. */
+export function isPortUsed(question: MachineCheckInput, port: string): boolean {
+  return !port.endsWith('/udp') || usedUdpPorts(question).includes(Number.parseInt(port, 10));
 }
 
 /** Ports of the cluster on a machine: `6443/tcp`. */
@@ -130,7 +131,7 @@ export function attemptsByMachine(question: MachineCheckInput): ReadonlyMap<stri
 }
 
 /** TCP ports of kubernetes.io, "Ports and Protocols". */
-function portsBetween(spec: ClusterSpec, from: MachineSpec, to: MachineSpec): readonly number[] {
+export function portsBetween(spec: ClusterSpec, from: MachineSpec, to: MachineSpec): readonly number[] {
   const isMember = (machine: MachineSpec) => etcdMachines(spec).some(({ name }) => name === machine.name);
   const needsEtcd = isMember(from) || from.role === 'control-plane';
   return [

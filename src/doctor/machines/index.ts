@@ -18,6 +18,7 @@ import { egressCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
 import { unattendedRebootCheck } from './reboots.ts';
 import type { MachineCheck, MachineCheckInput, MachineProblem } from './types.ts';
+import { ufwClientsCheck } from './ufw.ts';
 import { uncheckedMachines } from './unchecked.ts';
 
 export { inspectionRequests } from './connections.ts';
@@ -43,6 +44,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   portsCheck,
   reachabilityCheck,
   forwardingCheck,
+  ufwClientsCheck,
   dnsServerCheck,
   egressCheck,
 ];
@@ -78,7 +80,7 @@ export function runMachineChecks(question: MachineCheckInput): readonly MachineR
 function groupAlike(problems: readonly MachineProblem[]): (readonly MachineProblem[])[] {
   const groups = new Map<string, MachineProblem[]>();
   for (const problem of problems) {
-    const key = `${problem.state} ${problem.what} ${problem.isFixedThere ? problem.fix : ''}`;
+    const key = `${problem.state} ${problem.what} ${localPart(problem.fix, [problem.machine])}`;
     groups.set(key, [...(groups.get(key) ?? []), problem]);
   }
   return [...groups.values()];
@@ -87,7 +89,27 @@ function groupAlike(problems: readonly MachineProblem[]): (readonly MachineProbl
 function resultOf(id: string, title: string, group: readonly MachineProblem[]): MachineResult {
   const [first] = group as readonly [MachineProblem, ...MachineProblem[]];
   const machines = group.map(({ machine }) => machine);
-  const subject = machines.length === 1 ? first.machine : `each of ${machines.join(', ')}`;
-  const fix = first.isFixedThere ? `on ${subject}, ${first.fix}` : first.fix;
+  const subject = subjectOf(machines);
+  const local = localPart(first.fix, [first.machine]);
+  const fix = local === undefined ? first.fix : `on ${subject}${local}`;
   return { id, title, state: first.state, evidence: `${subject} ${first.what}`, fix, machines };
+}
+
+const subjectOf = (machines: readonly string[]): string =>
+  `${machines.length > 1 ? 'each of ' : ''}${machines.join(', ')}`;
+
+/** What follows `on NAME` in a fix for the machines themselves. */
+function localPart(fix: string, machines: readonly string[]): string | undefined {
+  const place = `on ${subjectOf(machines)}`;
+  return [',', ':'].some((mark) => fix.startsWith(place + mark)) ? fix.slice(place.length) : undefined;
+}
+
+/** Each fix once, with all machines that need it. */
+export function distinctFixes(results: readonly MachineResult[]): readonly string[] {
+  const places = new Map<string, readonly string[]>();
+  for (const { fix = 'run: quorate doctor', machines } of results) {
+    const local = localPart(fix, machines);
+    places.set(local ?? fix, local === undefined ? [] : [...new Set([...(places.get(local) ?? []), ...machines])]);
+  }
+  return [...places].map(([text, machines]) => (machines.length === 0 ? text : `on ${subjectOf(machines)}${text}`));
 }

@@ -11,6 +11,7 @@ import {
   reachableMachines,
   unlessJoined,
 } from './types.ts';
+import { droppedForwarding, droppedInput, ufwCommand } from './ufw.ts';
 
 const RESOLVED_PATH = '/run/systemd/resolve/resolv.conf';
 
@@ -67,6 +68,8 @@ export const reachabilityCheck: MachineCheck = {
     const attempts = attemptsByMachine(question);
     return reachableMachines(question).flatMap((seen): MachineProblem[] => {
       const { machine, inspection } = seen;
+      const byUfw = droppedInput(question, seen);
+      if (byUfw !== undefined) return [byUfw];
       const { tried, unanswered } = attempts.get(machine.name) ?? { tried: 0, unanswered: [] };
       const cause = firewallOf(inspection, 'input');
       const fix = letIn(question, machine, inspection);
@@ -77,7 +80,7 @@ export const reachabilityCheck: MachineCheck = {
         return [{ machine: machine.name, state: unlessJoined(seen), what, fix }];
       }
       // No other machine probed this one, so its firewall rules may be correct.
-      if (cause === undefined || tried > 0) return [];
+      if (cause === undefined || tried > 0 || seen.ufwRules !== undefined) return [];
       const what = `has a firewall that drops packets by default (${cause})`;
       return [{ machine: machine.name, state: 'warning', what, fix }];
     });
@@ -88,10 +91,13 @@ export const forwardingCheck: MachineCheck = {
   id: 'machine-forwarding',
   title: 'every machine forwards pod traffic',
   find: (question) =>
-    reachableMachines(question).flatMap(({ machine, inspection }): MachineProblem[] => {
+    reachableMachines(question).flatMap((seen): MachineProblem[] => {
+      const { machine, inspection, ufwRules } = seen;
+      if (!isNode(machine)) return [];
+      if (ufwRules !== undefined) return [droppedForwarding(question.spec, seen) ?? []].flat();
       const cause = firewallOf(inspection, 'forward');
-      if (cause === undefined || !isNode(machine)) return [];
-      const command = inspection?.firewalls.includes('ufw') ? 'ufw default allow routed' : 'iptables -P FORWARD ACCEPT';
+      if (cause === undefined) return [];
+      const command = cause === 'ufw' ? ufwCommand(question.spec) : 'iptables -P FORWARD ACCEPT';
       const what = `drops forwarded packets (${cause}): pods may not reach other machines`;
       return [{ machine: machine.name, state: 'warning', what, fix: `on ${machine.name}: ${command}` }];
     }),
@@ -108,10 +114,10 @@ function firewallOf(inspection: HostInspection | undefined, hook: 'input' | 'for
 
 /** The command that accepts packets of the other machines. */
 function letIn({ spec }: MachineCheckInput, { name }: MachineSpec, inspection: HostInspection | undefined): string {
-  const others = spec.machines.filter((other) => other.name !== name).map(({ address }) => address);
-  const sources = [spec.networking.podSubnet, ...others].join(' ');
+  // With its own address, so that the same command works on every machine.
+  const sources = [spec.networking.podSubnet, ...spec.machines.map(({ address }) => address)].join(' ');
   const firewall = firewallOf(inspection, 'input');
-  if (firewall === 'ufw') return `on ${name}: for from in ${sources}; do ufw allow from $from; done`;
+  if (firewall === 'ufw') return `on ${name}: ${ufwCommand(spec)}`;
   if (firewall === 'firewalld') {
     const add = 'firewall-cmd --permanent --zone=trusted --add-source=$from';
     return `on ${name}: for from in ${sources}; do ${add}; done; firewall-cmd --reload`;

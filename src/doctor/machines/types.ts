@@ -14,10 +14,8 @@ export interface MachineProblem {
   readonly state: 'warning' | 'failed';
   /** The problem, printed after the machine's name. */
   readonly what: string;
-  /** A command or a change to cluster.yaml. */
+  /** A command or a change to cluster.yaml. One that begins with `on NAME` is merged with its like. */
   readonly fix: string;
-  /** `fix` is for the machine itself. Results put `on NAME, ` before it, with all machines that need the same fix. */
-  readonly isFixedThere?: true;
 }
 
 export interface MachineCheck {
@@ -32,6 +30,7 @@ export interface ReachableMachine {
   readonly machine: MachineSpec;
   readonly facts: NonNullable<ObservedMachine['facts']>;
   readonly inspection?: HostInspection;
+  readonly ufwRules?: ObservedMachine['ufwRules'];
   readonly boot?: ObservedMachine['boot'];
   /** The machine has not joined yet, so problems can be fixed before quorate writes to it. */
   readonly isNew: boolean;
@@ -39,9 +38,9 @@ export interface ReachableMachine {
 
 export function reachableMachines({ spec, observed }: MachineCheckInput): readonly ReachableMachine[] {
   return spec.machines.flatMap((machine) => {
-    const { facts, inspection, boot } = observed.machines[machine.name] ?? {};
+    const { facts, inspection, ufwRules, boot } = observed.machines[machine.name] ?? {};
     if (facts === undefined) return [];
-    return [{ machine, facts, isNew: isNewMachine(facts), inspection, boot }];
+    return [{ machine, facts, isNew: isNewMachine(facts), inspection, ufwRules, boot }];
   });
 }
 

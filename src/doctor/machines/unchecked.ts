@@ -13,6 +13,8 @@ const addresses: Need = ({ facts }) => facts.addresses.length === 0 && '`ip` lis
 const networks: Need = (seen, spec) =>
   addresses(seen, spec) || (seen.facts.interface === '' && 'no interface has its address');
 const rules: Need = ({ machine, facts }) => isNode(machine) && facts.tables === undefined && '`nft` cannot list rules';
+const ufw: Need = ({ inspection, ufwRules }) =>
+  inspection?.firewalls.includes('ufw') === true && ufwRules === undefined && '`iptables` cannot list the rules of ufw';
 
 /** Local machines share this host, which has its own checks. */
 const ofHosts =
@@ -40,7 +42,8 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
   'machine-disk-latency': [ofHosts(latency)],
   'machine-unattended-reboot': [({ boot }) => boot === null && 'its boot configuration cannot be read'],
   'machine-ports': [inspected],
-  'machine-reachability': [inspected],
+  'machine-reachability': [inspected, ufw],
+  'machine-clients': [inspected, ufw],
   'machine-forwarding': [inspected, rules],
   'machine-name-servers': [inspected],
   'machine-outside': [inspected],

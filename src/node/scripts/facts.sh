@@ -217,6 +217,9 @@ encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
 encoded renewal "$RENEWAL_STATE_PATH"
 encoded binaries "$BINARIES_STAMP"
 [ -z "${NEXT_BOOT-}" ] || sh -c "$NEXT_BOOT" 2>/dev/null
+if [ -n "${LOOK-}" ] && grep -qsi '^ENABLED=yes' /etc/ufw/ufw.conf; then
+  iptables -w 5 -S 2>/dev/null | awk '{ print "ufw\t" $0 }'
+fi
 if [ -n "${LOOK-}" ] && { [ -z "$LOOK_ONLY_NEW" ] || [ ! -e "$CLUSTER_PATH" ]; }; then
   perl -e "$LOOK" "$LOOK_PORTS" "$LOOK_TARGETS" "$LOOK_DISK_MS" "$LOOK_MODULES" "$LOOK_BPF" 2>/dev/null
   fact end "$(date +%s%N)"

@@ -204,7 +204,7 @@ describe('the checks of machines', () => {
       'machine-reachability',
       'failed',
       /^w2 is unreachable from cp1, cp2 on port 10250: ufw drops incoming packets$/,
-      /on w2: for from in 10\.42\.0\.0\/16 10\.88\.0\.11 .* ufw allow from/,
+      /on w2: for from in 10\.42\.0\.0\/16 10\.88\.0\.11 .* ufw prepend allow from/,
       {
         inspections: {
           cp1: { connectFailures: { '10.88.0.22:10250': 'silent' } },

@@ -73,7 +73,7 @@ describe('a check of machines', () => {
       'the inspection',
       { inspection: undefined },
       {},
-      'system disk-latency ports reachability forwarding name-servers outside',
+      'system disk-latency ports reachability forwarding clients name-servers outside',
     ],
     ['the speed of the disk', { inspection: { ...inspection, disk: undefined } }, {}, 'disk-latency'],
     ['its file systems', {}, { disks: [] }, 'disk'],
