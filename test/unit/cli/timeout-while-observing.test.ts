@@ -15,6 +15,7 @@ it.each([['up'], ['reset', 'cp1'], ['etcd', 'defrag']])('%s reports the timeout'
   const file = join(dir, 'cluster.yaml');
   writeFileSync(join(dir, 'ssh'), '#!/bin/sh\nexec sleep 600\n', { mode: 0o755 });
   vi.stubEnv('PATH', `${dir}:${process.env.PATH}`);
+  vi.stubEnv('QUORATE_RUNTIME_DIR', join(dir, 'run'));
   await cli(['init', '--driver', 'ssh', '--force', '-f', file]);
   const { stdout } = await cli([...words, '-f', file, '--yes', '--timeout', '1s', '-o', 'json']);
   expect(JSON.parse(stdout).error).toMatchObject({ code: 'WAIT_TIMED_OUT' });
