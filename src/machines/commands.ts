@@ -29,8 +29,8 @@ export function inProcessGroup(limitSeconds = 0): readonly string[] {
   return ['timeout', '--kill-after=5', String(limitSeconds || NO_LIMIT)];
 }
 
-/** uutils adds the error's number. */
-const NO_SUCH_PROGRAM = /^(env|timeout): .*No such file or directory( \(os error 2\))?\n$/;
+/** uutils adds the error's number, or a hint. */
+const NO_SUCH_PROGRAM = /^(env|timeout): .*No such file or directory( \(os error 2\)|\nenv: use .*)?\n$/;
 
 /** Throws COMMAND_NOT_FOUND, and COMMAND_FAILED unless failures are allowed. */
 export function requireSuccess(ctx: Context, result: ExecResult, allowFailure = false): ExecResult {

@@ -61,7 +61,7 @@ install_rke2() {
 mark() {
   sync -f /etc /usr/local
   touch "$STATE_DIRECTORY/$1"
-  sync "$STATE_DIRECTORY"
+  sync -f "$STATE_DIRECTORY"
 }
 
 count_versions() { call secretsmanager list-secret-version-ids --secret-id "$1" --query 'length(Versions)'; }
@@ -90,7 +90,8 @@ fetch_tokens() {
   # RKE2 refuses a known node name with another password, so a server's next instance needs the same one.
   if [ ! -s /etc/rancher/node/password ]; then
     echo "$NODE" | cat "$config/token" - | sha256sum | cut -c 1-32 > "$RUNTIME_DIRECTORY/password"
-    install -D -m 600 "$RUNTIME_DIRECTORY/password" /etc/rancher/node/password
+    mkdir -p /etc/rancher/node
+    install -m 600 "$RUNTIME_DIRECTORY/password" /etc/rancher/node/password
   fi
 }
 

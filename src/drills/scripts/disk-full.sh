@@ -27,7 +27,7 @@ free_device() {
 
 why_not() {
   used=$(du -sm "$ETCD_DATA_DIR" | cut -f 1)
-  free=$(df --output=avail -m "$ETCD_DATA_DIR" | tail -n 1)
+  free=$(df --output=avail -B 1048576 "$ETCD_DATA_DIR" | tail -n 1)
   made=$(mktemp)
   if [ ! -e "$ETCD_MANIFEST" ]; then
     echo "etcd does not run as a static pod"

@@ -14,7 +14,8 @@ exec 3<&0
 # inside <( ) would be the wrong one.
 feed() {
   exec 2>/dev/null
-  if [ "$1" = all ]; then cat <&3; else head -c "$1" <&3; fi
+  # The cat of uutils locks the pipe while it waits on a socket, so the command could not read.
+  if [ "$1" = all ]; then dd bs=65536 <&3; else head -c "$1" <&3; fi
   exec >/dev/null
   cat <&3
   read -r _ _ _ parent _ </proc/self/stat

@@ -148,6 +148,9 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   echo @disk
   # shellcheck disable=SC2086 # a list
   LC_ALL=C $DF $DATA_DIRECTORIES ${other_data:+"$other_data"} 2>&1
+  # The df of uutils calls every path that it cannot read missing, also after an I/O error.
+  # shellcheck disable=SC2086 # a list
+  LC_ALL=C find -L $DATA_DIRECTORIES ${other_data:+"$other_data"} -maxdepth 0 -false 2>&1
   [ -z "${BACKUP_DIRECTORY-}" ] || backup_disk "$BACKUP_DIRECTORY" 2>/dev/null
   echo @setting
   # shellcheck disable=SC2086 # a list
@@ -182,7 +185,8 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
     for (i = 7; i <= NF; i++) { target = target " " $i; listed = listed "\\040" $i }
     print "filesystem\t" $1 "\t" $2 "\t" $3 "\t" target "\t" $4 "\t" $5 "\t" mode[listed]
   }
-  kind == "disk" && /^df: \// && !/No such file/ { print "unmeasured\t" substr($0, 5) }
+  kind == "disk" && sub(/^find: \047/, "df: ") { sub(/\047: /, ": ") }
+  kind == "disk" && /^df: \// && !/No such file/ && !failed[$2]++ { print "unmeasured\t" substr($0, 5) }
   kind == "module" && sub(/^insmod .*\//, "") && sub(/\.ko.*/, "") { print "unloaded\t" $0 }
   kind == "owner" { split($0, field, ":"); owner = owner "\t" field[3] }
   kind == "address" && $3 == "inet6" && / scope global/ && !/ dadfailed/ { print "address6\t" $2 "\t" $4 }

@@ -2,6 +2,8 @@
 # Written by quorate. Sends this control plane's connections to the endpoint to its own API server while that one is
 # ready. Otherwise they go to the load balancer.
 set -u
+# In other locales, `sort -u` of uutils takes 10.0.1.11 and 10.0.11.1 for the same line.
+export LC_ALL=C
 
 # redirect ADDRESSES: separated by commas. Without any, nothing is redirected.
 redirect() {

@@ -19,17 +19,30 @@ has_content() {
 is_same() { has_content "$1" "$2" && [ "$(stat -c '%a %u %g' "$1")" = "$(stat -c '%a %u %g' -- "$2")" ]; }
 copy_access() { chown --reference="$1" -- "$2" && chmod --reference="$1" -- "$2"; }
 
+# copy FROM TO ATTRIBUTES. When the cp of uutils copies a link, it changes the mode of the link's target.
+copy() {
+  if [ -L "$1" ]; then
+    ln -sT --backup=numbered -- "$(readlink -- "$1")" "$2"
+    chown -h -- "$(stat -c %u:%g -- "$1")" "$2"
+  else
+    cp -RT --backup=numbered --preserve="$3" -- "$1" "$2"
+  fi
+}
+
 # put FROM TO. The kubelet ignores the temporary file because of its dot.
 put() {
   if [ -d "$2" ] && [ ! -L "$2" ]; then
     rmdir -- "$2" 2>/dev/null || { echo "$2 is a directory, but not in the backup; move it away" >&2; exit 1; }
   elif exists "$2"; then
     mkdir -p -- "$saved${2%/*}"
-    cp -a --backup=numbered -- "$2" "$saved$2"
+    copy "$2" "$saved$2" all
   fi
   temporary=${2%/*}/.quorate-restoring
-  cp -dT --preserve=mode,ownership --remove-destination -- "$1" "$temporary"
+  rm -f -- "$temporary"
+  copy "$1" "$temporary" mode,ownership
   [ -L "$temporary" ] || sync -d -- "$temporary"
+  # The mv of uutils does not replace a link to a directory.
+  [ ! -d "$2" ] || rm -- "$2"
   mv -fT -- "$temporary" "$2"
   sync_directories "${2%/*}/"
   printf '%s %s\n' "$action" "$2"

@@ -76,7 +76,7 @@ describe('prefer-own-server', () => {
     writeFileSync(join(dir, 'script'), script);
     const { stderr } = spawnSync('sh', [join(dir, 'script')], {
       encoding: 'utf8',
-      env: { PATH: `${dir}:${process.env.PATH}` },
+      env: { PATH: `${dir}:${process.env.PATH}`, LANG: 'en_US.UTF-8' },
     });
     expect(stderr).toBe('');
     const given = readFileSync(join(dir, 'rules'), 'utf8').split('end\n').slice(0, -1);
@@ -101,6 +101,10 @@ describe('prefer-own-server', () => {
     expect(readFileSync(join(dir, 'asked'), 'utf8')).toContain(
       '--cacert /etc/kubernetes/pki/ca.crt https://10.88.0.11:6443/readyz',
     );
+  });
+
+  it('keeps addresses that differ only in their dots', () => {
+    expect(rulesAfter([[true, '10.0.11.1', '10.0.1.11']])).toEqual([to('10.0.1.11,10.0.11.1')]);
   });
 
   it("follows the load balancer's name, and keeps its addresses while no name server answers", () => {

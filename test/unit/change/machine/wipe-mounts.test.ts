@@ -139,7 +139,7 @@ describe.skipIf(!isPossible)('a wipe (needs user namespaces)', () => {
   });
 
   it('deletes nothing while etcd runs', async () => {
-    host.boot = 'cp /bin/sleep /etcd; /etcd 600 & until pgrep -x etcd >/dev/null; do :; done';
+    host.boot = 'cp /bin/perl /etcd; /etcd -e "sleep 600" & until pgrep -x etcd >/dev/null; do :; done';
     await expectRefusal('etcd is still running');
   });
 

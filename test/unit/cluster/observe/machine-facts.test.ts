@@ -178,8 +178,8 @@ describe('machine facts', () => {
   it.skipIf(!canMount)('has the start of a controller-manager that runs', () => {
     const withProgram = `
       directory=$(mktemp -d)
-      cp "$(command -v sleep)" "$directory/kube-controller-manager"
-      "$directory/kube-controller-manager" 600 &
+      cp "$(command -v perl)" "$directory/kube-controller-manager"
+      "$directory/kube-controller-manager" -e "sleep 600" &
       until [ "$(cat /proc/$!/comm)" = kube-controller ]; do sleep 0.01; done
       sleep 1
       sh -c "$0" facts -- 2>/dev/null
@@ -199,9 +199,9 @@ describe('machine facts', () => {
     // A process with this name, and with files of its own.
     const inImage = (files: string) => `
       image=$(mktemp -d)
-      cp "$(command -v sleep)" "$image/cilium-agent"
+      cp "$(command -v perl)" "$image/cilium-agent"
       (cd "$image" && touch ${files})
-      unshare --mount sh -c 'mount --bind "$0" /usr/bin && exec /usr/bin/cilium-agent 60' "$image" &
+      unshare --mount sh -c 'mount --bind "$0" /usr/bin && exec /usr/bin/cilium-agent -e "sleep 60"' "$image" &
       until [ "$(cat /proc/$!/comm)" = cilium-agent ]; do sleep 0.01; done
       sh -c "$0" facts -- 2>/dev/null | grep envoy
       kill $!

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ExecResult, runCommand } from '../../../../src/core/command.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import { requireSuccess } from '../../../../src/machines/commands.ts';
 import { inputBytes, type StdinData, StdinPipe } from '../../../../src/machines/ssh/lifeline.ts';
 import {
   classifyExit,
@@ -91,9 +92,24 @@ describe('a remote command', () => {
     expect(classifyExit({ ...own, stderr: 'oh\n' }).isLost).toBe(true);
   });
 
-  it('ends with its connection, children and all, and not before', async () => {
+  it.each(['missing', 'env missing'])('is COMMAND_NOT_FOUND if there is no such program: %s', async (command) => {
+    const result = await run(command.split(' '));
+    expect(() => requireSuccess(ctx, result, true)).toThrow(expect.objectContaining({ code: 'COMMAND_NOT_FOUND' }));
+  });
+
+  it('gets its arguments unchanged, and does not ignore SIGINT', async () => {
+    expect((await run(['basename', '--', '/-v'])).stdout).toBe('-v\n');
+    expect((await run(['sh', '-c', 'trap "echo $*" INT; kill -INT $$', 'sh', '--', '-S'])).stdout).toBe('-- -S\n');
+  });
+
+  it.each([
+    ['with a deadline', DEADLINE_MS, ''],
+    ['without a deadline', 0, ''],
+    ['if it ignores SIGTERM', DEADLINE_MS, 'trap "" TERM;'],
+  ])('ends with its connection, children and all, and not before: %s', async (_, timeoutMs, trap) => {
     const seconds = `4711.${process.pid}`;
-    const [program = '', ...args] = local(['sh', '-c', `sleep ${seconds} & sleep ${seconds}; wait`]);
+    const argv = ['sh', '-c', `${trap} sleep ${seconds} & sleep ${seconds}; wait`];
+    const [program = '', ...args] = remoteArgv(argv, { user: 'root', inputBytes: 0, timeoutMs });
     const child = spawn(program, args, { stdio: ['pipe', 'ignore', 'ignore'] });
     const ended = new Promise((resolve) => child.on('close', resolve));
     const count = async () =>
