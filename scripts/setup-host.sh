@@ -35,6 +35,7 @@ busybox              busybox
 chromium             chromium
 nmap                 nmap
 ssh                  openssh-client
+strace               strace
 '
 vm='
 qemu-system-x86_64   qemu-system-x86
