@@ -125,7 +125,9 @@ async function agentFor(target: ApiTarget, keepAlive: boolean): Promise<http.Age
   const { HttpProxyAgent, HttpsProxyAgent, SocksProxyAgent } = await import('./proxy-agents.ts');
   // With kubectl, a SOCKS proxy resolves the server's name.
   if (proxy.startsWith('socks')) return new SocksProxyAgent(proxy.replace(/^socks5:/, 'socks5h:'), options);
-  return new (isTls ? HttpsProxyAgent : HttpProxyAgent)({ ...options, proxy });
+  // hpagent copies the host into CONNECT, where an IPv6 address needs its brackets.
+  const host = new URL(target.server).hostname;
+  return new (isTls ? HttpsProxyAgent : HttpProxyAgent)({ ...options, proxy, host });
 }
 
 function tlsOptions({ server, serverName, ca, cert, key, isInsecure, plugin }: ApiTarget): https.AgentOptions {
@@ -149,8 +151,7 @@ async function optionsFor(target: ApiTarget, path: string, request: ApiRequest):
   const options: https.RequestOptions = {
     method: request.method,
     protocol: url.protocol,
-    // hpagent copies the host into CONNECT, where an IPv6 address needs its brackets.
-    host: target.proxy?.startsWith('http') ? url.hostname : bareHost(url),
+    host: bareHost(url),
     port: url.port || (url.protocol === 'https:' ? 443 : 80),
     path: `${url.pathname.replace(/\/$/, '')}${path}${query.size > 0 ? `?${query}` : ''}`,
     auth: username ? `${username}:${password}` : undefined,

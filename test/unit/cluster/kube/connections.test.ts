@@ -22,6 +22,7 @@ const ca = authority.certificate;
 const sans = ['127.0.0.1', '::1', 'localhost'];
 const leaf = { commonName: 'someone', organizations: [], sans, usages: ['server', 'client'] as const };
 const { certificate: cert, privateKey: key } = await (await loadCa(authority))(leaf, Date.now());
+const CONTAINER = { namespace: 'a', pod: 'a', container: 'a' };
 const NODE = { name: 'a' };
 
 async function start(listener: RequestListener = (_request, response) => response.end('{}')) {
@@ -144,8 +145,7 @@ describe('a kubeconfig', () => {
       const kube = await connect({ ...target, serverName });
       await kube.get('Node', NODE);
       await kube.delete('delete', 'Node', NODE, { gracePeriodSeconds: 0 });
-      const container = { namespace: 'a', pod: 'a', container: 'a' };
-      expect(await execInPod(ctx, kube, container, ['true'], { onOutput: () => {} })).toMatchObject({ exitCode: 3 });
+      expect(await execInPod(ctx, kube, CONTAINER, ['true'], { onOutput: () => {} })).toMatchObject({ exitCode: 3 });
     }
     expect(requests.map(({ url, headers }) => [url, headers.authorization])).toEqual(
       Array(4).fill(['/k8s/c-1/api/v1/nodes/a', 'Bearer t']),
@@ -156,6 +156,15 @@ describe('a kubeconfig', () => {
       // A second request could resume the TLS session.
       for (const _ of [1, 2]) await expect(kube.get('Node', NODE)).rejects.toThrow('certificate');
     }
+  });
+
+  it('with an IPv6 server gives a proxy the address in brackets', async () => {
+    const { server, connect } = await start();
+    const { url, targets } = await startProxy('http', server);
+    const kube = await connect({ server: server.replace('127.0.0.1', '[::1]'), proxy: url });
+    await kube.get('Node', NODE);
+    await execInPod(ctx, kube, CONTAINER, ['true'], { onOutput: () => {} });
+    expect(targets).toEqual(Array(2).fill(expect.stringContaining('CONNECT [::1]:')));
   });
 
   it('gets a token and a certificate from its plugin', async () => {
