@@ -27,8 +27,8 @@ export const BEHAVIOURS: readonly (readonly [script: string, output: string])[] 
   ['chmod 444 f; mv f d; chmod 555 d; cp -r --no-preserve=mode d e; stat -c %a e e/f', '755 644'],
   ['cp f d; cp -p --backup=numbered -- f d/; mv --backup=numbered -- f d/f; ls d', 'f f.~1~ f.~2~'],
   [
-    'chown 7 f; for a in all mode,ownership; do cp -RT --backup=numbered --preserve=$a -- f g; done; stat -c %u:%a g*',
-    '7:644 7:644',
+    'chown 7 f; chmod 600 f; for a in all mode,ownership; do cp -RT --backup=numbered --preserve=$a -- f g; stat -c %u g; done; stat -c %a g*',
+    '7 7 600 600',
   ],
   ['cp /proc/sys/kernel/random/boot_id g; wc -c < g', '37'],
   ['date -d @1700000000.001 +%s%N; date -d @5 +%s.%N', '1700000000001000000 5.000000000'],
