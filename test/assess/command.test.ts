@@ -263,7 +263,7 @@ cd /etc/kubernetes/pki/etcd && exec "$1" --name cp1 --data-dir "$0/data" --unsaf
   --trusted-ca-file ca.crt --cert-file healthcheck-client.crt --key-file healthcheck-client.key`;
 /** Stands in for OpenSSH: every address but w3's leads to that node. */
 const SSH = `#!/bin/bash
-case " $* " in *" -G "* | *" -O "*) exit 0 ;; *" 192.0.2.16 "*) echo 'No route to host' >&2; exit 255 ;; esac
+case " $* " in *" -G "* | *" -O "*) exit 0 ;; *"192.0.2.16 "*) echo 'No route to host' >&2; exit 255 ;; esac
 exec nsenter -t "$(cat "$(dirname "$0")/pid")" -n -m sh -c "\${!#}"`;
 
 it("--ssh adds etcd's members, certificates, kubelet addresses and backups, and names a node that it cannot reach", async () => {
