@@ -13,13 +13,14 @@ import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../spec/kubelet-value
 import { differsIn } from '../../spec/local-differences.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { deepMerge } from '../../spec/values.ts';
+import { durationMs } from '../../spec/upstream/kinds.ts';
+import { deepMerge, isMap } from '../../spec/values.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { CIPHER_SUITES } from '../cipher-suites.ts';
-import { type Component, PLACEMENTS, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { failoverTimings, HTTP2_KEEPALIVE } from '../failover.ts';
-import { rootFile } from '../file.ts';
+import { rootFile, textFile } from '../file.ts';
 import { kubeletLabels, registrationTaints } from '../node-labels.ts';
 import { toYaml } from '../object.ts';
 import { CONTAINERD_SOCKET, MANIFESTS_DIR } from '../paths.ts';
@@ -56,6 +57,8 @@ export const kubelet: Component = {
     rootFile('/var/lib/kubelet/kubeadm-flags.env', ({ spec, machine }) => kubeletFlagsEnv(spec, machine), EFFECT),
     rootFile(unitPath(UNIT), kubeletUnit),
     rootFile(`${unitPath(UNIT)}.d/10-kubeadm.conf`, kubeletDropIn, EFFECT),
+    // The kubelet reloads logind when it starts.
+    textFile('/etc/systemd/logind.conf.d/zz-quorate.conf', logindDropIn, EFFECT),
   ],
   units: [UNIT],
   programs: ['kubelet'],
@@ -156,6 +159,21 @@ function cgroupSettings(facts: MachineFacts): Record<string, unknown> {
 function resolverSettings(facts: MachineFacts): Record<string, unknown> {
   const resolved = facts.units['systemd-resolved.service']?.active === true;
   return { resolvConf: resolved ? '/run/systemd/resolve/resolv.conf' : '/etc/resolv.conf' };
+}
+
+/** unattended-upgrades sets this limit, in a file that overrides the kubelet's 99-kubelet.conf. */
+const UNATTENDED_UPGRADES_DELAY_SECONDS = 30;
+
+/** The kubelet switches graceful node shutdown off if logind allows less time than the pods get. */
+function logindDropIn({ spec, machine }: NodeInput): string | undefined {
+  const settings = { ...spec.kubelet, ...machine.kubelet };
+  const periods = [settings.shutdownGracePeriodByPodPriority].flat().filter(isMap);
+  const seconds = Math.max(
+    Math.ceil((durationMs(settings.shutdownGracePeriod) ?? 0) / 1000),
+    periods.reduce((sum, period) => sum + Number(period.shutdownGracePeriodSeconds ?? 0), 0),
+  );
+  if (seconds <= UNATTENDED_UPGRADES_DELAY_SECONDS) return undefined;
+  return `# Written by quorate.\n[Login]\nInhibitDelayMaxSec=${seconds}\n`;
 }
 
 /** Flags that have no field in the configuration. */

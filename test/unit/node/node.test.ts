@@ -7,7 +7,7 @@ import { csrApproval } from '../../../src/node/components/approval.ts';
 import { containerdConfig, containerdUnit } from '../../../src/node/components/containerd.ts';
 import { haproxy, haproxyConfig } from '../../../src/node/components/haproxy.ts';
 import { keepalived, keepalivedConfig, virtualRouterId } from '../../../src/node/components/keepalived.ts';
-import { kubeletConfiguration } from '../../../src/node/components/kubelet.ts';
+import { kubelet as kubeletComponent, kubeletConfiguration } from '../../../src/node/components/kubelet.ts';
 import { firewallRules, network, networkUnit } from '../../../src/node/components/network.ts';
 import { nginx, nginxConfig } from '../../../src/node/components/nginx.ts';
 import { podNetwork } from '../../../src/node/components/pod-network.ts';
@@ -54,6 +54,20 @@ describe('kubelet configuration', () => {
     });
     expect(kubelet('w1')).not.toHaveProperty('staticPodPath');
     expect(kubelet('w1')).not.toHaveProperty('crashLoopBackOff');
+  });
+
+  it.each([
+    [{}, undefined],
+    [{ shutdownGracePeriod: '30s' }, undefined],
+    [{ shutdownGracePeriod: '1m30s' }, '90'],
+    [
+      { shutdownGracePeriodByPodPriority: [{ shutdownGracePeriodSeconds: 20 }, { shutdownGracePeriodSeconds: 25 }] },
+      '45',
+    ],
+  ])("with %j raises logind's limit above that of unattended-upgrades to %s", (settings, seconds) => {
+    const files = filesOn({ ...spec, kubelet: settings }, machineOf(spec, 'w1'), kubeletComponent);
+    const dropIn = files.find(({ path }) => path.includes('logind.conf.d'));
+    expect(/InhibitDelayMaxSec=(\d+)/.exec(String(dropIn?.content))?.[1]).toBe(seconds);
   });
 
   it('leaves out the restart period where the kubelet would refuse it (before v1.35)', () => {
