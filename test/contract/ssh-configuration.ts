@@ -134,6 +134,12 @@ Host *
     expect(await reach().exec(ctx, ['cat'], { stdin })).toMatchObject({ stdout: stdin, stderr: '' });
   });
 
+  it('keeps a RemoteForward open, which may be the only way to a proxy', async () => {
+    configure(`Host behind\n User alice\n RemoteForward 3128 ${jump.address}:22`);
+    const { stdout } = await reach().exec(ctx, ['bash', '-c', 'head -n 1 < /dev/tcp/127.0.0.1/3128']);
+    expect(stdout).toContain('SSH-2.0');
+  });
+
   it('uses the connection that the user has opened with other credentials, and leaves it open', async () => {
     configure(`Host behind\n User alice\n PubkeyAuthentication no\n ControlPath ${directory}/master`);
     expect(await failure()).toMatchObject({ code: 'SSH_AUTH_FAILED' });

@@ -16,6 +16,8 @@ const PERSIST_S = 60;
 const UNATTENDED = { RemoteCommand: 'none', ClearAllForwardings: 'yes', PermitLocalCommand: 'no', ForwardX11: 'no' };
 /** Clients before OpenSSH 8.7 reject these keywords, and their `ssh -G` does not print them. */
 const UNATTENDED_IF_KNOWN = { SessionType: 'default', StdinNull: 'no', ForkAfterAuthentication: 'no' };
+/** A host may reach its proxy or mirror only through a RemoteForward. The user's own session may hold the port. */
+const WITH_FORWARDINGS = { ClearAllForwardings: 'no', ExitOnForwardFailure: 'no' };
 
 type Destination = Omit<SshTarget, 'machine'>;
 
@@ -49,6 +51,7 @@ export function sshArgv(login: Login, options: ClientOptions, remote: readonly s
       // Standard error is for the command, and for the reason of a failed connection.
       LogLevel: 'ERROR',
       ...UNATTENDED,
+      ...(options.sharing === 'auto' && 'remoteforward' in login.settings ? WITH_FORWARDINGS : {}),
       ...Object.fromEntries(known),
     }),
     ...destinationArguments(login.target),
