@@ -296,12 +296,12 @@ export function sshBehaviour(lab: SshLab, spec: ClusterSpec): void {
       return (await sh(inside(second), `${find} 2>/dev/null | sort`)).stdout.trim().split('\n');
     };
     await sh(inside(second), 'rm -rf /etc/quorate /usr/local/share/quorate /var/lib/quorate /var/lib/containerd/*');
-    await write('/var/lib/containerd/moby');
+    await write('/var/lib/containerd/io.containerd.moby');
     await wipe();
-    expect(await left()).toEqual(['/var/lib/containerd/moby']);
+    expect(await left()).toEqual(['/var/lib/containerd/io.containerd.moby']);
     await write('/var/lib/rancher/k3s/token');
     await expect(wipe()).rejects.toMatchObject({ code: 'FOREIGN_MACHINE', message: expect.stringContaining('k3s') });
-    expect(await left()).toEqual(['/var/lib/containerd/moby', '/var/lib/rancher/k3s/token']);
+    expect(await left()).toEqual(['/var/lib/containerd/io.containerd.moby', '/var/lib/rancher/k3s/token']);
     await wipe(second.name);
     expect(await left()).toEqual(['']);
     await write(
