@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the Debian packages that this host lacks: `setup-host.sh` for a cluster on this host, with `tests`, `vm` or
-# `arm64` also for those tests, with `check`, `install` or `aws` only for those. Without root it only names them.
+# `arm64` also for those tests, with `check`, `install`, `rust` or `aws` only for those. Without root it only names them.
 # A unit test compares the first list with what quorate looks for.
 set -eu
 
@@ -49,6 +49,11 @@ aarch64-linux-gnu-gcc gcc-aarch64-linux-gnu
 /usr/aarch64-linux-gnu/include/stdio.h libc6-dev-arm64-cross
 /usr/lib/aarch64-linux-gnu/libseccomp.a libseccomp-dev:arm64
 '
+# uutils needs a newer compiler than that of the package cargo.
+rust='
+cargo                cargo-web
+/usr/include/security/pam_appl.h libpam0g-dev
+'
 aws='
 ip                   iproute2
 unshare              util-linux
@@ -64,8 +69,9 @@ case ${1:-cluster} in
   tests) needs=$cluster$check$tests ;;
   vm) needs=$cluster$vm ;;
   arm64) needs=$cluster$arm64 ;;
+  rust) needs=$rust ;;
   aws) needs=$aws ;;
-  *) echo "usage: setup-host.sh [check|install|tests|vm|arm64|aws]" >&2; exit 2 ;;
+  *) echo "usage: setup-host.sh [check|install|tests|vm|arm64|rust|aws]" >&2; exit 2 ;;
 esac
 
 missing=$(printf '%s' "$needs" | while read -r what package; do

@@ -55,6 +55,24 @@ jobs:
             drill.html
           if-no-files-found: ignore
 
+  # The runner is the SSH host: Ubuntu's own kernel, AppArmor and packages.
+  ubuntu:
+    strategy:
+      fail-fast: false
+      matrix:
+        release: ["24.04", "26.04"]
+    runs-on: ubuntu-${{ matrix.release }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: make setup
+      - run: sh scripts/ci/ssh-host.sh ./quorate
+
   lock:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

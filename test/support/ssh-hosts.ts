@@ -9,12 +9,17 @@ import type { MachineProvider } from '../../src/machines/machine.ts';
 import { installSudo, makeLab, startServer } from '../contract/ssh-subject.ts';
 import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
 import { LIMITS_ON_SHARED_DISK } from './limits.ts';
+import { makeLikeUbuntu } from './ubuntu-server.ts';
+
+interface HostOptions extends SpecOptions {
+  readonly likeUbuntu?: boolean;
+}
 
 /**
  * They are there for the tests of one file: a control plane and a worker, unless `counts` says more. `prefix`: first
  * three bytes of their /24.
  */
-export function useSshHosts(name: string, prefix: string, counts: SpecOptions = {}) {
+export function useSshHosts(name: string, prefix: string, { likeUbuntu, ...counts }: HostOptions = {}) {
   const hosts = makeSpec({ name, prefix, driver: 'local', controlPlanes: 1, workers: 1, ...counts });
   const lab = makeLab();
   const local = createLocalDriver();
@@ -30,12 +35,21 @@ export function useSshHosts(name: string, prefix: string, counts: SpecOptions = 
     await remove();
     await power.prepareHost(ctx, hosts);
     for (const machine of hosts.machines) {
-      await power.create(ctx, hosts, machine);
+      await power.create(ctx, hosts, likeUbuntu ? { ...machine, local: { os: 'debian-13' } } : machine);
       await power.start(ctx, hosts, machine);
       await startServer(ctx, lab, local.machine(hosts, machine));
     }
+    if (!likeUbuntu) return;
+    await Promise.all(
+      hosts.machines.map(async (machine) => {
+        await makeLikeUbuntu(ctx, local.machine(hosts, machine));
+        await power.stop(ctx, hosts, machine);
+        await power.start(ctx, hosts, machine);
+      }),
+    );
   });
   afterAll(async () => {
+    if (process.env.QUORATE_TEST_KEEP !== undefined) return;
     await remove();
     rmSync(lab.directory, { recursive: true, force: true });
     delete process.env.QUORATE_SSH_CONFIG;
@@ -49,6 +63,10 @@ export function useSshHosts(name: string, prefix: string, counts: SpecOptions = 
     /** The same with options, such as a deadline. */
     exec: (machine: string, argv: readonly string[], options: ExecOptions) =>
       local.machine(hosts, machineOf(machine)).exec(ctx, argv, options),
+    upload: (machine: string, from: string, to: string) =>
+      local.machine(hosts, machineOf(machine)).upload(ctx, from, to, 0o644),
+    cutPower: (machine: string) => power.kill(ctx, hosts, machineOf(machine)),
+    switchOn: (machine: string) => power.start(ctx, hosts, machineOf(machine)),
     /** False if this host has no package source. */
     installSudo: (machine: string) => installSudo(ctx, lab, local.machine(hosts, machineOf(machine))),
     /** Switches hosts on again when they go off, as their firmware would; until `done` is settled. */

@@ -27,6 +27,7 @@ async function installed(
     const unfinished = `${root}.tmp`;
     await rm(unfinished, { recursive: true, force: true });
     await mkdir(unfinished, { recursive: true });
+    await execa('sh', [join(import.meta.dirname, '../../scripts/setup-host.sh'), 'rust']);
     await execa('cargo', ['install', crate, '--locked', '--root', unfinished, ...flags], { env: QUICK_BUILD });
     await finish?.(join(unfinished, 'bin'));
     await rename(unfinished, root);

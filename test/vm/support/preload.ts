@@ -1,8 +1,8 @@
 // What is on a disk before a test: a clone, a cache, images. Emulation is too slow to make them in the VM.
-import { mkdir, stat, utimes } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { mkdir } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import { execa } from 'execa';
-import { type ArtifactRequirements, rehearsalPrograms, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
+import { type ArtifactRequirements, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { cacheDir } from '../../../src/core/paths.ts';
@@ -11,31 +11,12 @@ import { findImagePart } from '../../../src/machines/local/kept-images.ts';
 import type { NodeImage } from '../../../src/machines/local/node-image.ts';
 import { ensureBaseImage } from '../../../src/machines/local/rootfs.ts';
 import { demoSpec } from '../../../src/spec/init.ts';
-import { mustRun, ROOT, VERSION } from '../../support/cli.ts';
+import { ROOT } from '../../support/cli.ts';
+import { copy, copyArtifacts, PLAIN } from '../../support/copy-cache.ts';
 import { RELEASE } from './system.ts';
 
-const PLAIN = { kubernetesVersion: VERSION };
 export const CLONE = '/root/quorate';
 const CACHE = '/var/cache/quorate';
-
-async function copy(from: string, to: string, ...options: readonly string[]): Promise<void> {
-  await mkdir(dirname(to), { recursive: true });
-  await execa('cp', ['--archive', '--no-target-directory', ...options, from, to]);
-}
-
-/** Copies what a cluster and a rehearsal need to another cache. */
-export async function copyArtifacts(cache: string, needs: ArtifactRequirements = PLAIN): Promise<void> {
-  const wanted = [...requiredArtifacts(needs), ...rehearsalPrograms(VERSION)];
-  for (const { path } of await pullArtifacts(silentContext(), wanted, {})) {
-    const target = join(cache, relative(cacheDir(), path));
-    for (const suffix of ['', '.json']) await copy(`${path}${suffix}`, `${target}${suffix}`);
-    // mke2fs drops fractions of a second, and quorate reads a file again when its time has changed.
-    const seconds = Math.floor((await stat(target)).mtimeMs / 1000);
-    await utimes(target, seconds, seconds);
-  }
-  const names = wanted.map(({ name }) => name);
-  await mustRun(['artifacts', 'pull', ...new Set(names)], { env: { QUORATE_CACHE_DIR: cache } });
-}
 
 async function nodeImage(needs: ArtifactRequirements = PLAIN): Promise<NodeImage> {
   const ctx = silentContext();

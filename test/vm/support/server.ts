@@ -2,11 +2,11 @@
 import { beforeAll, expect } from 'vitest';
 import { codeInText, page, section } from '../../helpers/pages.ts';
 import { VERSION } from '../../support/cli.ts';
+import { makeOperator, type Operator } from '../../support/operator.ts';
 import { hostState, unpackagedPaths } from './host-state.ts';
-import { makeOperator, type Operator } from './operator.ts';
-import { IMAGE_STORE } from './preload.ts';
+import { addClone, IMAGE_STORE } from './preload.ts';
 import { stockTree } from './system.ts';
-import { startVm, type Vm, type VmOptions } from './vm.ts';
+import { startVm, TIME_FACTOR, type Vm, type VmOptions } from './vm.ts';
 import { busyboxArchive, expectWeb, startWeb } from './web.ts';
 
 /** Paths that the manual says stay on a host. */
@@ -30,7 +30,11 @@ export interface Server {
 export function useServer(options: Omit<VmOptions, 'tree'>): () => Server {
   let server: Server;
   beforeAll(async () => {
-    const operator = await makeOperator(options.name, options.keyPath);
+    const operator = await makeOperator(`vm-${options.name}-operator`, {
+      key: options.keyPath,
+      install: addClone,
+      timeFactor: String(TIME_FACTOR),
+    });
     const vm = await startVm({ ...options, tree: await stockTree() });
     server = await serverOf(options, vm, operator);
     return async () => {

@@ -3,10 +3,10 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { shellQuote } from '../../../src/core/text.ts';
+import { logPath, type Ran, runLogged, succeeded } from '../../support/logged.ts';
 import { until } from '../../support/wait.ts';
 import { addClockFollower, leadClock } from './clock.ts';
 import { MAC, openLan, startInNamespace, TAP } from './lan.ts';
-import { logPath, type Ran, runLogged, succeeded } from './logged.ts';
 import { makeDisk, removeTree } from './system.ts';
 
 const HAS_KVM = process.env.QUORATE_TEST_KVM === '1';
@@ -75,7 +75,7 @@ export async function startVm(options: VmOptions): Promise<Vm> {
   const stopClock = isDated(options) ? leadClock(address) : () => {};
   await execa('mke2fs', ['-q', '-t', 'ext4', etcd, '4G']);
   const qemu = startInNamespace(namespace, qemuArgv(options, [root, etcd]));
-  const { run, must } = shellOf(address, keyPath, directory, logPath(name));
+  const { run, must } = shellOf(address, keyPath, directory, logPath(`vm-${name}`));
   const booted = (former?: string) =>
     Promise.race([
       until(`${name} has booted`, () => bootIdOnceUp(must, former), VM_DEADLINE),
@@ -107,7 +107,7 @@ function qemuArgv({ name, tree, clock }: VmOptions, disks: readonly string[]): r
     ...disks.flatMap((disk) => ['-drive', `file=${disk},format=raw,if=virtio,cache=unsafe`]),
     ...['-netdev', `tap,id=lan,ifname=${TAP},script=no,downscript=no`],
     ...['-device', `virtio-net-pci,netdev=lan,addr=0x10,mac=${MAC}`, '-device', 'virtio-rng-pci'],
-    ...['-serial', `file:${logPath(`${name}-console`)}`],
+    ...['-serial', `file:${logPath(`vm-${name}-console`)}`],
   ];
 }
 

@@ -1,8 +1,8 @@
-// Commands whose output goes to a log as it comes: steps under emulation take minutes.
+// Commands whose output goes to a log as it comes: a step can take minutes.
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa, type Options } from 'execa';
-import { ROOT } from '../../support/cli.ts';
+import { ROOT } from './cli.ts';
 
 export interface Ran {
   readonly exitCode: number;
@@ -20,7 +20,7 @@ interface LoggedOptions extends Pick<Options, 'cwd' | 'env' | 'extendEnv'> {
 export function logPath(name: string): string {
   const directory = resolve(ROOT, process.env.QUORATE_TEST_LOGS ?? 'coverage/logs');
   mkdirSync(directory, { recursive: true });
-  return join(directory, `vm-${name}.log`);
+  return join(directory, `${name}.log`);
 }
 
 export async function runLogged(

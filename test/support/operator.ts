@@ -1,46 +1,59 @@
-// An operator who is not root, with a home, a clone and a cache.
-import { copyFile, mkdtemp, readFile, writeFile } from 'node:fs/promises';
+// An operator who is not root, with a home, quorate and a cache.
+import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { copyArtifacts } from './copy-cache.ts';
 import { logPath, type Ran, runLogged, succeeded } from './logged.ts';
-import { addClone, copyArtifacts } from './preload.ts';
-import { removeTree } from './system.ts';
-import { TIME_FACTOR } from './vm.ts';
-import type { Kubectl } from './web.ts';
 
 const USER = 'nobody';
 
 export interface Operator {
+  readonly home: string;
   readonly keyPath: string;
   writeClusterFile(document: object): Promise<void>;
   /** Runs `quorate ARGS`, and logs it with its output. */
   run(args: readonly string[], input?: string | Uint8Array): Promise<Ran>;
   /** The same; returns standard output, or fails with all output. */
   must(args: readonly string[], input?: string | Uint8Array): Promise<string>;
-  readonly kubectl: Kubectl;
+  kubectl(args: readonly string[], input?: string): Promise<string>;
   importImage(machine: string, archive: string): Promise<void>;
   remove(): Promise<void>;
 }
 
-/** `key`: the private key that the hosts accept. */
-export async function makeOperator(name: string, key: string): Promise<Operator> {
+interface OperatorOptions {
+  /** The private key that the hosts accept. */
+  readonly key: string;
+  /** Puts quorate into this directory. */
+  readonly install: (directory: string) => Promise<unknown>;
+  readonly sshConfig?: string;
+  readonly timeFactor?: string | undefined;
+}
+
+/** `name`: of the log. */
+export async function makeOperator(
+  name: string,
+  { key, install, sshConfig = '', timeFactor }: OperatorOptions,
+): Promise<Operator> {
   const home = await mkdtemp(join(tmpdir(), 'quorate-operator-'));
   const at = (path: string) => join(home, path);
-  await addClone(at('quorate'));
+  await install(at('quorate'));
   await copyArtifacts(at('.cache/quorate'));
   await copyFile(key, at('key'));
-  await writeFile(at('ssh_config'), `UserKnownHostsFile ${at('known_hosts')}\nIdentityAgent none\n`);
+  await writeFile(
+    at('ssh_config'),
+    `UserKnownHostsFile ${at('known_hosts')}\nIdentityAgent none\nIdentityFile ${at('key')}\n${sshConfig}`,
+  );
   await copyFile(process.execPath, at('node'));
   await execa('chown', ['-R', `${USER}:`, home]);
   const env = {
     HOME: home,
     PATH: `${home}:/usr/bin:/bin`,
     QUORATE_SSH_CONFIG: at('ssh_config'),
-    QUORATE_TIME_FACTOR: String(TIME_FACTOR),
+    QUORATE_TIME_FACTOR: timeFactor ?? '',
   };
   const asUser = [`--reuid=${USER}`, '--regid=nogroup', '--clear-groups', at('quorate/quorate')];
-  const log = logPath(`${name}-operator`);
+  const log = logPath(name);
   const run: Operator['run'] = (args, input = '') =>
     runLogged(log, `$ quorate ${args.join(' ')}`, ['/usr/bin/setpriv', ...asUser, ...args], {
       cwd: home,
@@ -50,6 +63,7 @@ export async function makeOperator(name: string, key: string): Promise<Operator>
     });
   const must: Operator['must'] = async (args, input) => succeeded(args.join(' '), await run(args, input));
   return {
+    home,
     keyPath: at('key'),
     writeClusterFile: (document) => writeFile(at('cluster.yaml'), JSON.stringify(document)),
     run,
@@ -59,6 +73,6 @@ export async function makeOperator(name: string, key: string): Promise<Operator>
       const ctr = ['ctr', '-n', 'k8s.io', 'images', 'import', '--local', '-'];
       await must(['machine', 'exec', machine, '--', ...ctr], await readFile(archive));
     },
-    remove: () => removeTree(home),
+    remove: () => rm(home, { recursive: true, force: true }),
   };
 }

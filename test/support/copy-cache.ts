@@ -1,0 +1,30 @@
+// Fills the cache of another user or computer from this host's.
+import { mkdir, stat, utimes } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { execa } from 'execa';
+import { type ArtifactRequirements, rehearsalPrograms, requiredArtifacts } from '../../src/artifacts/catalog.ts';
+import { pullArtifacts } from '../../src/artifacts/pull.ts';
+import { silentContext } from '../../src/core/context.ts';
+import { cacheDir } from '../../src/core/paths.ts';
+import { mustRun, VERSION } from './cli.ts';
+
+export const PLAIN: ArtifactRequirements = { kubernetesVersion: VERSION };
+
+export async function copy(from: string, to: string, ...options: readonly string[]): Promise<void> {
+  await mkdir(dirname(to), { recursive: true });
+  await execa('cp', ['--archive', '--no-target-directory', ...options, from, to]);
+}
+
+/** Copies what a cluster and a rehearsal need to another cache. */
+export async function copyArtifacts(cache: string, needs: ArtifactRequirements = PLAIN): Promise<void> {
+  const wanted = [...requiredArtifacts(needs), ...rehearsalPrograms(VERSION)];
+  for (const { path } of await pullArtifacts(silentContext(), wanted, {})) {
+    const target = join(cache, relative(cacheDir(), path));
+    for (const suffix of ['', '.json']) await copy(`${path}${suffix}`, `${target}${suffix}`);
+    // mke2fs drops fractions of a second, and quorate reads a file again when its time has changed.
+    const seconds = Math.floor((await stat(target)).mtimeMs / 1000);
+    await utimes(target, seconds, seconds);
+  }
+  const names = wanted.map(({ name }) => name);
+  await mustRun(['artifacts', 'pull', ...new Set(names)], { env: { QUORATE_CACHE_DIR: cache } });
+}
