@@ -32,12 +32,12 @@ const stepOf = (spec: ClusterSpec, observed: Observed = healthy) =>
 /** Runs the step on five nodes. `updated`: the agents that have restarted after so many minutes. */
 function rollOut(updated: (minutes: number) => number, observed?: Observed): Promise<unknown> {
   const start = Date.now();
-  const read = async ({ kind }: { kind: string }) => {
+  const get = async (kind: string) => {
     if (kind === 'Deployment') return { spec: { replicas: 0 } };
     const updatedNumberScheduled = Math.min(5, updated((Date.now() - start) / 60_000));
     return { status: { desiredNumberScheduled: 5, numberAvailable: 5, updatedNumberScheduled } };
   };
-  const kube = { objects: { read }, request: (_what: string, call: () => unknown) => call() };
+  const kube = { get };
   return stepOf(tuned, observed).run(ctx, { ...tools, kube: async () => kube as never });
 }
 
