@@ -43,7 +43,8 @@ spec:
   kubernetesVersion: $version
   controlPlaneEndpoint: 192.0.2.10:6443
   allowSchedulingOnControlPlanes: true
-  kubelet: { evictionHard: { nodefs.available: 1Gi, imagefs.available: 1Gi } }
+  security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
+  kubelet: { seccompDefault: true, podPidsLimit: 4096, evictionHard: { nodefs.available: 1Gi, imagefs.available: 1Gi } }
   machines:
     - { name: cp1, role: control-plane, address: 192.0.2.11, ssh: { host: runner } }
 EOF

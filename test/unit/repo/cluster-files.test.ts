@@ -23,7 +23,7 @@ const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 /** From `kind` to the end of a block of code. Of a template, what it prints in any case. */
 function documentsIn(text: string): readonly string[] {
   const plain = text.replace(/^%\{ (if|for) [\s\S]*?^%\{ end\1 ~\}\n/gm, '').replace(/\$\{.*?\}/g, 'value');
-  return plain.match(/^ *kind: Cluster$[\s\S]*?(?=^ *```|(?![\s\S]))/gm) ?? [];
+  return plain.match(/^ *kind: Cluster$[\s\S]*?(?=^ *```|^EOF$|(?![\s\S]))/gm) ?? [];
 }
 
 describe('a complete cluster.yaml', () => {
