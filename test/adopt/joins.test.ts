@@ -1,11 +1,13 @@
-// Machines join and leave through kubeadm, in clusters whose Secrets were encrypted by hand.
+// Machines join and leave through kubeadm, in a cluster whose Secrets were encrypted by hand.
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
 import { interrupt } from '../support/interrupt.ts';
+import { members } from './support/clients.ts';
+import { importsEncryption, secretOn } from './support/encryption.ts';
 import { awaitSettled } from './support/kubeadm.ts';
-import { useShape } from './support/owned-cluster.ts';
+import { type Cluster, useShape } from './support/owned-cluster.ts';
 import { OWNERS_SECRET } from './support/shapes.ts';
 import { VERSIONS } from './support/software.ts';
 
@@ -21,12 +23,6 @@ const TO_PLAIN_FILES = `ln /usr/bin/kube{adm,let,ctl} /usr/local/bin/
   dpkg --purge --force-hold kubeadm kubelet kubectl
   systemctl reenable kubelet; systemctl restart kubelet`;
 
-type Cluster = ReturnType<typeof useShape>;
-
-async function members({ run }: Cluster): Promise<readonly string[]> {
-  return [...new Set((await run('etcd', 'members')).match(/\bcp\d\b/g))].sort();
-}
-
 function addMachine({ hosts, edit }: Cluster, name: string, role: string): void {
   const ssh = { host: hosts.address(name), user: 'root', keyPath: hosts.ssh.keyPath };
   edit((document) => document.addIn(['spec', 'machines'], document.createNode({ name, role, ssh })));
@@ -34,9 +30,6 @@ function addMachine({ hosts, edit }: Cluster, name: string, role: string): void 
 
 const nodes = async ({ kubectl }: Cluster, host = 'cp1') =>
   (await kubectl("get nodes -o jsonpath='{.items[*].metadata.name}'", host)).split(' ');
-
-const secretOn = async ({ kubectl }: Cluster, host: string) =>
-  atob(await kubectl(`get secret ${OWNERS_SECRET.name} -o jsonpath='{.data.value}'`, host));
 
 /** Its API server cannot start, which shows only after its etcd member has joined. */
 const breakApiServer = ({ hosts }: Cluster, host: string) =>
@@ -57,16 +50,6 @@ async function expectNoTrace({ hosts, kubectl }: Cluster, host: string): Promise
   expect(await hosts.run(host, `${files}; pgrep -lx 'etcd|kubelet' || true`)).toBe('');
   const descriptions = await kubectl("-n kube-system get secrets -o jsonpath='{..description}'");
   expect(descriptions.split(' ').map(atob).join()).not.toContain('quorate');
-}
-
-async function importsEncryption(cluster: Cluster, ...refusedCommand: readonly string[]): Promise<void> {
-  const before = await cluster.processes();
-  const { stderr } = await cluster.attempt(...refusedCommand, '--yes');
-  expect(stderr).toContain('--encryption-provider-config is /etc/kubernetes/enc/secrets.yaml; kubeadm would drop it');
-  expect(stderr).toContain('quorate import kubeadm');
-  await cluster.run('import', 'kubeadm', '--yes');
-  expect(await cluster.kubectl('-n kube-system get configmap kubeadm-config -o yaml')).toContain('encryption-provider');
-  expect(await cluster.processes()).toEqual(before);
 }
 
 describe('D: a single machine with plain files and its own data directory', () => {
@@ -123,31 +106,5 @@ describe('D: a single machine with plain files and its own data directory', () =
     await cluster.run('reset', 'w1', '--yes');
     expect(await nodes(cluster)).not.toContain('w1');
     await expectNoTrace(cluster, 'w1');
-  });
-});
-
-describe("C: three control planes behind the owner's load balancer", () => {
-  const cluster = useShape('C', 'man', PREFIX);
-  const { hosts } = cluster;
-  const balancer = () => hosts.run('cp1', 'sha256sum /etc/haproxy/haproxy.cfg /etc/keepalived/*');
-
-  it('refuses to replace a machine until the encryption is imported', async () => {
-    expect((await cluster.adopt('--yes')).exitCode).toBe(0);
-    await importsEncryption(cluster, 'machine', 'replace', 'cp3');
-  });
-
-  it('replaces a control plane whose host was installed again', async () => {
-    const before = await balancer();
-    await hosts.add('cp3');
-    const writer = cluster.write();
-    expect((await cluster.attempt('up', '--yes')).stderr).toContain('quorate machine replace cp3');
-    const { exitCode, stderr } = await cluster.attempt('machine', 'replace', 'cp3', '--yes');
-    expect(exitCode).toBe(0);
-    expect(stderr).toContain(`needs ${PREFIX}.13:6443 as a backend`);
-    expect(stderr).not.toContain('no connection to');
-    expect(await hosts.run('cp3', 'apt-mark showhold')).toBe('kubeadm\nkubectl\nkubelet\n');
-    expect((await writer.stop()).lost).toEqual([]);
-    expect(await members(cluster)).toEqual(['cp1', 'cp2', 'cp3']);
-    expect([await secretOn(cluster, 'cp3'), await balancer()]).toEqual([OWNERS_SECRET.value, before]);
   });
 });

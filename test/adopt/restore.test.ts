@@ -1,50 +1,24 @@
-// Backups, certificates and restores of clusters that kubeadm built.
-import { readdirSync, rmSync } from 'node:fs';
+// Backups, certificates, a replaced machine and restores of a cluster that kubeadm built.
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
 import type { RehearsalReport } from '../../src/backup/rehearse.ts';
 import type { CertificateList } from '../../src/certificates/survey.ts';
-import { LAUNCHER, mustRun, quorate } from '../support/cli.ts';
+import { LAUNCHER, mustRun } from '../support/cli.ts';
+import { filesOf, json, NAME, replaceDisks, save } from './support/backups.ts';
+import { members } from './support/clients.ts';
+import { importsEncryption, secretOn } from './support/encryption.ts';
 import { awaitSettled } from './support/kubeadm.ts';
 import { useShape } from './support/owned-cluster.ts';
 import { OWNERS_SECRET } from './support/shapes.ts';
 
-const [NAME, PREFIX] = ['keep', '10.153.0'];
-type Cluster = ReturnType<typeof useShape>;
-
-const OWNERS_FILES = `for place in /etc/kubernetes /etc/haproxy /etc/keepalived /etc/ssl/etcd /etc/etcd.env /var/lib/kubelet/*.*; do
-  [ ! -e $place ] || find $place -name tmp -prune -o -printf '%p %y %m %u %g %l\\n' -type f -exec sha256sum {} +; done | sort`;
-const filesOf = (c: Cluster, hosts: readonly string[]) =>
-  Promise.all(hosts.map((host) => c.hosts.run(host, OWNERS_FILES)));
-
-async function json<T>(c: Cluster, ...args: readonly string[]): Promise<T> {
-  const { stdout } = await quorate([...args, '-f', c.file, '-o', 'json'], { env: c.env });
-  return JSON.parse(stdout) as T;
-}
-
-/** Returns the path of a new backup on this host. */
-async function save(c: Cluster): Promise<string> {
-  const directory = join(c.hosts.directory, 'backups');
-  rmSync(directory, { recursive: true, force: true });
-  await c.run('etcd', 'snapshot', 'save', '--to', directory);
-  return join(directory, readdirSync(directory).find((name) => name.endsWith('.age')) ?? '');
-}
-
-/** Gives the hosts empty disks, and runs the commands that the refusal of a restore names. */
-async function replaceDisks(c: Cluster, archive: string, hosts: readonly string[]): Promise<void> {
-  await c.hosts.add(...hosts);
-  const { exitCode, stderr } = await c.attempt('restore', archive, '--confirm', NAME);
-  expect(exitCode).not.toBe(0);
-  const fixes = [...stderr.matchAll(/on (\w+): (apt-get install .*kubeadm=.*)/g)];
-  expect(fixes.map(([, host]) => host).sort()).toEqual([...hosts].sort());
-  for (const host of hosts) expect(await c.hosts.run(host, 'find /etc/quorate -name adopted')).toBe('');
-  await Promise.all(fixes.map(([, host = '', command = '']) => c.hosts.run(host, command)));
-}
+const PREFIX = '10.153.0';
 
 describe('three control planes with encrypted Secrets and their own balancer', () => {
   const c = useShape('C', NAME, PREFIX);
   const planes = ['cp1', 'cp2', 'cp3'];
+  const balancer = () => c.hosts.run('cp1', 'sha256sum /etc/haproxy/haproxy.cfg /etc/keepalived/*');
 
   it('get backups without a restart', async () => {
     const before = await c.processes();
@@ -68,6 +42,25 @@ describe('three control planes with encrypted Secrets and their own balancer', (
     expect(await c.processes()).toEqual(processes);
     await c.run('certs', 'check');
     expect((await c.attempt('certs', 'rotate-ca', '--yes')).stderr).toContain('is an adopted kubeadm cluster');
+  });
+
+  it('refuse to replace a machine until the encryption is imported', async () => {
+    await importsEncryption(c, 'machine', 'replace', 'cp3');
+  });
+
+  it('replace a control plane whose host was installed again', async () => {
+    const before = await balancer();
+    await c.hosts.add('cp3');
+    const writer = c.write();
+    expect((await c.attempt('up', '--yes')).stderr).toContain('quorate machine replace cp3');
+    const { exitCode, stderr } = await c.attempt('machine', 'replace', 'cp3', '--yes');
+    expect(exitCode).toBe(0);
+    expect(stderr).toContain(`needs ${PREFIX}.13:6443 as a backend`);
+    expect(stderr).not.toContain('no connection to');
+    expect(await c.hosts.run('cp3', 'apt-mark showhold')).toBe('kubeadm\nkubectl\nkubelet\n');
+    expect((await writer.stop()).lost).toEqual([]);
+    expect(await members(c)).toEqual(['cp1', 'cp2', 'cp3']);
+    expect([await secretOn(c, 'cp3'), await balancer()]).toEqual([OWNERS_SECRET.value, before]);
   });
 
   it('return on empty hosts from a backup that was made while one was off, without cluster.yaml, after a kill', async () => {
@@ -111,95 +104,5 @@ describe('three control planes with encrypted Secrets and their own balancer', (
     expect(result).toMatchObject({ exitCode: 12, stdout: expect.stringContaining('has a quorum again') });
     expect(await c.kubectl('get configmap after-the-backup -o name')).toContain('after-the-backup');
     expect(await c.kubectl('get nodes -o name')).toBe('node/cp1\nnode/w1\n');
-  });
-});
-
-describe('external etcd under standalone kubelets', () => {
-  const c = useShape('G', NAME, PREFIX);
-
-  it('is restored onto running and empty hosts', async () => {
-    expect((await c.adopt('--yes')).exitCode).toBe(0);
-    expect.soft(await c.run('certs', 'check')).toContain('cannot renew apiserver-etcd-client of cp1');
-    await c.kubectl('create configmap kept');
-    const archive = await save(c);
-    await c.kubectl('create configmap lost');
-    const before = await filesOf(c, c.hosts.present);
-    await replaceDisks(c, archive, ['etcd2']);
-    await c.run('restore', archive, '--confirm', NAME);
-    expect(await c.kubectl('get configmap kept lost --ignore-not-found -o name')).toBe('configmap/kept\n');
-    expect(await filesOf(c, c.hosts.present)).toEqual(before);
-  });
-});
-
-/** `expire CA` signs a certificate again, with an end in the past. */
-const IN_PKI = `cd /etc/kubernetes/pki
-  expire() {
-    old=$(openssl x509)
-    openssl x509 -x509toreq -copy_extensions copy -key $1.key <<< "$old" |
-      openssl x509 -req -copy_extensions copy -force_pubkey <(openssl x509 -noout -pubkey <<< "$old") \
-        -CA $1.crt -CAkey $1.key -set_serial $RANDOM -days -1
-  }`;
-const EXPIRE = `${IN_PKI}
-  for name in apiserver apiserver-kubelet-client; do expire ca < $name.crt > new; mv new $name.crt; done
-  for name in apiserver-etcd-client etcd/{server,peer,healthcheck-client}; do expire etcd/ca < $name.crt > new; mv new $name.crt; done
-  for file in ../{admin,super-admin,scheduler,controller-manager}.conf; do
-    data=$(sed -n 's/^ *client-certificate-data: //p' $file | base64 -d | expire ca | base64 -w0)
-    sed -i "s,client-certificate-data: .*,client-certificate-data: $data," $file
-  done
-  file=$(realpath /var/lib/kubelet/pki/kubelet-client-current.pem)
-  { expire ca < $file; openssl pkey -in $file; } > new; mv new $file`;
-
-describe('a single machine with etcd in /data/etcd', () => {
-  const c = useShape('D', NAME, PREFIX);
-  const serial = () => c.hosts.run('cp1', 'openssl x509 -noout -serial -in /etc/kubernetes/pki/apiserver.crt');
-
-  it('renews and defragments by its timers', async () => {
-    expect((await c.adopt('--yes')).exitCode).toBe(0);
-    const before = await serial();
-    const renew =
-      '. /etc/quorate/renewal.env; export PORTS API_SERVERS HAS_MEMBER; /usr/local/lib/quorate/renew-certificates';
-    expect(await c.hosts.run('cp1', `export RENEW_BELOW_DAYS=366; ${renew}`)).toContain('ok: renewed apiserver ');
-    expect(await serial()).not.toBe(before);
-    expect(await c.hosts.run('cp1', '/usr/local/lib/quorate/defragment-etcd 2>&1')).toBe('');
-  });
-
-  it('works again after all certificates have expired', async () => {
-    await c.hosts.run('cp1', EXPIRE);
-    await c.hosts.kill('cp1');
-    await c.hosts.start('cp1');
-    expect((await c.attempt('certs', 'check')).exitCode).toBe(7);
-    await c.run('certs', 'renew', '--yes');
-    await awaitSettled(c.hosts);
-    await c.run('certs', 'check');
-  });
-
-  it('is restored in place from a backup whose certificate has expired since', async () => {
-    const file = 'apiserver-kubelet-client.crt';
-    await c.hosts.run('cp1', `${IN_PKI}; expire ca < ${file} > new; mv new ${file}`);
-    const archive = await save(c);
-    await c.kubectl('create configmap lost');
-    await c.run('restore', archive, '--confirm', NAME);
-    expect(await c.kubectl('get configmap lost --ignore-not-found -o name')).toBe('');
-    expect(await c.hosts.run('cp1', 'ls /data/etcd')).toMatch(/^before-restore-\d+\nmember\n$/);
-    await c.run('certs', 'check');
-  });
-});
-
-describe("kubespray's paths, with etcd as a service", () => {
-  const c = useShape('H', NAME, PREFIX);
-
-  it('are renewed, backed up and restored', async () => {
-    expect((await c.adopt('--yes')).exitCode).toBe(0);
-    await c.run('certs', 'renew', 'apiserver', '--yes');
-    expect.soft((await c.attempt('certs', 'check')).exitCode).toBe(0);
-    const [archive, before] = [await save(c), await filesOf(c, ['cp1'])];
-    await c.hosts.run(
-      'cp1',
-      'systemctl stop etcd; rm -r /etc/kubernetes/* /etc/ssl/etcd /etc/etcd.env /var/lib/etcd/member',
-    );
-    await c.hosts.kill('cp1');
-    await c.hosts.start('cp1');
-    await c.run('restore', archive, '--confirm', NAME);
-    expect(await filesOf(c, ['cp1'])).toEqual(before);
   });
 });

@@ -55,10 +55,12 @@ describe('etcd status and members', () => {
   });
 });
 
-describe('etcd defrag and move-leader', () => {
+describe('etcd compact, defrag and move-leader', () => {
   it('defragment one member after the other, the leader last, and clients go on', async () => {
     const leader = await memberWithRole('leader');
     await underLoad('defrag', async () => {
+      await onCluster('etcd', 'compact', '--yes');
+      expect((await onMachine('cp1', 'etcdctl get / --rev 2')).stderr).toContain('has been compacted');
       const report = await json<{ defragmented: { name: string; beforeBytes: number; afterBytes: number }[] }>(
         ...['etcd', 'defrag', '--force', '--yes'],
       );

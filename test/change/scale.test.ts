@@ -1,4 +1,4 @@
-// Three control planes become five and three again, under a client's load.
+// Three control planes become five and three again, under a client's load. A worker leaves and joins.
 import { expect, it } from 'vitest';
 import { addressOf, CLUSTER_FILE, mustOnMachine, mustRun, onCluster } from '../support/cli.ts';
 import { untilStatus, useSharedCluster } from '../support/health.ts';
@@ -7,6 +7,9 @@ import { underLoad } from '../support/load.ts';
 import { addMachines, variant } from '../support/variant.ts';
 
 useSharedCluster();
+
+const nodes = async () =>
+  (await get<List<{ metadata: { name: string } }>>('nodes')).items.map(({ metadata }) => metadata.name);
 
 const five = await variant((document) =>
   addMachines(document, [
@@ -26,10 +29,16 @@ it('five with a dead one become three: the dead one goes first, and nothing of t
   await mustRun(['machine', 'kill', 'cp5', '--yes', '-f', five]);
   await underLoad('scale-down', async () => void (await onCluster('apply', '--yes')));
   await untilStatus({ quorum: { voters: 3, up: 3 } });
-  const { items } = await get<List<{ metadata: { name: string } }>>('nodes');
-  expect(items.map(({ metadata }) => metadata.name)).toEqual(['cp1', 'cp2', 'cp3', 'w1', 'w2']);
+  expect(await nodes()).toEqual(['cp1', 'cp2', 'cp3', 'w1', 'w2']);
   const files = await mustOnMachine('cp1', 'cat /etc/haproxy/haproxy.cfg /etc/quorate/nftables/firewall.nft');
   expect(files).not.toContain(addressOf(14));
   expect(files).not.toContain(addressOf(15));
   expect((await mustRun(['up', '--yes', '-f', CLUSTER_FILE])).stdout).toContain('nothing to do');
+});
+
+it('reset takes a worker out and cleans it; the next up lets it join again', async () => {
+  await onCluster('reset', 'w2', '--yes');
+  expect(await nodes()).not.toContain('w2');
+  await onCluster('up', '--yes');
+  expect(await nodes()).toContain('w2');
 });

@@ -8,12 +8,11 @@ import { until } from '../support/wait.ts';
 
 useSharedCluster();
 
-/** One scenario for each kind of fault that has anything to undo. */
+/** One scenario for each kind of fault that has anything to undo. heal.test.ts has api-server-down. */
 const SCENARIOS: readonly (readonly [string, ...string[]])[] = [
   ['network-isolate-follower'],
   ['worker-power-off'],
   ['api-server-hang'],
-  ['api-server-down'],
   ['scheduler-leader-pause'],
   ['control-plane-hang'],
   ['control-plane-power-off'],

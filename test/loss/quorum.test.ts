@@ -1,7 +1,7 @@
 // The quorum is lost for good. `quorate recover` says what to do, and the test does it as it is printed. A quorum
 // that is lost for a while: test/monitoring/alerts.
 import { describe, expect, it } from 'vitest';
-import { CLUSTER, CLUSTER_FILE, mustRun, onMachine, quorate } from '../support/cli.ts';
+import { CLUSTER, CLUSTER_FILE, mustRun, onMachine, quorate, start } from '../support/cli.ts';
 import { untilStatus, useSharedCluster } from '../support/health.ts';
 import { lastRun, stepsOf } from '../support/journal.ts';
 import { losePermanently, RECOVER_QUORUM } from '../support/loss.ts';
@@ -29,8 +29,20 @@ async function expectNoRecoveryNeeded(): Promise<void> {
   });
 }
 
+async function killRecovery(): Promise<void> {
+  const run = start(RECOVER_QUORUM);
+  await until('a stand-in runs', async () => {
+    const { exitCode } = await onMachine('cp1', 'systemctl is-active --quiet "quorate-stand-in-*"');
+    return exitCode === 0 ? true : undefined;
+  });
+  run.kill('SIGKILL');
+  await run;
+  expect((await quorate(['up', '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: QUORUM_RECOVERY_UNFINISHED');
+  expect((await diagnose()).situations).toMatchObject([{ id: 'quorum-recovery-unfinished' }]);
+}
+
 describe('a quorum that is lost for good', () => {
-  it('is back with three voters after one command, and with every write that was acknowledged', async () => {
+  it('is back with three voters although its recovery is killed, and with every write that was acknowledged', async () => {
     await expectNoRecoveryNeeded();
     const writer = await startWriting('survivor');
     await until('writes are acknowledged', async () => (writer.acknowledged.length > 20 ? true : undefined));
@@ -46,6 +58,7 @@ describe('a quorum that is lost for good', () => {
     const [, ...words] = (situation?.command ?? '').split(' ');
     const unconfirmed = await quorate([...words, '--yes', '-f', CLUSTER_FILE]);
     expect(unconfirmed.stderr).toContain('code: CONFIRMATION_NEEDED');
+    await killRecovery();
     const { durationMs } = await mustRun([...words, '--confirm', CLUSTER, '-f', CLUSTER_FILE]);
     const run = await lastRun();
     expect(run.verb).toBe('recover quorum');

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { ADDRESSES, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustRun } from '../support/cli.ts';
+import { ADDRESSES, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun } from '../support/cli.ts';
 import { unpackDebianNode } from '../support/debian-node.ts';
 import { expectHealthy } from '../support/health.ts';
 import { clustersOnHost, kernelSettings, traces } from '../support/host-state.ts';
@@ -27,10 +27,18 @@ interface Label {
   readonly contentHash: string;
 }
 
+interface Restored extends Label {
+  readonly restoredRevision: number;
+  readonly bump: number;
+}
+
 const up = (file: string) => mustRun(['up', '--yes', '-f', file]);
 const down = () => mustRun(['down', '--yes', '-f', CLUSTER_FILE]);
 let clustersBefore: readonly string[];
 let settingsBefore: string;
+let backup: string;
+let restored: Restored;
+const directory = await mkdtemp(join(tmpdir(), 'quorate-backup-'));
 
 beforeAll(async () => {
   await down();
@@ -39,6 +47,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  await rm(directory, { recursive: true, force: true });
   if (process.env.QUORATE_TEST_KEEP === undefined) await down();
 });
 
@@ -114,36 +123,33 @@ describe('a cluster of three control planes and two workers', () => {
 
   it('comes back from a backup after all control planes are lost, disks included', async () => {
     await kubectl(['create', 'secret', 'generic', 'kept', '--from-literal=word=plain']);
-    const directory = await mkdtemp(join(tmpdir(), 'quorate-backup-'));
-    try {
-      const { path } = await json<{ path: string }>('etcd', 'snapshot', 'save', '--to', directory);
-      const { archives } = await json<{ archives: readonly { label: Label }[] }>('etcd', 'snapshot', 'list');
-      await kubectl(['create', 'configmap', 'after-the-backup']);
-      const pods = await workloadPods();
-      await losePermanently(CONTROL_PLANES);
-      const restored = await json<Label>('restore', path, '--confirm', CLUSTER);
-      const { keys, contentHash } = archives[0]?.label ?? {};
-      expect(restored).toMatchObject({ keys, contentHash });
-      await expectHealthy();
-      expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
-      await expect(kubectl(['get', 'configmap', 'after-the-backup'])).rejects.toThrow(/not found/);
-      // The workers' pods went on all the while.
-      expect(await workloadPods()).toMatchObject(
-        pods.map(({ metadata, status }) => ({
-          metadata: { name: metadata.name },
-          status: { containerStatuses: [{ restartCount: status.containerStatuses[0]?.restartCount }] },
-        })),
-      );
-      expect(await json('up', '--yes')).toMatchObject({ changes: 0 });
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    backup = (await json<{ path: string }>('etcd', 'snapshot', 'save', '--to', directory)).path;
+    const { archives } = await json<{ archives: readonly { label: Label }[] }>('etcd', 'snapshot', 'list');
+    await kubectl(['create', 'configmap', 'after-the-backup']);
+    const pods = await workloadPods();
+    await losePermanently(CONTROL_PLANES);
+    restored = await json<Restored>('restore', backup, '--confirm', CLUSTER);
+    const { keys, contentHash } = archives[0]?.label ?? {};
+    expect(restored).toMatchObject({ keys, contentHash });
+    await expectHealthy();
+    expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
+    await expect(kubectl(['get', 'configmap', 'after-the-backup'])).rejects.toThrow(/not found/);
+    // The workers' pods went on all the while.
+    expect(await workloadPods()).toMatchObject(
+      pods.map(({ metadata, status }) => ({
+        metadata: { name: metadata.name },
+        status: { containerStatuses: [{ restartCount: status.containerStatuses[0]?.restartCount }] },
+      })),
+    );
+    expect(await json('up', '--yes')).toMatchObject({ changes: 0 });
   });
 
-  it('goes back to a backup while it runs', async () => {
-    await json('etcd', 'snapshot', 'save');
+  it('goes back to the same backup while it runs, keeps the former data, and never goes back in revisions', async () => {
     await kubectl(['delete', 'secret', 'kept']);
-    await json('restore', 'latest', '--confirm', CLUSTER);
+    const second = await json<Restored>('restore', backup, '--confirm', CLUSTER);
+    expect(second.restoredRevision).toBeGreaterThan(restored.restoredRevision);
+    expect(second.bump % 1_000_000_000).toBe(0);
+    for (const name of CONTROL_PLANES) await mustOnMachine(name, 'test -d /var/lib/etcd/before-restore-*/member');
     await expectHealthy();
     expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
   });

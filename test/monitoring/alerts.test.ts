@@ -10,6 +10,7 @@ import { ruleGroups } from '../../src/node/monitoring/rules.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { dashboardExpressions, missingMetrics, ruleExpressions } from '../helpers/metric-names.ts';
 import { mustOnMachine, mustRun, quorate } from '../support/cli.ts';
+import { COMMON_DRILLS, itFiresAlerts } from '../support/firing-drills.ts';
 import { useSharedCluster } from '../support/health.ts';
 import { type ClusterPage, openPage } from '../support/page.ts';
 import { askPrometheus, untilAlert } from '../support/prometheus.ts';
@@ -82,6 +83,12 @@ describe('monitoring', () => {
     });
   });
 });
+
+describe('a drill', () =>
+  itFiresAlerts(
+    () => file,
+    (drill) => COMMON_DRILLS.includes(drill),
+  ));
 
 describe('control planes that lose their power', () => {
   let view: ClusterPage;

@@ -3,13 +3,14 @@ import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { addressOf } from './cli.ts';
 
 const HOST = addressOf(1);
+/** Fixed, because cluster.yaml names it before the cluster's network exists. */
+const PORT = 18_443;
 const KEY_ID = 'test';
 const HOUR_S = 3_600;
 
@@ -19,11 +20,12 @@ export interface OidcProvider {
   readonly ca: string;
   /** A token for the audience `kubernetes` with this claim `email`. */
   tokenFor(email: string): string;
+  /** Needs the cluster's network. Idempotent. */
+  listen(): Promise<void>;
   close(): void;
 }
 
-/** Listens on a free port. */
-export async function startOidcProvider(): Promise<OidcProvider> {
+export async function makeOidcProvider(): Promise<OidcProvider> {
   const { key, certificate } = await selfSigned();
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const answers: Record<string, object> = {
@@ -34,9 +36,7 @@ export async function startOidcProvider(): Promise<OidcProvider> {
     response.statusCode = answers[url] === undefined ? 404 : 200;
     response.end(JSON.stringify(answers[url] ?? {}));
   });
-  server.listen(0, HOST);
-  await once(server, 'listening');
-  const issuer = `https://${HOST}:${(server.address() as AddressInfo).port}`;
+  const issuer = `https://${HOST}:${PORT}`;
   answers['/.well-known/openid-configuration'] = {
     issuer,
     jwks_uri: `${issuer}/keys`,
@@ -48,6 +48,9 @@ export async function startOidcProvider(): Promise<OidcProvider> {
     issuer,
     ca: certificate,
     tokenFor: (email) => token(privateKey, { iss: issuer, aud: 'kubernetes', sub: email, email, email_verified: true }),
+    listen: async () => {
+      if (!server.listening) await once(server.listen(PORT, HOST), 'listening');
+    },
     close: () => server.close(),
   };
 }

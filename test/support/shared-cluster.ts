@@ -1,5 +1,5 @@
 // The cluster that the files of a suite share: built before the first one, removed after the last one.
 import { CLUSTER, CLUSTER_FILE } from './cli.ts';
-import { buildForSuite } from './suite-cluster.ts';
+import { buildShared } from './suite-cluster.ts';
 
-export const setup = () => buildForSuite(CLUSTER, CLUSTER_FILE);
+export const setup = () => buildShared(CLUSTER, CLUSTER_FILE);

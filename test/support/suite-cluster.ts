@@ -19,3 +19,9 @@ export async function buildForSuite(name: string, file: string): Promise<() => P
   }
   return remove;
 }
+
+/** The same for a global setup. The test runner may hand the cluster over to the next file. */
+export async function buildShared(name: string, file: string): Promise<(() => Promise<void>) | undefined> {
+  const remove = await buildForSuite(name, file);
+  return process.env.QUORATE_TEST_HAND_OVER === undefined ? remove : undefined;
+}

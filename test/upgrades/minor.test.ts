@@ -3,28 +3,21 @@
 // too. A client reads and writes all the while.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  CLUSTER_FILE,
-  CONTROL_PLANES,
-  mustOnMachine,
-  mustRun,
-  PREVIOUS_MINOR,
-  quorate,
-  start,
-  VERSION,
-} from '../support/cli.ts';
+import { CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, quorate, start, VERSION } from '../support/cli.ts';
 import { interrupt, type Place } from '../support/interrupt.ts';
 import { underLoad } from '../support/load.ts';
+import { expectSettings, withSettings } from '../support/settings.ts';
 import { firstToRoll, rollOrder, runningVersions } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
 
 const FROM = PREVIOUS_MINOR;
 const TO = VERSION;
+const original = await variant(withSettings);
 const file = await variant(() => {});
 
 /** As people edit it, with a comment of theirs. */
 async function setVersion(version: string): Promise<void> {
-  const text = await readFile(CLUSTER_FILE, 'utf8');
+  const text = await readFile(original, 'utf8');
   await writeFile(
     file,
     text.replace(/kubernetesVersion: .*/, `kubernetesVersion: ${version} # the one that people edit`),
@@ -139,6 +132,8 @@ describe(`${FROM} to ${TO}`, () => {
     expect(await etcdVersion()).toBe('3.7.0');
     expect((await on('up', '--yes')).stdout).toContain('nothing to do');
   });
+
+  it('has kept the settings of all components', () => expectSettings(file));
 
   it('does not go back once every control plane runs the new minor version', async () => {
     const run = await quorate(['upgrade', '--rollback', '--yes', '-f', file]);

@@ -92,6 +92,8 @@ export function useShape(letter: string, name: string, prefix: string, options: 
   };
 }
 
+export type Cluster = ReturnType<typeof useShape>;
+
 function edit(file: string, change: (document: Document) => void): void {
   const document = parseDocument(readFileSync(file, 'utf8'));
   change(document);

@@ -1,9 +1,9 @@
 // etcd runs as a user of its own. A cluster whose members run as root, as earlier versions made them, gets there while
 // a client writes and after its operator was killed.
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, mustRun, onCluster } from '../support/cli.ts';
-import { expectHealthy, untilStatus } from '../support/health.ts';
+import { expectHealthy, untilStatus, useSharedCluster } from '../support/health.ts';
 import { interrupt } from '../support/interrupt.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { underLoad } from '../support/load.ts';
@@ -14,11 +14,7 @@ const UP = ['up', '--yes', '-f', CLUSTER_FILE];
 const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
 const OWN = 'etcd etcd:etcd 700';
 
-beforeAll(async () => {
-  await mustRun(['down', '--yes', '-f', CLUSTER_FILE]);
-  await mustRun(UP);
-});
-afterAll(() => mustRun(['down', '--yes', '-f', CLUSTER_FILE]));
+useSharedCluster();
 
 async function expectOwnUser(): Promise<void> {
   for (const name of CONTROL_PLANES) {

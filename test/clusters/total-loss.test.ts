@@ -3,20 +3,25 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { addressOf, CLUSTER, CLUSTER_FILE, json, mustRun, onCluster } from '../support/cli.ts';
 import { fillDatabase } from '../support/fill.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { expectHealthy } from '../support/health.ts';
 import { get, kubectl, type List } from '../support/kubectl.ts';
 import { losePermanently } from '../support/loss.ts';
+import { expectSettings, withSettings } from '../support/settings.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 import { startWatching } from '../support/watcher.ts';
 import { startWorkload, workloadPods } from '../support/workload.ts';
 
-useSharedCluster();
-// It has other control planes afterwards.
-afterAll(() => onCluster('down', '--yes'));
+const original = await variant(withSettings);
+const down = () => onCluster('down', '--yes');
+beforeAll(async () => {
+  await down();
+  await mustRun(['up', '--yes', '-f', original]);
+});
+afterAll(down);
 
 const directory = await mkdtemp(join(tmpdir(), 'quorate-archive-'));
 afterAll(() => rm(directory, { recursive: true, force: true }));
@@ -37,7 +42,7 @@ interface RestoreReport {
 }
 
 describe('total loss', () => {
-  it('comes back from the last backup on new machines, proved', async () => {
+  it('comes back from the last backup on new machines, proved and with its settings', async () => {
     await startWorkload();
     await fillDatabase(DATABASE_MIB);
     await kubectl(['create', 'secret', 'generic', 'kept', '--from-literal=a=b']);
@@ -70,6 +75,10 @@ describe('total loss', () => {
     expect(report).toMatchObject({ keys: backup?.label.keys, contentHash: backup?.label.contentHash });
     await expectHealthy(file);
     await expectAsBefore(pods);
+    await expectSettings(
+      file,
+      NEW_PLANES.map(({ name }) => name),
+    );
     await expectWatchers(watchers, report.restoredRevision);
     expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');
   });
@@ -83,7 +92,7 @@ async function newMachines(): Promise<string> {
     const planes = NEW_PLANES.map((machine) => ({ ...machine, role: 'control-plane', local: {} }));
     // Workers keep their addresses, which follow from their place among the workers.
     document.setIn(['spec', 'machines'], document.createNode([...planes, ...workers]));
-  });
+  }, original);
 }
 
 async function podNames(): Promise<string[]> {
