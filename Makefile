@@ -1,9 +1,11 @@
 # `make` lists the targets. Each one installs what it needs.
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
-SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades recovery histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
+SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades histories alerts
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
+# Chooses among the tests of a target: docs/development/testing.md.
+export ONLY
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 
 help: ## list these targets
@@ -36,11 +38,20 @@ status: node_modules/.ready ## show the demo cluster on one screen
 check: node_modules/.ready ## types, lint and unit tests: no root, no network, a minute or two
 	@$(TEST) check
 
-test: setup-tests ## run check, then test the dashboard in a browser, load balancer configuration, and a real cluster (root)
-	@$(TEST) check browser balancers main
+test: setup-tests ## run check and the slow unit tests, then the dashboard in a browser, load balancer configuration, and a real cluster (root)
+	@$(TEST) check slow browser balancers main
 
-test-all: setup-tests setup-install setup-aws ## run all suites except test-vm and test-arm64, skipping those that passed for this commit; takes hours (root)
-	@$(TEST) --resume check browser balancers main $(SUITES)
+test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network
+	@$(TEST) slow
+
+test-full: setup-tests ## every operation on real clusters; about two hours, and it resumes; ONLY=outdated, failed, a part or a test (root)
+	@$(TEST) --full
+
+test-status: node_modules/.ready ## show which cluster and VM tests never ran, failed, or are older than the code that they cover
+	@$(TEST) --status
+
+test-all: setup-tests setup-install setup-aws ## every test that test-status names, except test-vm and test-arm64; takes many hours (root)
+	@$(TEST) --all
 
 # For .github/workflows/nightly.yml.
 list-tests:
@@ -65,19 +76,18 @@ test-contract: ## machine drivers, host errors, downloads
 test-systems: ## configuration files with each Debian release, a cluster on Debian 13
 test-install: setup-install ## install from an archive, the npm package and git; the scripts of the workflows
 test-manual: ## the commands of the first pages, typed into a terminal
-test-clusters: ## interrupted runs, hosts over SSH, external etcd
+test-clusters: ## clusters of their own: settings, total loss, reboots, hosts over SSH, external etcd
 test-look: ## a new cluster: status, workloads, ports, kubeadm's commands
 test-usage: ## user mistakes: deleted objects, refused pods, firewalls
 test-reports: ## failures from other tools' bug reports: full disks, dead APIs, lost addresses
 test-policies: ## Kubernetes' own tests of NetworkPolicy with Cilium, examples of the guide
-test-change: ## added, removed and replaced machines, certificates
-test-loss: ## crashes, backups, a lost quorum, lost control planes
+test-change: ## added and removed machines, etcd members, the endpoint, certificates, CAs and keys
+test-loss: ## crashes, backups, a lost quorum
 test-drills: ## drills, and an operator that is killed during a fault
 test-monitoring: ## Prometheus, alerts, the dashboard with 500 machines
 test-upgrades: ## patch and minor upgrades, rollback, a cluster built before 0.1.0
-test-recovery: ## rotated CAs and keys, a restore of a gigabyte
 test-histories: ## random operations and faults on one cluster; SEED=1 STEPS=15 replays a run
-test-alerts: ## every alert that a drill can fire
+test-alerts: ## the drills that fire alerts, except those of test-monitoring
 test-browser test-balancers $(filter-out test-aws,$(SUITES:%=test-%)): setup-tests
 	@$(TEST) $(@:test-%=%)
 

@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { SUITES, testsOf } from './scripts/test/suites.ts';
 import { ByPath } from './test/support/sequencer.ts';
 
 /** Unit tests that call `vi.mock`. */
@@ -12,19 +13,43 @@ const ON_MACHINES = { testTimeout: DEADLINE_MS, hookTimeout: DEADLINE_MS, filePa
 const WAIT_MS = 600_000;
 /** Unit tests compare timeouts, also in `make test QUORATE_TIME_FACTOR=3`. */
 const WITHOUT_FACTOR = { QUORATE_TIME_FACTOR: '' };
-/** A page of 500 machines takes a while, so it runs with the monitoring suite and not in `make test`. */
-const LARGE_PAGE = 'test/browser/large.test.ts';
+/** Unit tests that wait for real programs or encrypt much. `make test` runs them, and `make check` does not. */
+const SLOW = [
+  'artifacts/lossy-line',
+  'artifacts/replica.mocks',
+  'assess/model/every-order',
+  'backup/kubeadm-backup',
+  'backup-archive/keys',
+  'bench/growth',
+  'change/machine/wipe-mounts',
+  'cli/bundle',
+  'cluster/health/service-access',
+  'cluster/hubble/hubble',
+  'cluster/observe/flannel-tunnels',
+  'drills/faults/script-fault',
+  'drills/judging/judge-many',
+  'machines/ssh/remote-command',
+  'node/backup-script',
+  'node/backup-script-fips',
+  'node/defragmentation',
+  'node/renew-script',
+].map((name) => `test/unit/${name}.test.ts`);
+const UNIT = { env: WITHOUT_FACTOR, testTimeout: WAIT_MS, hookTimeout: WAIT_MS };
 
-/** A suite that has the shared cluster to itself: it is built before the first file and removed after the last one. */
-function onSharedCluster(name: string): TestProjectInlineConfiguration {
-  const globalSetup = ['test/support/shared-cluster.ts'];
-  return { test: { name, include: [`test/${name}/**/*.test.ts`], globalSetup, ...ON_MACHINES } };
-}
-
-/** A suite whose files make their own machines. */
-function onOwnMachines(name: string): TestProjectInlineConfiguration {
-  return { test: { name, include: [`test/${name}/**/*.test.ts`], ...ON_MACHINES } };
-}
+const SHARED_CLUSTER = 'test/support/shared-cluster.ts';
+const onCluster = (file: string) => ({ env: { QUORATE_TEST_CLUSTER: file } });
+/** What a suite of scripts/test/suites.ts needs besides its files. */
+const OF_SUITES: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
+  main: onCluster('test/main/cluster.yaml'),
+  systems: onCluster('test/systems/cluster.yaml'),
+  monitoring: { globalSetup: ['test/browser/build.ts', SHARED_CLUSTER] },
+  // Upstream's tests run side by side. Each starts pods and checks whether they reach each other.
+  policies: {
+    ...onCluster('test/policies/cluster.yaml'),
+    globalSetup: ['test/policies/cluster.ts'],
+    maxConcurrency: 2,
+  },
+};
 
 /** Scripts for machines and style sheets are imported as text, as in the bundles (scripts/bundle-options.mjs). */
 const filesAsText = {
@@ -34,89 +59,35 @@ const filesAsText = {
     /\.(sh|awk|pl|css)$/.test(source) ? `${resolve(dirname(importer), source)}?raw` : undefined,
 };
 
-const PROJECTS: readonly TestProjectInlineConfiguration[] = [
+const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
   // The files share what they import, which takes longer than the tests. Those that replace modules cannot.
   {
-    test: {
-      name: 'unit',
-      include: ['test/unit/**/*.test.ts'],
-      exclude: [REPLACES_MODULES],
-      setupFiles: ['test/unit/setup.ts'],
-      testTimeout: WAIT_MS,
-      hookTimeout: WAIT_MS,
-      isolate: false,
-      env: WITHOUT_FACTOR,
-    },
+    name: 'unit',
+    include: ['test/unit/**/*.test.ts'],
+    exclude: [REPLACES_MODULES, ...SLOW],
+    setupFiles: ['test/unit/setup.ts'],
+    isolate: false,
+    ...UNIT,
   },
+  { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: SLOW, ...UNIT },
+  { name: 'unit-slow', include: SLOW, setupFiles: ['test/unit/setup.ts'], ...UNIT },
   {
-    test: {
-      name: 'unit-mocks',
-      include: [REPLACES_MODULES],
-      env: WITHOUT_FACTOR,
-      testTimeout: WAIT_MS,
-      hookTimeout: WAIT_MS,
-    },
+    name: 'browser',
+    include: ['test/browser/**/*.test.ts'],
+    exclude: Object.values(SUITES).flatMap(({ borrows = [] }) => borrows),
+    globalSetup: ['test/browser/build.ts'],
+    testTimeout: WAIT_MS,
+    hookTimeout: WAIT_MS,
+    fileParallelism: false,
   },
-  {
-    test: {
-      name: 'browser',
-      include: ['test/browser/**/*.test.ts'],
-      exclude: [LARGE_PAGE],
-      globalSetup: ['test/browser/build.ts'],
-      testTimeout: WAIT_MS,
-      hookTimeout: WAIT_MS,
-      fileParallelism: false,
-    },
-  },
-  {
-    test: {
-      name: 'main',
-      include: ['test/main/**/*.test.ts'],
-      env: { QUORATE_TEST_CLUSTER: 'test/main/cluster.yaml' },
-      ...ON_MACHINES,
-    },
-  },
-  {
-    test: {
-      name: 'systems',
-      include: ['test/systems/**/*.test.ts', 'test/main/main.test.ts'],
-      env: { QUORATE_TEST_CLUSTER: 'test/systems/cluster.yaml' },
-      ...ON_MACHINES,
-    },
-  },
-  {
-    test: {
-      name: 'policies',
-      include: ['test/policies/**/*.test.ts'],
-      globalSetup: ['test/policies/cluster.ts'],
-      env: { QUORATE_TEST_CLUSTER: 'test/policies/cluster.yaml' },
-      // Upstream's tests run side by side. Each starts pods and looks whether they reach each other.
-      maxConcurrency: 2,
-      ...ON_MACHINES,
-    },
-  },
-  onOwnMachines('adopt'),
-  onOwnMachines('arm64'),
-  onOwnMachines('assess'),
-  onOwnMachines('aws'),
-  onOwnMachines('balancers'),
-  onOwnMachines('contract'),
-  onOwnMachines('clusters'),
-  onOwnMachines('install'),
-  onOwnMachines('manual'),
-  onOwnMachines('upgrades'),
-  onOwnMachines('histories'),
-  // An emulated machine uses one core, so two files run at a time.
-  { test: { name: 'vm', include: ['test/vm/*.test.ts'], ...ON_MACHINES, fileParallelism: true, maxWorkers: 2 } },
-  {
-    test: {
-      name: 'monitoring',
-      include: ['test/monitoring/**/*.test.ts', LARGE_PAGE],
-      globalSetup: ['test/browser/build.ts', 'test/support/shared-cluster.ts'],
-      ...ON_MACHINES,
-    },
-  },
-  ...['look', 'usage', 'reports', 'change', 'loss', 'drills', 'recovery', 'alerts'].map(onSharedCluster),
+  { name: 'balancers', include: ['test/balancers/*.test.ts'], ...ON_MACHINES },
+  ...Object.entries(SUITES).map(([name, { shares }]) => ({
+    name,
+    include: testsOf(import.meta.dirname, name).map(({ path }) => path),
+    globalSetup: shares === undefined ? [] : [SHARED_CLUSTER],
+    ...ON_MACHINES,
+    ...OF_SUITES[name],
+  })),
 ];
 
 // What each suite proves: docs/development/testing.md. `unit` needs neither root nor network, `browser` only Chromium.
@@ -126,6 +97,6 @@ export default defineConfig({
     // The default leaves one core free; on two that is half of them.
     maxWorkers: '100%',
     // Projects do not inherit plugins. Without `css`, style sheets are empty.
-    projects: PROJECTS.map(({ test }) => ({ test: { ...test, css: true }, plugins: [filesAsText] })),
+    projects: PROJECTS.map((test) => ({ test: { ...test, css: true }, plugins: [filesAsText] })),
   },
 });

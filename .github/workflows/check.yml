@@ -31,3 +31,4 @@ jobs:
       - name: Install the tools without which unit tests are skipped
         run: sudo sh scripts/setup-host.sh check
       - run: make check
+      - run: make test-slow

@@ -1,5 +1,6 @@
 // The reference pages, rendered from the code that they describe. A unit test compares them with the files in
 // docs/reference.
+import { readRecord } from '../test/record.ts';
 import { renderAlertsPage } from './alerts.ts';
 import { renderArtifactsPage } from './artifacts.ts';
 import { renderCliPage } from './cli.ts';
@@ -8,6 +9,7 @@ import { renderErrorsPage } from './errors.ts';
 import { renderEventsPage } from './events.ts';
 import { renderMachinesPage } from './machines.ts';
 import { renderSecurityPage } from './security.ts';
+import { renderTestedPage, TESTED_PAGE } from './tested.ts';
 
 /** Every generated page by its path from the top of the checkout. `eventsSource` is the text of src/core/events.ts. */
 export async function renderReference(eventsSource: string): Promise<Readonly<Record<string, string>>> {
@@ -20,5 +22,6 @@ export async function renderReference(eventsSource: string): Promise<Readonly<Re
     'docs/reference/alerts.md': renderAlertsPage(),
     'docs/reference/machines.md': renderMachinesPage(),
     'docs/reference/security.md': renderSecurityPage(),
+    [TESTED_PAGE]: renderTestedPage(readRecord('.')),
   };
 }

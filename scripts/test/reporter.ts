@@ -9,6 +9,9 @@ const MAX_REASON_LINES = 40;
 /** Tests that take this long, in milliseconds, are worth a line of progress. */
 const SLOW_MS = 1_000;
 
+/** Stages run side by side, and each finds its own results by this name. */
+const STAGE = process.env.QUORATE_TEST_STAGE;
+
 type Failure = SerializedError | TestError;
 
 export default class LiveReporter implements Reporter {
@@ -36,7 +39,7 @@ export default class LiveReporter implements Reporter {
   onTestRunEnd(_modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
     for (const error of unhandled) {
       this.#recorder.add({
-        suite: 'vitest',
+        suite: STAGE ?? 'vitest',
         name: 'unhandled error',
         state: 'failed',
         durationMs: 0,
@@ -60,7 +63,7 @@ export default class LiveReporter implements Reporter {
     const file = relative(process.cwd(), module.moduleId);
     const reason = reasonOf(errors);
     this.#recorder.add({
-      suite: module.project.name,
+      suite: STAGE ?? module.project.name,
       name: `${file}: ${name}`,
       state,
       durationMs,

@@ -122,7 +122,7 @@ describe.each(RELEASES)('the programs of %s', (release) => {
 
   it('do what the unit tests of scripts expect', async () => {
     const vitest =
-      'cd "$1"; shift; export NO_COLOR=1; exec node node_modules/vitest/vitest.mjs run --project unit --reporter=dot "$@"';
+      'cd "$1"; shift; export NO_COLOR=1; exec node node_modules/vitest/vitest.mjs run --project "unit*" --reporter=dot "$@"';
     const { exitCode, said } = await run(vitest, ROOT, ...SCRIPT_TESTS.map((name) => `test/unit/${name}`));
     expect(exitCode, said).toBe(0);
     expect(said).toMatch(/Tests .*passed/);

@@ -18,7 +18,7 @@ const JOBS = readdirSync(FOLDER).flatMap((file) =>
 );
 const TESTS = sourcesBelow('test').filter(({ path }) => !path.startsWith('test/unit/repo/'));
 /** `make test` itself does what these do. */
-const PART_OF_MAKE_TEST = ['check', 'setup'];
+const PART_OF_MAKE_TEST = ['check', 'setup', 'test-slow'];
 /** One command, with plain words and quoted variables as arguments. */
 const CALL = /^(?:make ([\w-]+)|(?:sudo )?sh (scripts\/[\w/-]+\.sh))(?: [\w./=-]+| "\$\w+")*$/;
 

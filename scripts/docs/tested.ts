@@ -1,0 +1,160 @@
+// docs/reference/tested.md: which tests run each feature, with their results from test/results.json.
+import type { TestRecord } from '../test/record.ts';
+import { page, table } from './markdown.ts';
+
+export const TESTED_PAGE = 'docs/reference/tested.md';
+
+const ENVIRONMENTS = { local: 'local machines', ssh: 'over SSH', adopted: 'adopted', vm: 'stock kernel' } as const;
+type Environment = keyof typeof ENVIRONMENTS;
+
+/** For each environment the names of tests, or `NO`. An environment that is left out has never been run. */
+export type Feature = { readonly [key in Environment]?: string } & { readonly never?: string };
+
+/** The feature does not exist there. */
+export const NO = 'n/a';
+const ELSEWHERE = { ssh: NO, adopted: NO, vm: NO };
+const SSH = 'clusters/ssh';
+
+export const FEATURES: Readonly<Record<string, Feature>> = {
+  '`up`, `health`, `down`': {
+    local: 'main/main',
+    ssh: SSH,
+    adopted: NO,
+    vm: 'vm/laptop vm/control-plane',
+    never: "physical servers; Ubuntu itself; Debian 12's own kernel; several control planes on a stock kernel",
+  },
+  'a host that runs Docker': { local: NO, adopted: NO, vm: 'vm/laptop-docker' },
+  'preflight refusals': { local: 'contract/preflight', ssh: 'contract/preflight', never: 'the fix for a Raspberry Pi' },
+  '`adopt`, `release`': {
+    local: NO,
+    ssh: NO,
+    adopted: 'adopt/life',
+    never: 'CRI-O, RPM systems, dual stack, versions before v1.36; real kubespray, Cilium and Cluster API',
+  },
+  'changed settings': { local: 'clusters/settings', ssh: SSH, adopted: 'adopt/joins' },
+  'minor upgrade': {
+    local: 'upgrades/minor',
+    ssh: 'clusters/offline',
+    adopted: 'adopt/life adopt/upgrade',
+    never: 'adopted: kubeadm v1.34 and v1.35, upgrades of plain files',
+  },
+  'patch upgrade': { local: 'upgrades/patch' },
+  'automatic rollback': { local: 'upgrades/minor', adopted: 'adopt/upgrade', never: 'adopted: of a control plane' },
+  '`upgrade --rollback`': { local: 'upgrades/minor' },
+  'added and removed machines': {
+    local: 'change/scale',
+    ssh: 'clusters/terraform',
+    adopted: 'adopt/life adopt/joins',
+    never: "adopted: cri-dockerd, joins with external etcd, copies of a load balancer's static pods",
+  },
+  '`machine replace`': { local: 'clusters/settings', adopted: 'adopt/joins adopt/restore' },
+  'a changed endpoint': {
+    local: 'change/endpoint',
+    ssh: SSH,
+    adopted: 'adopt/life',
+    never: 'with Cilium or Calico; a DaemonSet with the variables of Cilium stands in',
+  },
+  '`machine reboot`': { local: 'clusters/reboot', ssh: SSH, never: 'a reboot into a new kernel' },
+  '`node drain`': { local: 'look/drain' },
+  '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
+  'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
+  'external etcd and load balancers': { local: 'clusters/external', adopted: 'adopt/restore-layouts' },
+  'certificate renewal': { local: 'change/certificates', adopted: 'adopt/restore' },
+  'rotation of CAs and keys': { local: 'change/rotate', adopted: NO },
+  'access for people, join tokens': { local: 'look/access look/kubeadm' },
+  backups: {
+    local: 'loss/backups loss/snapshots',
+    ssh: SSH,
+    adopted: 'adopt/restore',
+    vm: 'vm/control-plane',
+    never: "the manual's systemd units for rehearsals",
+  },
+  '`restore`': { local: 'main/main clusters/total-loss', ssh: SSH, adopted: 'adopt/restore', never: 'etcd 3.5' },
+  'a lost quorum': { local: 'loss/quorum', adopted: 'adopt/restore' },
+  'a split etcd': { local: 'reports/split-brain' },
+  drills: {
+    local: 'drills/heal monitoring/alerts',
+    ssh: SSH,
+    adopted: 'adopt/operate',
+    never: 'wrong clocks; adopted: all but `etcd-follower-kill`',
+  },
+  'monitoring and alerts': { local: 'monitoring/alerts' },
+  'a change from flannel to Cilium': { local: 'change/pod-network', adopted: NO },
+  'Cilium and network policies': {
+    local: 'clusters/cilium clusters/cilium-alone policies/guide',
+    ssh: 'clusters/ssh-cilium',
+    never: "upstream's image; [features that need Envoy or further settings](../guides/cilium-features.md)",
+  },
+  'dual stack': {
+    local: 'clusters/dual-stack',
+    ssh: 'clusters/portable',
+    never: "Cilium's kube-proxy replacement, router advertisements, an IPv6 uplink",
+  },
+  'addresses for Services, the gateway': {
+    local: 'main/main clusters/reboot',
+    adopted: NO,
+    never: "upstream's images; with Cilium; on a single machine",
+  },
+  'local volumes, DNS zones, runtimes': { local: 'manual/applications', adopted: NO, never: 'a GPU, gVisor, Kata' },
+  'charts and manifests': { local: 'clusters/addons' },
+  FIPS: { local: 'clusters/fips', adopted: NO },
+  'offline bundles': { ssh: 'clusters/offline' },
+  'downloads, from a replica of upstream': {
+    local: 'clusters/online',
+    never: "upstream's real servers, and so their binaries, images and signatures",
+  },
+  '`assess`': {
+    local: 'clusters/prediction',
+    never: 'running clusters of kubespray, K3s, RKE2, k0s, Talos and EKS; model-written recordings stand in',
+  },
+  labs: { local: 'clusters/labs', ...ELSEWHERE },
+  'an operator without `/proc` and GNU tools': { local: NO, ssh: 'clusters/portable', never: 'macOS, WSL' },
+  'arm64 binaries, under qemu-user': {
+    local: 'arm64/received',
+    never: 'a cluster on arm64; builds of Cilium, Traefik and monitoring for it',
+  },
+  'the AWS module, against moto': {
+    local: 'aws/life-cycle',
+    ...ELSEWHERE,
+    never: 'an AWS account or any other cloud; the cloud controller manager and the EBS driver',
+  },
+  "RKE2's boot scripts, with a test double": {
+    local: 'aws/rke2-boot',
+    ...ELSEWHERE,
+    never: "RKE2 itself, cloud-init, mounting the data disk, installing the AWS CLI, AWS's load balancer and IAM",
+  },
+};
+
+export function testsIn(feature: Feature): readonly string[] {
+  const cells = Object.keys(ENVIRONMENTS).map((key) => feature[key as Environment] ?? NO);
+  return cells.flatMap((names) => (names === NO ? [] : names.split(' ')));
+}
+
+export function cellOf(names: string | undefined, { tests }: TestRecord): string {
+  if (names === undefined || names === NO) return names ?? 'never';
+  const outcomes = names.split(' ').map((name) => tests[name]?.outcome);
+  if (outcomes.includes('failed')) return '**failed**';
+  return outcomes.every((outcome) => outcome === 'passed') ? '**passed**' : 'no record';
+}
+
+const INTRO = `Everything here ran on an amd64 host with Debian 12, cgroup v1 and no systemd. Its components and images are
+built from source.
+
+- **Local machines** are containers with Debian 12 or 13. They share the host's kernel, clock and disk.
+- Hosts **over SSH** are such containers with sshd. Most of their tests use a
+  [stand-in for Ubuntu Server](../development/testing.md#the-stand-in-for-ubuntu).
+- **Adopted** clusters are [built by the real kubeadm](../development/adoption-tests.md) on such hosts.
+- The **stock kernel** is Debian 13's, in [an emulated VM](../development/vm-tests.md) with systemd, cgroup v2, AppArmor
+  and swap. Its clusters have one machine.
+
+"Passed" and "failed" are the latest results in the [record of tests](../development/testing.md#the-record). "No record"
+means that a test exists, but the record has no result for it. "Never" means that no test runs the feature there.`;
+
+export function renderTestedPage(record: TestRecord): string {
+  const rows = Object.entries(FEATURES).map(([name, feature]) => [
+    name,
+    ...Object.keys(ENVIRONMENTS).map((key) => cellOf(feature[key as Environment], record)),
+    feature.never ?? '',
+  ]);
+  return page('What has been run', INTRO, [table(['feature', ...Object.values(ENVIRONMENTS), 'never run'], rows)]);
+}

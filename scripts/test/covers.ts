@@ -1,0 +1,70 @@
+// Which suites or tests would show a fault in a source folder. The longest matching path counts.
+import type { Test } from './suites.ts';
+
+const ROLLS = 'main clusters/settings upgrades change/endpoint change/rotate reports/kubelet-settings';
+const JOINS = 'change/scale change/etcd clusters/settings clusters/external clusters/terraform reports/address';
+const RESTORES = 'main clusters/total-loss clusters/ssh clusters/fips clusters/large-database clusters/gigabyte';
+const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/restore-layouts`;
+const DRILLS = 'drills alerts monitoring/alerts clusters/reboot clusters/prediction';
+const CILIUM = 'change/pod-network clusters/cilium clusters/cilium-alone clusters/ssh-cilium policies';
+const DIAGNOSES = 'main usage reports loss/quorum adopt/operate';
+const OVER_SSH = 'clusters/ssh clusters/portable clusters/offline contract/ssh manual/production vm';
+
+export const COVERS: Readonly<Record<string, string>> = {
+  'src/adopt': 'adopt',
+  'src/artifacts': 'main contract arm64 clusters/online clusters/offline',
+  'src/assess': 'assess look/assess clusters/prediction',
+  'src/backup': BACKUPS,
+  'src/backup/restore-kubeadm': 'adopt/restore adopt/restore-layouts',
+  'src/backup-archive': BACKUPS,
+  'src/certificates': 'change/certificates change/rotate usage/expired adopt/restore adopt/restore-layouts',
+  'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
+  'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
+  'src/change/endpoint': 'change/endpoint clusters/ssh adopt/life adopt/half-converted',
+  'src/change/kubeadm': 'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/half-converted',
+  'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/ssh look/drain change/pod-network reports/kept-volume`,
+  'src/change/phases': `${ROLLS} ${JOINS} change/pod-network clusters/addons usage/changed-by-hand change/etcd-user`,
+  'src/change/recovery': `${RESTORES} loss/quorum reports/split-brain adopt/restore histories`,
+  'src/charts': 'clusters/addons contract/helm',
+  'src/cli': 'main manual install look',
+  'src/cloud': 'clusters/terraform aws',
+  'src/cluster': `${DIAGNOSES} look`,
+  'src/cluster/charts': 'clusters/addons',
+  'src/cluster/etcd': `${JOINS} loss/quorum`,
+  'src/cluster/hubble': 'clusters/cilium-alone policies/guide',
+  'src/cluster/kube': 'main assess/client look/drain clusters/ssh manual/manual vm/laptop',
+  'src/cluster/policies': 'policies',
+  'src/core': 'main contract install',
+  'src/dashboard': 'monitoring/alerts monitoring/large',
+  'src/doctor': 'contract/preflight contract/host-errors clusters/ssh vm',
+  'src/drills': `${DRILLS} contract/porcupine`,
+  'src/lab': 'clusters/labs',
+  'src/machines': 'main contract clusters/ssh',
+  'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
+  'src/machines/ssh': OVER_SSH,
+  'src/node': 'main look systems clusters/settings clusters/external clusters/external-balancer clusters/dual-stack',
+  'src/node/addons': `main manual/applications clusters/reboot ${CILIUM}`,
+  'src/node/monitoring': 'monitoring alerts',
+  'src/node/scripts': 'main systems contract/coreutils clusters/ssh loss/backups change/certificates adopt/restore vm',
+  'src/pki': 'main change/certificates change/rotate look/access',
+  'src/rke2': 'aws/rke2-boot',
+  'src/security': 'look/security reports/verdicts upgrades/first-release',
+  'src/spec': 'main clusters/settings upgrades/first-release',
+  'src/support': 'clusters/addons',
+  'deploy/aws': 'aws',
+  'scripts/ci': 'install clusters/ssh clusters/online drills/weekly',
+  'scripts/release': 'install clusters/ssh',
+  'test/adopt/support': 'adopt',
+  'test/vm/support': 'vm',
+};
+
+export function folderOf(path: string): string | undefined {
+  const folders = Object.keys(COVERS).filter((folder) => path.startsWith(`${folder}/`));
+  return folders.sort((a, b) => b.length - a.length)[0];
+}
+
+/** A test also covers its own file. */
+export function covers(test: Test, path: string): boolean {
+  const names = COVERS[folderOf(path) ?? '']?.split(' ') ?? [];
+  return path === test.path || names.includes(test.suite) || names.includes(test.name);
+}

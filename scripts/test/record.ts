@@ -1,0 +1,42 @@
+// test/results.json: the latest result of each test. It is committed, so that it outlasts an edit and a host.
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export const RECORD_PATH = 'test/results.json';
+
+export interface Entry {
+  /** `skipped`: nothing in the file could run on that host. */
+  readonly outcome: 'passed' | 'failed' | 'skipped';
+  readonly commit: string;
+  readonly seconds: number;
+  /** A digest of the covered files as they were tested. Unlike the commit, it survives a rebase. */
+  readonly sources: string;
+}
+
+export interface TestRecord {
+  /** Where an unfinished `make test-full` resumes. */
+  readonly next?: string | undefined;
+  readonly tests: Readonly<Record<string, Entry>>;
+}
+
+export function readRecord(root: string): TestRecord {
+  const path = join(root, RECORD_PATH);
+  if (!existsSync(path)) return { tests: {} };
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as TestRecord;
+  } catch (cause) {
+    throw new Error(`${RECORD_PATH} is not valid JSON. To discard the edit: git checkout HEAD -- ${RECORD_PATH}`, {
+      cause,
+    });
+  }
+}
+
+/** One line for each test, so that git merges the results of two people. */
+export function writeRecord(root: string, { next, tests }: TestRecord): void {
+  const fields = (entry: Entry) => Object.entries(entry).map(([key, value]) => `"${key}": ${JSON.stringify(value)}`);
+  const lines = Object.entries(tests).map(([name, entry]) => `    "${name}": { ${fields(entry).join(', ')} }`);
+  const path = join(root, RECORD_PATH);
+  const resume = next === undefined ? '' : `  "next": "${next}",\n`;
+  writeFileSync(`${path}.new`, `{\n${resume}  "tests": {\n${lines.sort().join(',\n')}\n  }\n}\n`);
+  renameSync(`${path}.new`, path);
+}

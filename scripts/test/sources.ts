@@ -1,0 +1,56 @@
+// The working tree as tests cover it.
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { COVERS, covers, folderOf } from './covers.ts';
+import type { Test } from './suites.ts';
+
+export interface Sources {
+  readonly commit: string;
+  digestFor(test: Test): string;
+  /** The covered folders that differ from `commit`. Empty if this clone lacks that commit. */
+  changedSince(commit: string, test: Test): readonly string[];
+}
+
+const digest = (content: Buffer | string) => createHash('sha256').update(content).digest('hex');
+
+/** Undefined if git fails, as it does outside a clone. */
+function git(root: string, ...argv: readonly string[]): readonly string[] | undefined {
+  const { status, stdout } = spawnSync('git', argv, { cwd: root, encoding: 'utf8' });
+  return status === 0 ? stdout.split(/[\0\n]/).filter(Boolean) : undefined;
+}
+
+/** Each file is read at most once. */
+export function readSources(root: string): Sources {
+  const tops = [...new Set(['test', ...Object.keys(COVERS).map((folder) => folder.replace(/\/.*/, ''))])];
+  const below = (top: string) => readdirSync(join(root, top), { recursive: true }).map((path) => `${top}/${path}`);
+  const untracked = git(root, 'ls-files', '-z', '--others', '--exclude-standard') ?? [];
+  const listed = git(root, 'ls-files', '-z') ?? tops.flatMap(below);
+  const isFile = (path: string) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile() === true;
+  const paths = [...new Set([...listed, ...untracked])].filter(isFile).sort();
+  const lineOf = remembered((path) => `${digest(readFileSync(join(root, path)))} ${path}\n`);
+  const differing = remembered((commit) => {
+    const changed = git(root, 'diff', '-z', '--name-only', '--no-renames', '--end-of-options', commit, '--');
+    return changed === undefined ? [] : [...changed, ...untracked];
+  });
+  return {
+    commit: git(root, 'rev-parse', '--short=8', 'HEAD')?.[0] ?? 'unknown',
+    digestFor: (test) =>
+      digest(
+        paths
+          .filter((path) => covers(test, path))
+          .map(lineOf)
+          .join(''),
+      ).slice(0, 10),
+    changedSince: (commit, test) => {
+      const covered = differing(commit).filter((path) => covers(test, path));
+      return [...new Set(covered.map((path) => folderOf(path) ?? path))];
+    },
+  };
+}
+
+function remembered<T>(compute: (key: string) => T): (key: string) => T {
+  const values = new Map<string, T>();
+  return (key) => values.get(key) ?? (values.set(key, compute(key)).get(key) as T);
+}

@@ -1,0 +1,66 @@
+// Runs programs and vitest projects, and counts each in the results of this run.
+import { type ChildProcess, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { formatTime, Recorder, readResults, type TestResult } from './results.ts';
+
+const children = new Set<ChildProcess>();
+let signalled: NodeJS.Signals | undefined;
+
+export const stoppedBy = (): NodeJS.Signals | undefined => signalled;
+
+/** Ends what runs. Later stages do not start. */
+export function stop(signal: NodeJS.Signals): void {
+  signalled = signal;
+  for (const child of children) child.kill(signal);
+}
+
+/** Runs a program, those of node_modules first; resolves to its exit code. */
+export function run([program = '', ...args]: readonly string[], more: NodeJS.ProcessEnv = {}): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const env = { ...process.env, ...more, PATH: `${join('node_modules', '.bin')}:${process.env.PATH}` };
+    const child = spawn(program, args, { env, stdio: ['ignore', 'inherit', 'inherit'] });
+    children.add(child);
+    child.once('error', reject);
+    child.once('exit', (code) => {
+      children.delete(child);
+      resolve(code ?? 1);
+    });
+  });
+}
+
+/** A command that counts as one test. */
+export async function command(suite: string, name: string, argv: readonly string[]): Promise<void> {
+  if (signalled) return;
+  const start = Date.now();
+  const code = await run(argv);
+  const durationMs = Date.now() - start;
+  const result = { suite, name, durationMs };
+  if (code === 0) new Recorder().add({ ...result, state: 'passed' });
+  else new Recorder().add({ ...result, state: 'failed', reason: `    ${argv.join(' ')} exited with ${code}` });
+  console.log(`${code === 0 ? '✓' : '✗'} ${name}  ${formatTime(durationMs)}`);
+}
+
+/** Runs vitest, whose reporter counts the results under `title`. Undefined if it was stopped. */
+export async function vitest(
+  title: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+): Promise<TestResult['state'] | undefined> {
+  if (signalled) return undefined;
+  const start = Date.now();
+  console.log(`\n== ${title}`);
+  const argv = ['vitest', 'run', '--reporter=scripts/test/reporter.ts', ...args];
+  const code = await run(argv, { ...env, QUORATE_TEST_STAGE: title });
+  if (signalled) return undefined;
+  const states = readResults().flatMap(({ suite, state }) => (suite === title ? [state] : []));
+  const durationMs = Date.now() - start;
+  if (states.length === 0 || (code !== 0 && !states.includes('failed'))) {
+    const reason = `    vitest exited with ${code} after ${states.length} tests; the output above says why`;
+    new Recorder().add({ suite: title, name: 'the run as a whole', state: 'failed', durationMs, reason });
+    states.push('failed');
+  }
+  const passed = states.filter((state) => state === 'passed').length;
+  console.log(`== ${title}: ${passed} of ${states.length} passed in ${formatTime(durationMs)}`);
+  if (states.includes('failed')) return 'failed';
+  return passed > 0 ? 'passed' : 'skipped';
+}

@@ -1,0 +1,66 @@
+// What the record says about today's code: `make test-status`, and the table at the end of `make test-full`.
+import type { Entry, TestRecord } from './record.ts';
+import { formatTime } from './results.ts';
+import type { Sources } from './sources.ts';
+import { type Test, targetOf } from './suites.ts';
+
+/** `outdated`: it passed, and files that it covers have changed since. */
+export type State = Entry['outcome'] | 'outdated' | 'never ran';
+
+export function stateOf(test: Test, record: TestRecord, sources: Sources): State {
+  const entry = record.tests[test.name];
+  if (entry === undefined) return 'never ran';
+  return entry.outcome === 'passed' && entry.sources !== sources.digestFor(test) ? 'outdated' : entry.outcome;
+}
+
+export function renderStatus(tests: readonly Test[], record: TestRecord, sources: Sources): string {
+  const sections = [...new Set(tests.map(targetOf))].map((target) => {
+    const some = tests.filter((test) => targetOf(test) === target);
+    const states = new Map(some.map((test) => [test, stateOf(test, record, sources)]));
+    const withState = (...wanted: readonly State[]) =>
+      some.filter((test) => wanted.some((s) => s === states.get(test)));
+    const rows = withState('failed', 'outdated', 'skipped').map((test) => {
+      const { commit = '', seconds = 0 } = record.tests[test.name] ?? {};
+      const changed = sources.changedSince(commit, test).join(' ');
+      return [test.name, states.get(test) ?? '', commit, formatTime(seconds * 1000), changed];
+    });
+    const passed = withState('passed').length;
+    return [
+      `${target}: ${passed} of ${some.length} tests have passed with this code.`,
+      ...indented(rows.length === 0 ? [] : [['TEST', 'STATE', 'COMMIT', 'TIME', 'CHANGED SINCE'], ...rows]),
+      ...indented(bySuite(withState('never ran')).map((row) => ['never ran', ...row])),
+      ...(passed === some.length ? [] : [`  To run these: make ${target} ONLY=outdated`]),
+    ].join('\n');
+  });
+  const unfinished = record.next === undefined ? [] : [`make test-full is unfinished, and resumes at ${record.next}.`];
+  return [...sections, ...unfinished].join('\n\n');
+}
+
+function bySuite(tests: readonly Test[]): readonly (readonly string[])[] {
+  const files = (suite: string) => tests.filter((test) => test.suite === suite).map(({ name }) => name.split('/')[1]);
+  return [...new Set(tests.map(({ suite }) => suite))].sort().map((suite) => [`${suite}/`, files(suite).join(' ')]);
+}
+
+/** A line for each part that has any of `tests`, from their latest results. */
+export function renderParts(tests: readonly Test[], record: TestRecord): string {
+  const row = (title: string, some: readonly Test[]) => {
+    const entries = some.flatMap(({ name }) => record.tests[name] ?? []);
+    const passed = entries.filter(({ outcome }) => outcome === 'passed').length;
+    return [
+      title,
+      `${passed} of ${some.length}`,
+      formatTime(entries.reduce((sum, one) => sum + one.seconds * 1000, 0)),
+    ];
+  };
+  const rows = [...new Set(tests.flatMap(({ part }) => part ?? []))].map((part) => {
+    const some = tests.filter((test) => test.part === part);
+    const failed = some.filter(({ name }) => record.tests[name]?.outcome === 'failed').map(({ name }) => name);
+    return [...row(part, some), failed.join(' ')];
+  });
+  return indented([['PART', 'PASSED', 'TIME', 'FAILED'], ...rows, row('total', tests)]).join('\n');
+}
+
+function indented(rows: readonly (readonly string[])[]): readonly string[] {
+  const width = (column: number) => Math.max(...rows.map((row) => row[column]?.length ?? 0));
+  return rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(width(column))).join('  ')}`.trimEnd());
+}

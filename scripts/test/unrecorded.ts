@@ -1,0 +1,23 @@
+// The suites that need no cluster. Every `make test` runs them, so their results are not recorded.
+import { Recorder } from './results.ts';
+import { command, run, vitest } from './stages.ts';
+
+const projects = (...names: readonly string[]) => names.map((name) => `--project=${name}`);
+
+export const UNRECORDED: Readonly<Record<string, () => Promise<unknown>>> = {
+  check: () => Promise.all([vitest('unit', projects('unit', 'unit-mocks')), checkSources()]),
+  slow: () => vitest('slow', projects('unit-slow')),
+  browser: () => vitest('browser', projects('browser')),
+  balancers: () => vitest('balancers', projects('balancers')),
+};
+
+async function checkSources(): Promise<void> {
+  await command('check', 'lint', ['biome', 'ci', '--error-on-warnings', '.']);
+  await command('check', 'types', ['tsc', '--noEmit']);
+  await command('check', 'types of the dashboard page', ['node', 'scripts/check-page-types.mjs']);
+  const name = 'shell scripts';
+  if ((await run(['sh', '-c', 'command -v shellcheck >/dev/null'])) === 0)
+    return command('check', name, ['sh', '-c', "find src scripts -name '*.sh' -exec shellcheck {} +"]);
+  new Recorder().add({ suite: 'check', name, durationMs: 0, state: 'skipped' });
+  console.log(`- ${name}  skipped: shellcheck is not installed (make setup-tests)`);
+}

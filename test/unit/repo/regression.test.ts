@@ -1,0 +1,162 @@
+// The runner of `make test-full`, its record, and the tables that must fit the tests and the sources.
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { cellOf, FEATURES, testsIn } from '../../../scripts/docs/tested.ts';
+import { COVERS, folderOf } from '../../../scripts/test/covers.ts';
+import { type Entry, RECORD_PATH, readRecord, writeRecord } from '../../../scripts/test/record.ts';
+import { choose, remaining, runTests } from '../../../scripts/test/regression.ts';
+import { readSources } from '../../../scripts/test/sources.ts';
+import { renderParts, renderStatus, stateOf } from '../../../scripts/test/status.ts';
+import { allTests, PARTS, SUITES, type Test } from '../../../scripts/test/suites.ts';
+import { hasProgram } from '../../helpers/programs.ts';
+import { ROOT, sourcesBelow } from './sources.ts';
+
+const ALL = allTests(ROOT);
+const NAMES = ALL.map(({ name }) => name);
+const testNamed = (wanted: string) => ALL.find(({ name }) => name === wanted) ?? expect.fail(wanted);
+
+describe('the tables', () => {
+  const named = Object.values(COVERS).flatMap((names) => names.split(' '));
+
+  it('name only tests, suites and folders that exist', () => {
+    const tests = [...Object.values(PARTS).flat(), ...Object.values(FEATURES).flatMap(testsIn)];
+    expect([...tests, ...Object.keys(readRecord(ROOT).tests)].filter((name) => !NAMES.includes(name))).toEqual([]);
+    expect(named.filter((name) => !NAMES.includes(name) && !(name in SUITES))).toEqual([]);
+    expect(Object.keys(COVERS).filter((folder) => !existsSync(join(ROOT, folder)))).toEqual([]);
+    expect(new Set(NAMES).size).toBe(NAMES.length);
+  });
+
+  it('give every source file a test, and every test a source folder', () => {
+    expect(sourcesBelow('src').flatMap(({ path }) => (folderOf(path) === undefined ? [path] : []))).toEqual([]);
+    const idle = ALL.filter(({ name, suite }) => !named.includes(name) && !named.includes(suite));
+    expect(idle.map(({ name }) => name)).toEqual([]);
+  });
+
+  it('have a make target for each suite', () => {
+    const makefile = readFileSync(join(ROOT, 'Makefile'), 'utf8');
+    expect(Object.keys(SUITES).filter((suite) => !makefile.includes(`\ntest-${suite}:`))).toEqual(['main']);
+  });
+
+  it('let the manual say passed only if every test of a cell has', () => {
+    const entry = (outcome: Entry['outcome']) => ({ outcome, commit: '', seconds: 0, sources: '' });
+    const record = { tests: { a: entry('passed'), b: entry('failed'), c: entry('skipped') } };
+    const cells = ['a', 'a b', 'a c', 'a d', undefined].map((names) => cellOf(names, record));
+    expect(cells).toEqual(['**passed**', '**failed**', 'no record', 'no record', 'never']);
+  });
+});
+
+describe.skipIf(!hasProgram('git'))('a run', () => {
+  const TESTS = ['change/etcd', 'change/scale', 'loss/quorum', 'adopt/restore'].map(testNamed);
+  const [RESTORE, RECOVERY] = ['src/backup/restore-kubeadm/a.ts', 'src/change/recovery/a.ts'];
+  let root: string;
+  const git = (...argv: string[]) =>
+    execFileSync(
+      'git',
+      ['-c', 'user.name=t', '-c', 'user.email=t@example.com', '-c', 'commit.gpgSign=false', ...argv],
+      {
+        cwd: root,
+      },
+    );
+  const write = (path: string, text: string) => {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  };
+  const states = () => TESTS.map((test) => stateOf(test, readRecord(root), readSources(root)));
+  const chosen = (...words: string[]) => choose(root, TESTS, words).map(({ name }) => name);
+
+  /** Returns what happened. A test passes unless `outcomes` names it. */
+  async function run(outcomes: Record<string, () => Entry['outcome'] | undefined> = {}, only?: readonly Test[]) {
+    const log: string[] = [];
+    const runner = {
+      run: async ({ name }: Test, handsOver: boolean) => {
+        log.push(handsOver ? `${name}, handing over` : name);
+        return (outcomes[name] ?? (() => 'passed' as const))();
+      },
+      removeCluster: async () => void log.push('down'),
+      save: writeRecord.bind(undefined, root),
+    };
+    await runTests(root, only ?? remaining(root, TESTS), runner, only === undefined);
+    return log;
+  }
+
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), 'quorate-regression-'));
+    for (const path of [RESTORE, RECOVERY, ...TESTS.map((test) => test.path)]) write(path, 'one');
+    git('init', '--quiet');
+    git('add', '.');
+    git('commit', '--quiet', '--message', 'first');
+  });
+  afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+  it('goes on after a failure, on a new cluster', async () => {
+    expect(await run({ 'change/scale': () => 'failed' })).toEqual([
+      ...['down', 'change/etcd, handing over', 'change/scale, handing over'],
+      ...['down', 'loss/quorum', 'adopt/restore'],
+    ]);
+    expect([states(), readRecord(root).next]).toEqual([['passed', 'failed', 'passed', 'passed'], undefined]);
+    expect(chosen('failed')).toEqual(['change/scale']);
+    expect(renderParts(TESTS, readRecord(root))).toMatch(/basics +1 of 2 .* change\/scale\n.*total +3 of 4/s);
+  });
+
+  it('resumes at the file where it stopped, after an edit, a rerun of another file, and in another clone', async () => {
+    await run({ 'loss/quorum': () => undefined });
+    await run({}, [testNamed('change/etcd')]);
+    write(RECOVERY, 'two');
+    git('add', '.');
+    git('commit', '--quiet', '--message', 'second');
+    const first = root;
+    git('clone', '--quiet', '.', `${first}-clone`);
+    root = `${first}-clone`;
+    rmSync(first, { recursive: true });
+    expect(await run()).toEqual(['down', 'loss/quorum', 'adopt/restore']);
+    expect(remaining(root, TESTS)).toEqual(TESTS);
+  });
+
+  it.each<[string, () => void]>([
+    ['edited', () => write(RESTORE, 'two')],
+    ['added', () => write(RESTORE.replace('a.ts', 'b.ts'), 'one')],
+    ['deleted', () => rmSync(join(root, RESTORE))],
+  ])('is outdated only where a covered file was %s', async (_what, change) => {
+    expect(states()).toEqual(TESTS.map(() => 'never ran'));
+    await run();
+    change();
+    expect(states()).toEqual(['passed', 'passed', 'passed', 'outdated']);
+    expect(chosen('outdated')).toEqual(['adopt/restore']);
+    const status = renderStatus(TESTS, readRecord(root), readSources(root));
+    expect(status).toMatch(/adopt\/restore +outdated .* src\/backup\/restore-kubeadm\n/);
+  });
+
+  it('counts for what was tested, whatever was committed', async () => {
+    write(RECOVERY, 'two');
+    await run();
+    git('commit', '--quiet', '--all', '--amend', '--message', 'rewritten');
+    expect(chosen('outdated')).toEqual([]);
+    write(RECOVERY, 'one');
+    write('test/change/etcd.test.ts', 'two');
+    expect(chosen('outdated')).toEqual(['change/etcd', 'loss/quorum', 'adopt/restore']);
+  });
+
+  it('does not count a test during which its sources changed', async () => {
+    const editing = () => {
+      write(RESTORE, 'two');
+      return 'passed' as const;
+    };
+    await run({ 'adopt/restore': editing });
+    write(RESTORE, 'one');
+    expect(chosen('outdated')).toEqual(['adopt/restore']);
+  });
+
+  it('chooses by part, suite and test, and refuses other words', () => {
+    expect(chosen('adoption', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/scale', 'adopt/restore']);
+    expect(() => chosen('chnage')).toThrow(/chnage .* basics/);
+  });
+
+  it('keeps a damaged record as it is', async () => {
+    write(RECORD_PATH, '<<<<<<< HEAD');
+    await expect(run()).rejects.toThrow(`git checkout HEAD -- ${RECORD_PATH}`);
+    expect(readFileSync(join(root, RECORD_PATH), 'utf8')).toBe('<<<<<<< HEAD');
+  });
+});
