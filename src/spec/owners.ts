@@ -52,6 +52,13 @@ export function isOurs(spec: ClusterSpec, part: Part): boolean {
   return ownerOf(spec, part) === 'quorate';
 }
 
+/** What writes the files of a machine's Kubernetes: quorate itself, or kubeadm. */
+export type BackendId = 'own' | 'kubeadm';
+
+export function backendId({ adopted }: ClusterSpec): BackendId {
+  return adopted === undefined ? 'own' : 'kubeadm';
+}
+
 /** What identifies an adopted cluster, for marks and guards. Undefined for a cluster that quorate built. */
 export function identityOf({ adopted }: ClusterSpec): Pick<Adoption, 'id' | 'ca'> | undefined {
   return adopted && { id: adopted.id, ca: adopted.ca };
