@@ -21,6 +21,7 @@ const SLOW = [
   'backup/kubeadm-backup',
   'backup-archive/keys',
   'bench/growth',
+  'change/lifecycle/contract.mocks',
   'change/machine/wipe-mounts',
   'cli/bundle',
   'cluster/health/service-access',

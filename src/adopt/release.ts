@@ -1,9 +1,10 @@
 // Removes what quorate has added to an adopted cluster. The cluster keeps running.
 
+import { AWAITED } from '../change/applications/record.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { refuseOtherCluster } from '../change/engine/guard-adopted.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { deleteProgress } from '../change/machine/reboot-progress.ts';
+import { REBOOTS } from '../change/machine/reboot-progress.ts';
 import { releaseMachine, stopTimers } from '../change/machine/release-machine.ts';
 import { type DriverOptions, type OpenCluster, openFleet } from '../change/open-cluster.ts';
 import { deleteRecord, readRecords } from '../cluster/charts/record.ts';
@@ -125,7 +126,8 @@ async function removeStored(ctx: Context, { fleet, observed }: OpenCluster): Pro
         members.map(({ name }) => fleet.machine(name)),
         (member) => member.exec(ctx, etcdctl('del', '--prefix', prefix)),
       ),
-    'the record of an unfinished reboot': async () => deleteProgress(await connectKube(ctx, fleet)),
+    'the record of an unfinished reboot': async () => REBOOTS.delete(await connectKube(ctx, fleet)),
+    'the record of awaited applications': async () => AWAITED.delete(await connectKube(ctx, fleet)),
     'the records of spec.addons': async () => {
       const kube = await connectKube(ctx, fleet);
       const api = apiOf(ctx, () => kube);

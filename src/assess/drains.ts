@@ -1,5 +1,6 @@
-// What drains do to Services, for plans and `quorate node drain`.
+// What drains do to Services and workloads, for plans and `quorate node drain`.
 import type { KubeClient } from '../cluster/kube/client.ts';
+import { quorum } from '../cluster/quorum.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
 import { scaledTimeout } from '../core/scaled-timeout.ts';
@@ -9,14 +10,17 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { recordCluster } from './collect/record.ts';
 import type { Impact } from './findings.ts';
-import { type Cluster, indexCluster } from './model/cluster.ts';
+import { type Cluster, indexCluster, type Pod, type Workload } from './model/cluster.ts';
 import { scenarioOf, simulate } from './model/failures.ts';
+import { poolOf } from './model/pools.ts';
 import { isOutage, listOf, objectName, outcomeOf, reasonOf } from './report/words.ts';
 
 /** All texts are safe for a terminal. */
 export interface DrainForecast {
   /** The Services that lose all their endpoints, as `namespace/name`. */
   readonly interrupts: readonly { readonly service: string; readonly text: string }[];
+  /** Workloads without a Service that stop, and StatefulSets that lose their majority. */
+  readonly outages: readonly string[];
   /** PodDisruptionBudgets that never let the drain end. */
   readonly blockers: readonly string[];
   /** A warning, if the Services could not be checked. It does not name the node. */
@@ -25,6 +29,8 @@ export interface DrainForecast {
 
 const DEADLINE_MS = 30_000;
 const NAMED = 8;
+/** Nothing waits for Jobs, and plans already name pods without a controller. */
+const NOT_WORKLOADS = /^(Service|Job|CronJob|Pod|Cluster)$/;
 
 /** A plan has one client, so all its drains share one recording. */
 const clusters = new WeakMap<KubeClient, Promise<Cluster>>();
@@ -40,24 +46,66 @@ async function readCluster(ctx: Context, kube: KubeClient): Promise<Cluster> {
   return indexCluster(recording);
 }
 
-/** For a drain of this node alone, with the pods where they are. Throws only ABORTED. */
-export async function forecastDrain(ctx: Context, kube: KubeClient, node: string): Promise<DrainForecast> {
+export interface DrainConditions {
+  /** The drain evicts a workload's last ready pod only once another runs. */
+  readonly isPaced?: boolean;
+  /** Nodes that stay drained meanwhile. */
+  readonly others?: readonly string[];
+}
+
+/** With the pods where they are. Throws only ABORTED. */
+export async function forecastDrain(
+  ctx: Context,
+  kube: KubeClient,
+  node: string,
+  { isPaced = false, others = [] }: DrainConditions = {},
+): Promise<DrainForecast> {
   const reading = clusters.get(kube) ?? readCluster(ctx, kube);
   clusters.set(kube, reading);
   try {
     const cluster = await reading;
     // A machine without a Node has no pods to evict.
-    if (!cluster.nodes.has(node)) return forecastOf([]);
-    const { impacts } = scenarioOf(cluster, simulate(cluster, { kind: 'drain', loss: { nodes: [node] } }, {}));
-    return escapeControlCharacters(forecastOf(impacts));
+    if (!cluster.nodes.has(node)) return forecastOf([], []);
+    const scenario = scenarioOf(cluster, simulate(cluster, { kind: 'drain', loss: { nodes: [node] } }, {}));
+    const impacts = scenario.impacts.filter((impact) => !(isPaced && isAvoidedByPacing(cluster, impact)));
+    return escapeControlCharacters(forecastOf(impacts, lostMajorities(cluster, node, others, isPaced)));
   } catch (error) {
     throwIfAborted(ctx);
     const unknown = `it is unknown which Services the drains interrupt: ${firstLine(messageOf(error))}`;
-    return escapeControlCharacters({ interrupts: [], blockers: [], unknown });
+    return escapeControlCharacters({ interrupts: [], outages: [], blockers: [], unknown });
   }
 }
 
-function forecastOf(impacts: readonly Impact[]): DrainForecast {
+/** The replacements can run elsewhere, and the subject has a workload with several ready pods. */
+function isAvoidedByPacing({ subjects }: Cluster, { cause, subject }: Impact): boolean {
+  const groups = cause === 'all-replicas' ? subjects.find(({ name }) => name === subject)?.groups : undefined;
+  return groups?.some(({ workload }) => readyPods(workload).length > 1 && workload.accepted === undefined) ?? false;
+}
+
+function readyPods({ groups }: Workload): readonly Pod[] {
+  return groups.flatMap(({ pods }) => pods.filter(({ serving }) => serving));
+}
+
+/** StatefulSets that have a majority, and lose it: pods are not ready, or cannot run anywhere else meanwhile. */
+function lostMajorities(cluster: Cluster, node: string, others: readonly string[], isPaced: boolean): string[] {
+  const gone = [node, ...others];
+  const here = new Set(
+    (cluster.nodes.get(node)?.pods ?? []).flatMap(({ serving, group }) => (serving ? group.workload : [])),
+  );
+  return [...here].flatMap((workload) => {
+    const size = workload.recorded?.replicas ?? 0;
+    if (workload.controller !== 'stateful' || workload.accepted !== undefined || size < 3) return [];
+    const ready = readyPods(workload);
+    const leaving = ready.filter((pod) => gone.includes(pod.node?.name ?? ''));
+    const pinned = leaving.filter(({ group }) => poolOf(group).nodes.every(({ name }) => gone.includes(name)));
+    const left = ready.length - (isPaced ? Math.max(1, pinned.length) : leaving.length);
+    const text = `${objectName(workload.name)} loses its majority: ${left} of ${size} pods stay ready`;
+    return ready.length >= quorum(size) && left < quorum(size) ? text : [];
+  });
+}
+
+function forecastOf(impacts: readonly Impact[], majorities: readonly string[]): DrainForecast {
+  const workloads = impacts.filter((impact) => !NOT_WORKLOADS.test(impact.subject.kind) && isOutage(impact));
   const services = impacts.filter((impact) => impact.subject.kind === 'Service' && isOutage(impact));
   // Plans already name pods without a controller.
   const blocked = impacts.filter(({ blocksDrain, cause }) => blocksDrain && cause !== 'bare-pod');
@@ -66,6 +114,10 @@ function forecastOf(impacts: readonly Impact[]): DrainForecast {
       service: `${impact.subject.namespace}/${impact.subject.name}`,
       text: `interrupts ${objectName(impact.subject)} (${outcomeOf(impact)}): ${reasonOf(impact)}`,
     })),
+    outages: [
+      ...majorities,
+      ...workloads.map((impact) => `${objectName(impact.subject)} stops (${outcomeOf(impact)}): ${reasonOf(impact)}`),
+    ],
     blockers: blocked.map(({ subject, why }) => `is blocked by ${objectName(subject)}: ${why}`),
   };
 }

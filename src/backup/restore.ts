@@ -12,6 +12,7 @@ import {
 import { openFleet } from '../change/open-cluster.ts';
 import { finishChange } from '../change/phases/finish-change.ts';
 import { formCluster } from '../change/phases/form-cluster.ts';
+import { checkRestoredVolumes } from '../change/phases/guard-volumes.ts';
 import { prepareHost } from '../change/phases/prepare-host.ts';
 import { prepareMachines } from '../change/phases/prepare-machines.ts';
 import { rollWorkers } from '../change/phases/roll-workers.ts';
@@ -112,6 +113,7 @@ async function ownPlan(
     restoreMembers(source),
     compareData(source),
     startApiServers(source),
+    checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
   ];
   const rest = [formCluster, rollWorkers, finishChange, verifyRestore(source)];

@@ -32,6 +32,7 @@ import { createToolbox, type ToolboxOptions } from './engine/toolbox.ts';
 import { ensureReleaseKnown } from './known-release.ts';
 import { type DriverOptions, type OpenCluster, observeWithRetries, openFleet } from './open-cluster.ts';
 import type { Phase } from './step.ts';
+import { type AffectedVolume, volumesIn } from './volumes/affected.ts';
 
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
   /** Called with the plan before any change; throws to decline. Not called for an empty plan. */
@@ -65,6 +66,8 @@ export interface ChangePlan<T = unknown> {
   readonly expected?: (observed: Observed) => Observed;
   /** The API is down or about to be replaced, so the plan does not use it. */
   readonly ignoresApi?: boolean;
+  /** The plan repairs a broken cluster, so it waits for no application. Default: ignoresApi. */
+  readonly isRepair?: boolean;
 }
 
 export interface AppliedChange<T> {
@@ -83,6 +86,8 @@ export interface ChangeReport {
   readonly conditions: readonly CheckedCondition[];
   /** Unreachable machines. */
   readonly skipped: PlanReport['skipped'];
+  /** The volumes whose data the change has deleted or orphaned, or has found lost. */
+  readonly volumes?: readonly AffectedVolume[];
   readonly durationMs: number;
 }
 
@@ -149,6 +154,7 @@ async function apply<T>(
   const health = plan.rest ? await settle(ctx, cluster, steps > 0, settings) : undefined;
   // A machine may have stopped answering since the plan was made.
   const lost = health === undefined ? [] : skippedMachines(spec, health.observed);
+  const volumes = volumesIn([...agreed.phases.flatMap((phase) => phase.steps), ...results]);
   const report = {
     cluster: spec.name,
     endpoint: publicUrl(spec.endpoint),
@@ -156,6 +162,7 @@ async function apply<T>(
     phases,
     conditions: health?.conditions ?? [],
     skipped: [...agreed.skipped, ...lost.filter(({ name }) => !findByName(agreed.skipped, name))],
+    ...(volumes.length === 0 ? {} : { volumes }),
     durationMs: Date.now() - start,
   };
   return { report, results: results as T[] };
@@ -227,7 +234,8 @@ function run(
       ctx.emit('note', { text: 'the cluster has changed since the plan was made' });
       await settings.confirm?.(planReport(fleet.spec, observed, await explainPlan(ctx, fleet, planned)));
     }
-    return applyPhases(alone, createToolbox(fleet, settings), observed, [...plan.phases, ...(plan.rest ?? [])]);
+    const tools = createToolbox(fleet, settings, plan.isRepair ?? plan.ignoresApi);
+    return applyPhases(alone, tools, observed, [...plan.phases, ...(plan.rest ?? [])]);
   });
 }
 

@@ -2,15 +2,8 @@ import type { ObservedPart } from '../cluster/observe/observe.ts';
 import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import type { Toolbox } from './toolbox.ts';
-
-/** What the quorum gate counts while a step runs. */
-export interface Disruption {
-  /** The machine whose etcd member is down, leaves, or becomes a voter. */
-  readonly machine: string;
-  /** restart: the step returns only when the member is back. */
-  readonly kind: 'restart' | 'remove' | 'promote';
-}
+import type { Disruption, Toolbox } from './toolbox.ts';
+import type { AffectedVolume } from './volumes/affected.ts';
 
 /** The lane for changes of running machines, one at a time. */
 export const SERIAL_LANE = 'one-at-a-time';
@@ -22,6 +15,7 @@ export type StepDetail =
   | string
   | { readonly text: string; readonly reverts: string }
   | { readonly warning: string }
+  | { readonly text: string; readonly volume: AffectedVolume }
   /** A Service that the step's drain interrupts. Without `text`, it has no line of its own. */
   | { readonly text?: string; readonly interrupts: string };
 

@@ -7,11 +7,20 @@ import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { SharedMaterial } from '../pki/shared.ts';
-import type { Disruption } from './step.ts';
+import type { RunState } from './applications/run-state.ts';
+
+/** What the quorum gate counts while a step runs. */
+export interface Disruption {
+  /** The machine whose etcd member is down, leaves, or becomes a voter. */
+  readonly machine: string;
+  /** restart: the step returns only when the member is back. */
+  readonly kind: 'restart' | 'remove' | 'promote';
+}
 
 /** What the steps of a run share. Each part is made on first use. */
 export interface Toolbox {
   readonly fleet: Fleet;
+  readonly run: RunState;
   /** Downloads what the cache does not have. */
   artifacts(ctx: Context, wanted: readonly Artifact[]): Promise<readonly CachedArtifact[]>;
   /** The user's offline bundle, which also has packages for machines. */

@@ -10,13 +10,15 @@ import { formatDuration } from '../core/wait.ts';
 import type { Result } from './command.ts';
 import type { ConfirmationPrompt } from './confirm.ts';
 import { originsLine } from './screens/origins.ts';
-import { planWarnings, renderPlan } from './screens/plan-screen.ts';
+import { planVolumes, planWarnings, renderPlan } from './screens/plan-screen.ts';
 import { uncopiedKeyLines } from './screens/uncopied-key.ts';
+import { volumeClause, volumeResults } from './screens/volumes.ts';
 import type { Session } from './session.ts';
 
 /** Shows the plan and asks. With --yes it only shows the warnings. */
 export function confirmPlan(session: Session): (plan: PlanReport) => Promise<void> {
-  return (plan) => session.confirm(`Apply this plan to cluster ${plan.cluster}?`, planSummary(plan));
+  return (plan) =>
+    session.confirm(`Apply this plan to cluster ${plan.cluster}${volumeClause(planVolumes(plan))}?`, planSummary(plan));
 }
 
 export function planSummary(plan: PlanReport): ConfirmationPrompt {
@@ -65,6 +67,7 @@ function renderChange(
     `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`)),
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
+    ...volumeResults(report.volumes, theme),
     ...(backupKey === undefined ? [] : ['', ...uncopiedKeyLines(backupKey, theme)]),
     ...(changes === 0 ? [] : next),
     ...(components === undefined ? [] : ['', originsLine(components, theme)]),

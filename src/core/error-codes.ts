@@ -259,6 +259,11 @@ export const ERRORS = {
     hint: 'run: quorate etcd alarms',
   },
   ETCD_UNAVAILABLE: { family: 'etcd', meaning: 'no etcd member responds', hint: 'run: quorate recover' },
+  APPLICATIONS_NOT_READY: {
+    family: 'kube',
+    meaning: 'a run stopped because workloads or objects of rollingUpdate.waitFor were not healthy in time',
+    hint: 'run the same command again to resume; see docs/guides/applications.md',
+  },
   DRAIN_BLOCKED: {
     family: 'kube',
     meaning: 'pods could not be evicted from a node; each is listed with the reason',

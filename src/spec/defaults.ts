@@ -18,6 +18,7 @@ export const DEFAULTS = {
   /** Enough for two health checks 10 s apart, and their timeout. */
   detectionSeconds: 30,
   maxUnavailable: '10%',
+  applicationTimeoutMinutes: 10,
   sshPort: 22,
 } as const;
 

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { hidePasswords } from '../core/redact.ts';
 import { decodeText, withUnixLines } from '../core/user-text.ts';
+import { loadCel } from './cel.ts';
 import { attributeToBadCharacters, checkCharacters } from './characters.ts';
 import { checkSemantics } from './checks/index.ts';
 import { readDocument, type SpecDocument } from './document.ts';
@@ -32,6 +33,7 @@ export interface LoadedSpec {
 /** Throws SPEC_NOT_FOUND, SPEC_INVALID, and SPEC_UNSUPPORTED if a valid file uses an unsupported feature. */
 export async function loadSpec(path: string, options: ParseOptions = {}): Promise<LoadedSpec> {
   const text = await readSpecFile(path);
+  if (text.includes('waitFor')) await loadCel();
   const { spec, warnings } = parseSpec(text, path, { today: isoDate(), ...options });
   return { spec: Object.freeze({ ...spec, file: resolve(path) }), warnings };
 }

@@ -5,6 +5,7 @@ import { memoizeByObject } from '../core/per-object.ts';
 import type { ApplicationSettings } from './applications.ts';
 import type { AddonEntry } from './charts.ts';
 import type { ComponentSettings, ConfigFields, ExtraArgs } from './component-settings.ts';
+import type { RollingUpdate } from './rolling-update.ts';
 
 /** Only control planes and workers are Kubernetes nodes (isNode). */
 export type Role = 'control-plane' | 'worker' | 'etcd' | 'loadbalancer';
@@ -229,8 +230,7 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly failover: 'default' | 'fast';
   /** Absent if the factor is 1. */
   readonly timeFactor?: number;
-  /** Read it through change/machine/worker-lanes.ts. */
-  readonly rollingUpdate?: { readonly maxUnavailable?: number | string };
+  readonly rollingUpdate?: RollingUpdate;
   /** argv for the operator's host. It may name credentials, so it is not exported. */
   readonly powerOffCommand?: readonly string[];
   readonly monitoring: MonitoringSpec;

@@ -1,9 +1,10 @@
 // From kubeadm and back, under a client that writes: one control plane becomes three although the operator is killed,
-// the cluster is upgraded, loses its first machine and is released, and kubeadm can still upgrade it.
+// the cluster is upgraded and rebooted, loses its first machine and is released, and kubeadm can still upgrade it.
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { EndpointClients } from '../../src/change/endpoint/clients.ts';
 import { interrupt, type Place } from '../support/interrupt.ts';
+import { startLedger, withLedgerClients } from '../support/ledger.ts';
 import { until } from '../support/wait.ts';
 import { dnsNodes, planned, serverOf } from './support/clients.ts';
 import { awaitSettled } from './support/kubeadm.ts';
@@ -88,6 +89,20 @@ describe('A: one control plane without an endpoint', () => {
     expect(versions.split(' ')).toEqual(hosts.present.map(() => NEW));
     expect(await onAll('apt-mark showhold | xargs')).toEqual(hosts.present.map(() => 'kubeadm kubectl kubelet\n'));
     expect(await kubectl('-n kube-system get configmap coredns -o yaml')).toContain(OWNERS_ZONE);
+  });
+
+  it('is rebooted, and a database keeps its quorum', async () => {
+    const kubeconfig = await cluster.run('kubeconfig');
+    const addresses = hosts.present.map((host) => hosts.address(host));
+    const ledger = { kubeconfig, version: NEW, nodes: ['cp2', 'cp3', 'w1'], addresses };
+    await startLedger(ledger);
+    await withLedgerClients(ledger, async () => {
+      const reboot = cluster.run('machine', 'reboot', '--yes');
+      await hosts.asFirmware(reboot);
+      await reboot;
+    });
+    writer?.mark('the reboot');
+    await kubectl('delete namespace ledger');
   });
 
   it('lets the first machine go once the pod network has moved', async () => {

@@ -1,21 +1,25 @@
 // Applications through reboots and failures: all machines reboot under load, a worker is patched, another is fenced,
-// and the drills for applications run. Times are printed, not asserted.
+// the drills for applications run, and a worker with volumes is replaced. Times are printed, not asserted.
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { beforeAll, expect, it, vi } from 'vitest';
+import type { ChangeReport } from '../../src/change/change-cluster.ts';
 import type { RebootReport } from '../../src/cli/commands/machine/reboot.ts';
+import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
 import type { V1Node, V1Pod, V1Service } from '../../src/cluster/kube/api-types.ts';
 import { isReady } from '../../src/cluster/kube/pods.ts';
 import type { StatusReport } from '../../src/cluster/status.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { workloadPod } from '../../src/drills/probes/workload.ts';
 import { loadSpec } from '../../src/spec/load.ts';
-import { CLUSTER_FILE, json, mustOnMachine, onCluster, quorate, start } from '../support/cli.ts';
+import { ADDRESSES, CLUSTER_FILE, json, mustOnMachine, onCluster, quorate, start, VERSION } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { apply, get, kubectl, type List } from '../support/kubectl.ts';
+import { type LedgerSite, loadEtcdImage, startLedger, withLedgerClients } from '../support/ledger.ts';
 import { underLoad } from '../support/load.ts';
 import { startRequests } from '../support/retrying-client.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
+import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 
 vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'test/clusters/reboot.yaml'));
@@ -52,7 +56,6 @@ beforeAll(async () => {
       ...pods('web', { ...pod, containers, terminationGracePeriodSeconds: 10 }),
     }),
     object('apps/v1', 'StatefulSet', 'db', pods('db', pod)),
-    object('policy/v1', 'PodDisruptionBudget', 'web', { minAvailable: 1, selector: { matchLabels: { app: 'web' } } }),
     object('v1', 'Service', 'web', {
       type: 'LoadBalancer',
       selector: { app: 'web' },
@@ -64,6 +67,14 @@ beforeAll(async () => {
     }),
   );
   await kubectl(['rollout', 'status', 'deployment/web', '--timeout=10m']);
+});
+
+let ledger: LedgerSite;
+beforeAll(async () => {
+  const addresses = Object.values(ADDRESSES);
+  ledger = { kubeconfig: await onCluster('kubeconfig'), version: VERSION, nodes: ['cp3', 'w1', 'w2'], addresses };
+  await loadEtcdImage(CLUSTER_FILE, VERSION, ['w1', 'w2']);
+  await startLedger(ledger);
 });
 
 /** Kills `machine reboot` when its second machine has gone down. */
@@ -78,19 +89,20 @@ async function killedReboot(): Promise<void> {
   expect(signal, all.slice(-3000)).toBe('SIGKILL');
 }
 
-it('reboots every machine once, although quorate is killed, and no client notices', async () => {
+it('reboots every machine once, although quorate is killed, and neither clients nor a database notice', async () => {
   const hostBoot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8');
   const before = await Promise.all(MACHINES.map(bootsOf));
   const urls = [await addressOf('web'), await addressOf('traefik', '-n', 'traefik')].map((ip) => `http://${ip}/health`);
   for (const url of urls) await until(`${url} responds`, async () => (await fetch(url)).ok || undefined);
   const clients = urls.map(startRequests);
   try {
-    await underLoad('reboot', async () => {
+    const reboot = async () => {
       await killedReboot();
       const { machines, durationMs } = await json<RebootReport>('machine', 'reboot', '--yes');
       print(`resumed for ${durationMs} ms: ${JSON.stringify(machines)}`);
       expect(machines.filter(({ earlier }) => earlier !== undefined)).toHaveLength(1);
-    });
+    };
+    await withLedgerClients(ledger, async () => void (await underLoad('reboot', reboot)));
   } finally {
     const reports = await Promise.all(clients.map((client) => client.stop()));
     print(`at the LoadBalancer address, then through the gateway: ${JSON.stringify(reports)}`);
@@ -99,9 +111,93 @@ it('reboots every machine once, although quorate is killed, and no client notice
   expect(await Promise.all(MACHINES.map(bootsOf))).toEqual(before.map((boots) => boots + 1));
   expect(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')).toBe(hostBoot);
   expect((await nodes()).filter(({ spec }) => spec?.unschedulable)).toEqual([]);
-  expect(await kubectl(['get', 'configmap', '-n', 'kube-system', 'quorate-reboot', '--ignore-not-found'])).toBe('');
+  expect(
+    await kubectl(['get', 'configmap', '-n', 'kube-system', 'quorate-reboot', 'quorate-awaited', '--ignore-not-found']),
+  ).toBe('');
   expect(await fixes()).toEqual([]);
   await expectHealthy();
+});
+
+it('stops while a custom resource is degraded, and the same command finishes later', async () => {
+  const names = { kind: 'Volume', plural: 'volumes' };
+  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+  const versions = [{ name: 'v1beta2', served: true, storage: true, schema }];
+  const spec = { group: 'longhorn.io', scope: 'Namespaced', names, versions };
+  const metadata = { name: 'volumes.longhorn.io' };
+  await apply({ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition', metadata, spec });
+  await kubectl(['wait', '--for=condition=Established', `crd/${metadata.name}`]);
+  const report = (robustness: string) =>
+    apply({
+      apiVersion: 'longhorn.io/v1beta2',
+      kind: 'Volume',
+      metadata: { name: 'data' },
+      status: { state: 'attached', robustness },
+    });
+  await report('healthy');
+  // An expression of the file replaces the built-in check, and has a timeout of its own.
+  const expr = "status.state != 'attached' || status.robustness == 'healthy'";
+  const waitFor = [{ apiVersion: 'longhorn.io/v1beta2', kind: 'Volume', expr, timeout: '5s' }];
+  const file = await variant((document) => document.setIn(['spec', 'rollingUpdate'], { waitFor }));
+  const before = await bootsOf('cp1');
+  const run = start(['machine', 'reboot', 'cp1', '--yes', '-f', file]);
+  await until('cp1 is cordoned', async () => (await get<V1Node>('node', 'cp1')).spec?.unschedulable || undefined);
+  await until('the volume is degraded', () => report('degraded').then(() => true));
+  const { exitCode, all } = await run;
+  print(all);
+  expect([exitCode, /Volume default\/data: .*APPLICATIONS_NOT_READY/s.test(all)]).toEqual([7, true]);
+  const builtIn = await attempt('plan');
+  expect(builtIn.stdout).toContain('wait until its applications have recovered');
+  await report('healthy');
+  expect((await quorate(['machine', 'reboot', 'cp1', '--yes', '-f', file])).exitCode).toBe(0);
+  expect([await bootsOf('cp1'), await fixes()]).toEqual([before + 1, []]);
+  await kubectl(['delete', 'crd', metadata.name]);
+});
+
+it('names the volumes that a replaced worker loses, and their pods stay Pending until they are given up', async () => {
+  const pod = workloadPod((await loadSpec(CLUSTER_FILE)).spec) as { containers: { volumeMounts: object[] }[] };
+  const containers = pod.containers.map((one) => ({
+    ...one,
+    volumeMounts: [...one.volumeMounts, { name: 'data', mountPath: '/data' }],
+  }));
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '2Gi' } } };
+  const template = {
+    metadata: { labels: { app: 'notes' } },
+    spec: { ...pod, containers, nodeSelector: { 'kubernetes.io/hostname': 'w2' } },
+  };
+  const spec = {
+    selector: { matchLabels: { app: 'notes' } },
+    template,
+    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
+  };
+  await apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'notes' }, spec });
+  const notesRun = () =>
+    until('notes-0 is ready', async () => isReady(await get<V1Pod>('pod', 'notes-0')) || undefined);
+  await notesRun();
+  expect((await attempt('machine', 'replace', 'w2')).stderr).toMatch(
+    /and delete the data of .*default\/data-notes-0 \(2Gi on w2\)/,
+  );
+  const { volumes = [] } = await json<ChangeReport>('machine', 'replace', 'w2', '--yes');
+  const lost = volumes.map(({ claim, size, machine, data }) => `${claim} ${size} ${machine} ${data}`);
+  expect(lost.sort()).toEqual(['default/data-notes-0 2Gi w2 deleted', 'ledger/data-ledger-2 1Gi w2 deleted']);
+  for (const [namespace, name] of [
+    ['default', 'notes-0'],
+    ['ledger', 'ledger-2'],
+  ] as const) {
+    const { metadata, status } = await get<V1Pod>('pod', '-n', namespace, name);
+    const selector = `involvedObject.uid=${metadata?.uid},reason=FailedMount`;
+    await until(
+      `${name} cannot mount its volume`,
+      async () => (await kubectl(['get', 'events', '-n', namespace, '--field-selector', selector])) || undefined,
+    );
+    expect(status?.phase).toBe('Pending');
+  }
+  print((await attempt('recover')).stdout);
+  const { situations } = JSON.parse((await attempt('recover', '-o', 'json')).stdout) as Diagnosis;
+  expect(situations.map(({ id }) => id)).toEqual(['volume-lost', 'volume-lost']);
+  const command = situations.find(({ title }) => title.includes('notes'))?.command ?? '';
+  await kubectl(command.split(' ').slice(2));
+  await notesRun();
+  await kubectl(['delete', 'statefulset/notes', 'namespace/ledger', '--timeout=5m']);
 });
 
 it("moves a StatefulSet's pod off a fenced worker, which returns without it", async () => {

@@ -6,6 +6,7 @@ spec:
   controlPlaneEndpoint: 10.159.0.10:6443
   services: { addresses: [10.159.0.200-10.159.0.209] }
   gateway: true
+  storage: { local: true }
   machines:
     - { name: cp1, role: control-plane, local: {} }
     - { name: cp2, role: control-plane, local: {} }

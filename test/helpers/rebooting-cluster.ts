@@ -8,6 +8,7 @@ import type { Machine } from '../../src/machines/machine.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../src/spec/types.ts';
 import { type ApiAnswer, type ApiRequest, startApi } from './kube-server.ts';
 import { recordingTools } from './recording-tools.ts';
+import { mergePatch } from './simulated-api.ts';
 
 export interface Host {
   boots: number;
@@ -20,18 +21,6 @@ export interface Host {
 }
 
 type Json = Record<string, unknown>;
-
-/** RFC 7386 */
-function mergePatch(target: Json, patch: Json): void {
-  for (const [key, value] of Object.entries(patch)) {
-    if (value === null) delete target[key];
-    else if (typeof value !== 'object' || Array.isArray(value)) target[key] = value;
-    else {
-      target[key] ??= {};
-      mergePatch(target[key] as Json, value as Json);
-    }
-  }
-}
 
 export function podOn(node: string, name: string, kind?: string, more: Partial<V1Pod['spec']> = {}): V1Pod {
   const owner = name.replace(/-\d+$/, '');
@@ -149,6 +138,7 @@ export class RebootingCluster {
 
   #answer({ method, path, query, body }: ApiRequest): ApiAnswer {
     const [, kind, name = ''] = /\/(nodes|pods|configmaps|leases)(?:\/([^/]+))?(?:\/eviction)?$/.exec(path) ?? [];
+    if (kind === 'configmaps' && name === 'quorate-awaited') return undefined;
     if (kind === 'configmaps') return this.#answerProgress(method, body as Json);
     if (kind === 'leases') {
       const renewTime = new Date(this.renewing.has(name) ? ++this.#renewals : 0).toISOString();
@@ -156,7 +146,9 @@ export class RebootingCluster {
     }
     if (kind === 'nodes') {
       if (method === 'PATCH') this.#patchNode(name, body as Json);
-      return { body: name === '' ? { items: Object.values(this.nodes) } : this.nodes[name] };
+      const wanted = query.get('fieldSelector')?.split('=')[1];
+      const items = Object.values(this.nodes).filter(({ metadata }) => !wanted || metadata?.name === wanted);
+      return { body: name === '' ? { items } : this.nodes[name] };
     }
     if (kind !== 'pods') return undefined;
     if (method === 'GET') {
@@ -182,12 +174,12 @@ export class RebootingCluster {
   }
 
   #answerProgress(method: string, body: Json): ApiAnswer {
-    if (method === 'POST') this.progress = {};
+    if (method === 'POST') this.progress = body;
     const { progress } = this;
     if (progress === undefined) return undefined;
     if (method === 'PATCH') mergePatch(progress, body);
     if (method === 'DELETE') this.progress = undefined;
-    if (method === 'PATCH') this.onChange('progress');
+    if (method === 'PATCH' || method === 'POST') this.onChange('progress');
     return { body: progress };
   }
 }

@@ -1,5 +1,6 @@
 // A toolbox for engine tests: no machines, an observation that the test decides.
 
+import { RunState } from '../../src/change/applications/run-state.ts';
 import type { Toolbox } from '../../src/change/toolbox.ts';
 import type { Observed } from '../../src/cluster/observe/observed.ts';
 import { createFleet } from '../../src/machines/fleet.ts';
@@ -13,6 +14,7 @@ const notUsed = async (): Promise<never> => {
 export function makeToolbox(spec: ClusterSpec, observe: () => Observed): Toolbox {
   return {
     fleet: createFleet({ ...spec, machines: [] }, notUsed as never),
+    run: new RunState(),
     artifacts: notUsed,
     shared: notUsed,
     kube: notUsed,

@@ -29,11 +29,16 @@ function attempt(url: string): Promise<string | undefined> {
   });
 }
 
-export function startRequests(url: string): { stop(): Promise<Requests> } {
+/** With several URLs, a failure moves the client to the next one. */
+export function startRequests(where: string | readonly string[]): { stop(): Promise<Requests> } {
+  const urls = [where].flat();
+  let at = 0;
   const report = { made: 0, retried: 0, failed: 0, slowestMs: 0, reasons: {} as Record<string, string> };
   const open = new Set<Promise<void>>();
   const fails = async () => {
-    const error = await attempt(url);
+    const tried = at;
+    const error = await attempt(urls[tried % urls.length] ?? '');
+    if (error !== undefined && at === tried) at += 1;
     if (error !== undefined) report.reasons[error] ??= new Date().toISOString();
     return error !== undefined;
   };

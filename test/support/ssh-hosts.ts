@@ -69,14 +69,8 @@ export function useSshHosts(name: string, prefix: string, { likeUbuntu, ...count
     switchOn: (machine: string) => power.start(ctx, hosts, machineOf(machine)),
     /** False if this host has no package source. */
     installSudo: (machine: string) => installSudo(ctx, lab, local.machine(hosts, machineOf(machine))),
-    /** Switches hosts on again when they go off, as their firmware would; until `done` is settled. */
-    asFirmware: async (done: Promise<unknown>): Promise<void> => {
-      const settled = Promise.allSettled([done]).then(() => true);
-      while (!(await Promise.race([settled, setTimeout(1000, false)]))) {
-        // One may go off in the middle of being looked at.
-        await Promise.allSettled(hosts.machines.map((machine) => power.start(ctx, hosts, machine)));
-      }
-    },
+    asFirmware: (done: Promise<unknown>) =>
+      asFirmware(done, () => hosts.machines.map((machine) => power.start(ctx, hosts, machine))),
     /** A cluster.yaml as an owner of these hosts writes it. */
     clusterFile: (cluster: string, more: { readonly spec?: object; readonly controlPlane?: object } = {}): string =>
       JSON.stringify({
@@ -97,4 +91,11 @@ export function useSshHosts(name: string, prefix: string, { likeUbuntu, ...count
         },
       }),
   };
+}
+
+/** Switches hosts on again when they go off, as their firmware would, until `done` is settled. */
+export async function asFirmware(done: Promise<unknown>, switchOn: () => readonly Promise<unknown>[]): Promise<void> {
+  const settled = Promise.allSettled([done]).then(() => true);
+  // One may go off in the middle of being looked at.
+  while (!(await Promise.race([settled, setTimeout(1000, false)]))) await Promise.allSettled(switchOn());
 }

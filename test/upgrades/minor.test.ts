@@ -3,8 +3,18 @@
 // too. A client reads and writes all the while.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, quorate, start, VERSION } from '../support/cli.ts';
+import {
+  ADDRESSES,
+  CONTROL_PLANES,
+  mustOnMachine,
+  mustRun,
+  PREVIOUS_MINOR,
+  quorate,
+  start,
+  VERSION,
+} from '../support/cli.ts';
 import { interrupt, type Place } from '../support/interrupt.ts';
+import { loadEtcdImage, startLedger, withLedgerClients } from '../support/ledger.ts';
 import { underLoad } from '../support/load.ts';
 import { expectSettings, withSettings } from '../support/settings.ts';
 import { firstToRoll, rollOrder, runningVersions } from '../support/upgrade.ts';
@@ -112,10 +122,14 @@ describe(`${FROM} to ${TO}`, () => {
     expect(await runningVersions(file)).toEqual([FROM]);
   });
 
-  it('survives the death of a machine during its own upgrade: the same command finishes', async () => {
+  it('survives the death of a machine during its own upgrade: the same command finishes, and a database keeps its quorum', async () => {
     await setVersion(TO);
     const victim = await firstToRoll(file);
-    await underLoad('death-of-a-machine', async () => {
+    const kubeconfig = (await on('kubeconfig')).stdout;
+    const ledger = { kubeconfig, version: FROM, nodes: ['cp3', 'w1', 'w2'], addresses: Object.values(ADDRESSES) };
+    await loadEtcdImage(file, FROM, ['w1', 'w2']);
+    await startLedger(ledger);
+    const upgrade = async () => {
       const run = start(['up', '--yes', '-f', file, '-o', 'plain']);
       let isSent = false;
       run.all.on('data', (chunk: Buffer) => {
@@ -127,7 +141,8 @@ describe(`${FROM} to ${TO}`, () => {
       expect(exitCode, all).not.toBe(0);
       for (const phase of ['form-cluster', 'roll-workers', 'finish-change']) await killAt({ phase });
       await on('up', '--yes');
-    });
+    };
+    await withLedgerClients(ledger, async () => void (await underLoad('death-of-a-machine', upgrade)));
     expect(await runningVersions(file)).toEqual([TO]);
     expect(await etcdVersion()).toBe('3.7.0');
     expect((await on('up', '--yes')).stdout).toContain('nothing to do');

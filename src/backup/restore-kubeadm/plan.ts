@@ -1,8 +1,10 @@
 // The restore of a kubeadm cluster: the owner's files and data come back, and nothing is rendered.
+
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { minorVersionNumber } from '../../backup-archive/format.ts';
 import type { ChangePlan } from '../../change/change-cluster.ts';
 import { markMachines } from '../../change/phases/adopt-machines.ts';
+import { checkRestoredVolumes } from '../../change/phases/guard-volumes.ts';
 import { ADOPTION_PHASES } from '../../change/phases/index.ts';
 import { rejoinAdvice, replacedFilesDir } from '../../change/recovery/fence-kubeadm.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -55,6 +57,7 @@ export async function planKubeadmRestore(
     membersPhase(source),
     compareData(source, dataDirs),
     startPhase(source),
+    checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
     ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
     verifyPhase(source),

@@ -108,6 +108,7 @@ async function runLanes(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
         if (result !== undefined) results.push(result);
       } catch (error) {
         failures.push(error);
+        tools.run.hasFailed = true;
       }
     }
   };

@@ -12,8 +12,8 @@ import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
-import type { Disruption, Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Step } from '../step.ts';
+import type { Disruption, Toolbox } from '../toolbox.ts';
 
 /** An election takes a second or two; etcdctl gives up after five. */
 const ETCD_ATTEMPTS = 5;

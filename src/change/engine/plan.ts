@@ -11,7 +11,9 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
 import { incompletePlan } from '../machine/warn-of.ts';
 import { PHASES } from '../phases/index.ts';
-import { type Disruption, isPhaseDue, type Phase, type Step } from '../step.ts';
+import { isPhaseDue, type Phase, type Step } from '../step.ts';
+import type { Disruption } from '../toolbox.ts';
+import type { AffectedVolume } from '../volumes/affected.ts';
 import { refuseImpossibleChanges } from './guard.ts';
 
 /** A phase that has something to do. */
@@ -20,7 +22,7 @@ export interface PlannedPhase {
   readonly steps: readonly PlannedStep[];
 }
 
-interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'interrupts'> {}
+interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'interrupts' | 'volumes'> {}
 
 /** Pure. Throws the errors of refuseImpossibleChanges, and of phases that must not touch a machine. */
 export function makePlan(
@@ -60,12 +62,14 @@ export async function explainPlan(
     const reverts = parts.flatMap((part) => ('reverts' in part ? [part.reverts] : []));
     const warnings = parts.flatMap((part) => ('warning' in part ? [part.warning] : []));
     const interrupts = parts.flatMap((part) => ('interrupts' in part ? [part.interrupts] : []));
+    const volumes = parts.flatMap((part) => ('volume' in part ? [part.volume] : []));
     return {
       ...step,
       ...(lines.length === 0 ? {} : { details: [...(step.details ?? []), ...lines] }),
       ...(reverts.length === 0 ? {} : { reverts }),
       ...(warnings.length === 0 ? {} : { warnings }),
       ...(interrupts.length === 0 ? {} : { interrupts }),
+      ...(volumes.length === 0 ? {} : { volumes }),
     };
   };
   const all = planned.flatMap(({ steps }) => steps);
@@ -87,6 +91,8 @@ export interface PlanStep {
   readonly warnings?: readonly string[];
   /** The Services that lose all their endpoints when the step drains its node, as `namespace/name`. */
   readonly interrupts?: readonly string[];
+  /** The volumes whose data the step deletes or orphans. */
+  readonly volumes?: readonly AffectedVolume[];
   /** The step stops a control plane component or changes etcd membership, so it must pass the quorum gate. */
   readonly disruptive: boolean;
   /** What the gate will count: `3 voters, 1 planned down, tolerance left 0`. */
@@ -116,7 +122,7 @@ export function planReport(spec: ClusterSpec, observed: Observed, planned: reado
   const phases = planned.map(({ phase, steps }) => ({
     id: phase.id,
     title: phase.title,
-    steps: steps.map(({ id, machine, title, why, details, reverts, warnings, interrupts, disruption }) => ({
+    steps: steps.map(({ id, machine, title, why, details, reverts, warnings, interrupts, volumes, disruption }) => ({
       id,
       machine,
       title,
@@ -125,6 +131,7 @@ export function planReport(spec: ClusterSpec, observed: Observed, planned: reado
       reverts,
       warnings,
       interrupts,
+      volumes,
       disruptive: disruption !== undefined,
       ...(disruption === undefined ? {} : { quorum: countVotes(disruption) }),
     })),

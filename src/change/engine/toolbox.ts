@@ -18,6 +18,7 @@ import {
   sharedPathsOf,
 } from '../../pki/shared.ts';
 import { apiServerPortOf, isOurs, requireLevel } from '../../spec/owners.ts';
+import { RunState } from '../applications/run-state.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 
@@ -29,7 +30,7 @@ export interface ToolboxOptions {
   readonly bundle?: BundleOpener;
 }
 
-export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolbox {
+export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}, isRepair = false): Toolbox {
   const shared = once((ctx: Context) => loadShared(ctx, fleet));
   const ca = once(async (ctx: Context) =>
     isOurs(fleet.spec, 'pki') ? (await shared(ctx)).cas.ca.certificate : readCa(ctx, fleet),
@@ -38,6 +39,7 @@ export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}): Toolb
     observe(ctx, { ...fleet, machines }, { parts });
   return {
     fleet,
+    run: new RunState(isRepair),
     artifacts: (ctx, wanted) => pullArtifacts(ctx, wanted, { ...options, registries: fleet.spec.registries }),
     bundle: options.bundle,
     shared,

@@ -1,12 +1,12 @@
 // Joins the new machines of cluster.yaml with kubeadm.
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
 import { sleep } from '../../core/wait.ts';
 import { apiPortOf } from '../../node/layout.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
-import { balancerWaitSteps } from '../machine/external-balancer.ts';
+import { type JoinStage, joinSteps } from '../lifecycle/join.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkJoins, refuseTwoMembers } from './check-joins.ts';
@@ -56,7 +56,6 @@ async function install(ctx: Context, tools: Toolbox, observed: Observed, machine
   await installSoftware(ctx, fleet, machine.name, model, await planSoftware(ctx, fleet, machine.name, facts, model));
 }
 
-/** The etcd members join one after the other before any API server starts, so that there are two only for seconds. */
 const joinControlPlanes: Phase = {
   id: 'kubeadm-join-control-planes',
   title: 'Join control planes with kubeadm',
@@ -66,30 +65,26 @@ const joinControlPlanes: Phase = {
     if (machines.length === 0) return [];
     refuseTwoMembers(spec, observed, machines);
     const view = clusterView(spec, observed);
-    const step = stepMaker(observed, () => SERIAL_LANE);
-    const learners = machines.filter(
-      (one) => runsEtcd(spec, one) && view.machine(one.name).member?.isLearner !== false,
-    );
     const port = apiPortOf(
       controlPlanes(spec)
         .map(({ name }) => view.machine(name).facts?.layout)
         .find((one) => one?.apiServer),
     );
     const advice = backendAdvice(spec, machines, port);
-    return [
-      ...machines.map((machine) =>
-        step(machine, 'prepare', "copy keys and files, and run kubeadm's checks", prepareHost),
-      ),
-      ...learners.map((machine) => ({
-        ...step(machine, 'member', 'join etcd as a learner and be promoted', joinEtcd),
-        disruption: { machine: machine.name, kind: 'promote' as const },
-      })),
-      ...machines.map((machine) =>
-        step(machine, 'start', 'start its API server, controller-manager and scheduler', startNode),
-      ),
-      { ...finishStep(observed, machines, SERIAL_LANE), explain: async () => (advice ? [{ warning: advice }] : []) },
-      ...balancerWaitSteps(spec, observed, machines),
-    ];
+    const stage = (id: string, work: Stage): JoinStage => ({
+      id,
+      why: (machine) => whyOf(observed, machine),
+      run: (ctx, tools, machine) => runOrUndo(ctx, tools, observed, machine, work),
+    });
+    return joinSteps(spec, observed, machines, {
+      prepare: { ...stage('prepare', prepareHost), title: "copy keys and files, and run kubeadm's checks" },
+      member: stage('member', joinEtcd),
+      start: stage('start', startNode),
+      finish: {
+        ...finishStep(observed, machines, SERIAL_LANE),
+        explain: async () => (advice ? [{ warning: advice }] : []),
+      },
+    });
   },
 };
 
@@ -97,18 +92,20 @@ const joinWorkers: Phase = {
   id: 'kubeadm-join-workers',
   title: 'Join workers with kubeadm',
   needs: ['etcd', 'kube'],
-  plan: (spec: ClusterSpec, observed) => {
-    const step = stepMaker(observed, ({ name }) => name);
-    return joiningMachines(spec, observed)
+  plan: (spec: ClusterSpec, observed) =>
+    joiningMachines(spec, observed)
       .filter(({ role }) => role === 'worker')
-      .flatMap((machine) => [
-        step(machine, 'join', 'join with kubeadm', async (ctx, tools, join) => {
-          await prepareHost(ctx, tools, join);
-          await startNode(ctx, tools, join);
-        }),
+      .flatMap((machine): Step[] => [
+        {
+          id: `${machine.name}/join`,
+          lane: machine.name,
+          machine: machine.name,
+          title: 'join with kubeadm',
+          why: whyOf(observed, machine),
+          run: (ctx, tools) => runOrUndo(ctx, tools, observed, machine, joinWorker),
+        },
         finishStep(observed, [machine], machine.name),
-      ]);
-  },
+      ]),
 };
 
 export const JOIN_PHASES: readonly Phase[] = [installOnNewHosts, joinControlPlanes, joinWorkers];
@@ -119,16 +116,10 @@ function whyOf(observed: Observed, { name }: MachineSpec): string {
 
 type Stage = (ctx: Context, tools: Toolbox, join: Join) => Promise<void>;
 
-function stepMaker(observed: Observed, laneOf: (machine: MachineSpec) => string) {
-  return (machine: MachineSpec, id: string, title: string, stage: Stage): Step => ({
-    id: `${machine.name}/${id}`,
-    lane: laneOf(machine),
-    machine: machine.name,
-    title,
-    why: whyOf(observed, machine),
-    run: (ctx, tools) => runOrUndo(ctx, tools, observed, machine, stage),
-  });
-}
+const joinWorker: Stage = async (ctx, tools, join) => {
+  await prepareHost(ctx, tools, join);
+  await startNode(ctx, tools, join);
+};
 
 function finishStep(observed: Observed, machines: readonly MachineSpec[], lane: string): Step {
   const names = machines.map(({ name }) => name).join(', ');

@@ -1,13 +1,13 @@
 // A failed join leaves no etcd member, no Node and no keys, and a host that can try again.
-import { deleteNode } from '../../cluster/kube/cordon.ts';
-import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import { describeQuorum } from '../../cluster/quorum.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { controlPlanes, type MachineSpec } from '../../spec/types.ts';
-import { leaveEtcd, stopApi } from '../machine/retire-steps.ts';
+import { takeOut } from '../lifecycle/out-of-service.ts';
+import { leaveEtcd, removeNode } from '../lifecycle/retire.ts';
+import { stopApi } from '../lifecycle/stop-api.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { lastWords } from './logs.ts';
 import { isJoining, type Model } from './machines.ts';
@@ -21,16 +21,15 @@ export async function undoJoin(ctx: Context, tools: Toolbox, machine: MachineSpe
   if (facts !== undefined && !isJoining(facts)) return true;
   if (observed.etcd === undefined && runsEtcd(tools.fleet.spec, machine))
     throw new QuorateError('ETCD_UNAVAILABLE', `etcd does not respond, so ${name} keeps its member and data`);
-  if (node?.ready) await drainNode(ctx, await tools.kube(ctx), name, { deadlineMs: DRAIN_DEADLINE_MS, force: true });
+  if (node?.ready)
+    await takeOut(ctx, tools, { machine, what: 'undo the join', drain: { force: true }, isRepair: true });
   if (member !== undefined) await tools.checkQuorumGate(ctx, 'undo the join', { machine: name, kind: 'remove' });
   // A kubelet that has never reached the API stops no pods.
-  if (node !== undefined && facts?.layout.apiServer !== undefined) await stopApi(ctx, tools, name);
+  if (node !== undefined && facts?.layout.apiServer !== undefined) await stopApi(ctx, tools, name, 'delete');
   if (member !== undefined) await leaveEtcd(ctx, tools, machine);
-  // Until the kubelet has stopped, it would register its Node again.
   const kubeadm = facts?.layout.programs.kubeadm?.path ?? '';
   const layout = { ...model.facts.layout, ...(machine.role === 'control-plane' ? {} : { member: undefined }) };
-  if (facts !== undefined) await tools.fleet.machine(name).exec(ctx, ['systemctl', 'stop', 'kubelet.service']);
-  await deleteNode(await tools.kube(ctx), name);
+  await removeNode(ctx, tools, name, facts !== undefined);
   if (facts !== undefined) await resetNode(ctx, tools.fleet.machine(name), kubeadm, layout);
   return facts !== undefined;
 }

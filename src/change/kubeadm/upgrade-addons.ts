@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import { controlPlanes } from '../../spec/types.ts';
-import { requireUpgradedControlPlanes } from '../machine/roll-machine.ts';
+import { requireUpgradedControlPlanes } from '../lifecycle/roll.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { readAddons } from './compare.ts';
 import { type Json, NAMESPACE, readKubeadmConfig } from './config.ts';

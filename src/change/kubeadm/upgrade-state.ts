@@ -92,6 +92,6 @@ export async function discardFormerState(ctx: Context, host: Machine): Promise<v
     UPGRADING_PATH,
   ];
   const copies = (await host.exec(ctx, find, { allowFailure: true })).stdout.split('\n').filter(Boolean);
-  await host.exec(ctx, ['rm', '-f', UPGRADING_PATH]);
-  await host.exec(ctx, deleteCommand(KUBEADM_STATE_DIR, ...copies));
+  // The mark outlasts the copies, so that a later run finds them, and never the archive that it promises.
+  await host.exec(ctx, deleteCommand(...copies, UPGRADING_PATH, KUBEADM_STATE_DIR));
 }

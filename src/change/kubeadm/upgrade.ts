@@ -1,58 +1,46 @@
 // Brings a kubeadm cluster to the version in cluster.yaml.
 import { parse } from 'yaml';
-import { CORDON_MARK, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import type { Layout } from '../../node/layout.ts';
-import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { isOlder, withVPrefix } from '../../spec/versions.ts';
-import { inWorkerLanes } from '../machine/worker-lanes.ts';
+import { inRollOrder, rollSteps } from '../lifecycle/roll.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { STAGED_KUBEADM } from './apt.ts';
+import { kubeadmBackend } from './backend.ts';
 import { compareWithKubeadm, refuseObstacles, refuseUnequal } from './compare.ts';
 import { readKubeadmConfig } from './config.ts';
 import { splitImage } from './differences.ts';
 import { runKubeadm, textFile } from './host.ts';
-import { apiVersionOf, isChangingVersion, isMember, isUpgrading } from './machines.ts';
+import { apiVersionOf, isChangingVersion, isUpgrading } from './machines.ts';
 import { imageOf, initConfig, readNode, render } from './render.ts';
 import { missingImages, warnOfChecks } from './run-join.ts';
 import { upgradeAddons } from './upgrade-addons.ts';
-import { rescueStep, upgradeStep } from './upgrade-machine.ts';
+import { pendingUpgrade, rescueStep } from './upgrade-machine.ts';
 import { softwareObstacles, stageSoftware } from './upgrade-software.ts';
 
 const MACHINES_AT_ONCE = 16;
 
 interface Outdated extends MachineSpec {
   readonly layout: Layout;
-  readonly hasBegun: boolean;
 }
 
-/** Those of an interrupted run first, and the etcd leader last. Pure. */
+/** In the order of their upgrade. Pure. */
 export function outdatedMachines(
   spec: ClusterSpec,
   observed: Observed,
   role: MachineSpec['role'],
 ): readonly Outdated[] {
-  const to = spec.kubernetesVersion;
-  const view = clusterView(spec, observed);
-  const { record } = observed.kube ?? {};
-  const isBack = record?.rollingBackTo === to || isOlder(to, record?.upgradingTo ?? record?.kubernetesVersion ?? to);
-  const found = view.leaderLast(spec.machines).flatMap((machine) => {
-    const { facts, node } = view.machine(machine.name);
-    if (machine.role !== role || !isNode(machine) || !facts || !node || !isMember(observed, machine.name)) return [];
-    // A kubelet that is ahead, as after unattended upgrades, goes back only in a rollback.
-    const isKubeletDue = isBack ? node.version !== to : isOlder(node.version, to);
-    const isDue = isUpgrading(facts) || isKubeletDue || (apiVersionOf(facts.layout) ?? to) !== to;
-    const hasBegun = isUpgrading(facts) || node.cordonedFor === CORDON_MARK;
-    return isDue ? [{ ...machine, layout: facts.layout, hasBegun }] : [];
+  return inRollOrder(spec, observed, kubeadmBackend, role).flatMap((machine) => {
+    const layout = observed.machines[machine.name]?.facts?.layout;
+    return layout && pendingUpgrade(spec, observed, machine) ? [{ ...machine, layout }] : [];
   });
-  return [...found.filter(({ hasBegun }) => hasBegun), ...found.filter(({ hasBegun }) => !hasBegun)];
 }
 
 /** Pure. Throws MACHINE_UNREACHABLE, VERSION_SKEW. */
@@ -191,30 +179,11 @@ const upgradeControlPlanes: Phase = {
     };
     return [
       ...(isFirstRun ? upgradeBackupSteps(spec, observed) : []),
-      ...uncordonSteps(spec, observed),
-      ...machines.map((machine) => upgradeStep(spec, observed, machine, machine.layout, SERIAL_LANE)),
+      ...rollSteps(spec, observed, kubeadmBackend, 'control-plane'),
       ...(hasOldAddons ? [addons] : []),
     ];
   },
 };
-
-/** For a rollback of a run that was interrupted in a drain. */
-function uncordonSteps(spec: ClusterSpec, observed: Observed): readonly Step[] {
-  if (!isChangingVersion(observed)) return [];
-  const due = (['control-plane', 'worker'] as const).flatMap((role) => outdatedMachines(spec, observed, role));
-  return (observed.kube?.nodes ?? [])
-    .filter(
-      ({ name, cordonedFor }) => cordonedFor === CORDON_MARK && isMember(observed, name) && !findByName(due, name),
-    )
-    .map(({ name }) => ({
-      id: `${name}/uncordon`,
-      lane: SERIAL_LANE,
-      machine: name,
-      title: 'uncordon the node',
-      why: 'left over from an interrupted run',
-      run: async (ctx, tools) => uncordonNode(await tools.kube(ctx), name),
-    }));
-}
 
 const upgradeWorkers: Phase = {
   id: 'kubeadm-upgrade-workers',
@@ -225,12 +194,7 @@ const upgradeWorkers: Phase = {
   },
   plan: (spec, observed) => {
     refuseBlindUpgrade(spec, observed);
-    const machines = outdatedMachines(spec, observed, 'worker');
-    return inWorkerLanes(spec, machines, ({ name }, lane) =>
-      machines.flatMap((machine) =>
-        machine.name === name ? upgradeStep(spec, observed, machine, machine.layout, lane) : [],
-      ),
-    );
+    return rollSteps(spec, observed, kubeadmBackend, 'worker');
   },
 };
 

@@ -3,11 +3,8 @@
 import { basename, dirname } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
-import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
-import { memberDeadlineMs, moveLeader, readMemberStatus } from '../../cluster/etcd/membership.ts';
-import { COMPONENT_LEASES } from '../../cluster/kube/read.ts';
+import { memberDeadlineMs, readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { Context } from '../../core/context.ts';
-import { messageOf } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -24,10 +21,9 @@ import { writeManagedFiles } from '../files/written.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { letFinish } from './external-balancer.ts';
-import { handOverLeases } from './hand-over-leases.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { findPids, isRunning, runningApiServer, stopDeadlineMs, stopProgram } from './processes.ts';
+import { awaitStopped, findPids, isRunning, stopProgram } from './processes.ts';
 
 /** Applies a change. The caller rolls back on failure. */
 export async function applyChange(
@@ -41,15 +37,32 @@ export async function applyChange(
   // An interrupted run may have left it in its shutdown delay.
   if (input.machine.role === 'control-plane') await letFinish(ctx, tools, remote, false);
   await installBinaries(ctx, tools, input.machine.name, input.facts, binaries);
-  const restartsKubelet = parts.some(({ component, work }) => component === kubelet && work.restarts.length > 0);
+  const restartsKubelet = isKubeletRestarted(parts);
   for (const { component, work } of parts) {
-    if (component === etcdService) await handOverLeadership(ctx, remote);
     if (component === staticPods) await changeStaticPods(ctx, tools, input, work, restartsKubelet);
     else if (component === kubelet && staleState.length > 0) {
       await removeKubeletState(ctx, remote, staleState);
       await applyFileGroupDiff(ctx, remote, withRestart(work, kubelet.units ?? []));
     } else await applyFileGroupDiff(ctx, remote, work);
   }
+}
+
+function isKubeletRestarted(parts: MachineChange['parts']): boolean {
+  return parts.some(({ component, work }) => component === kubelet && work.restarts.length > 0);
+}
+
+/** The components of the control plane that applyChange stops. */
+export async function stoppedComponents(
+  ctx: Context,
+  remote: Machine,
+  input: FileGroupInput,
+  { parts }: MachineChange,
+): Promise<readonly string[]> {
+  if (parts.some(({ component }) => component === etcdService)) return ['etcd'];
+  const pods = parts.find(({ component }) => component === staticPods);
+  const replaced = pods ? await replacedManifests(ctx, remote, input, pods.work, isKubeletRestarted(parts)) : [];
+  const programs = replaced.map(programOf);
+  return programs.includes('etcd') ? [...programs, 'kube-apiserver'] : programs;
 }
 
 /**
@@ -67,14 +80,10 @@ async function changeStaticPods(
   const replaced = await replacedManifests(ctx, remote, input, work, restartsKubelet);
   const etcd = replaced.find(({ path }) => path === ETCD_MANIFEST);
   const isApiReplaced = replaced.some(({ path }) => path === API_SERVER_MANIFEST);
-  const isHit = (name: string) => etcd !== undefined || isApiReplaced || replaced.map(programOf).includes(name);
-  // This change may repair an API that is down, and must not wait for it.
-  if (input.observed.kube !== undefined) await handOverLeases(ctx, tools, remote.name, COMPONENT_LEASES.filter(isHit));
   if (etcd === undefined && !(isApiReplaced && restartsKubelet)) {
     await applyFileGroupDiff(ctx, remote, work);
     return isApiReplaced ? letFinish(ctx, tools, remote, true) : undefined;
   }
-  if (etcd !== undefined) await handOverLeadership(ctx, remote);
   // After a reboot without an API server, the kubelet deletes no pods (k8s.io/kubernetes pkg/kubelet/kubelet.go,
   // deletePod). An earlier run may have left the machine in this state.
   if (await isRunning(ctx, remote, 'kube-apiserver')) {
@@ -138,35 +147,4 @@ async function replaceMember(ctx: Context, remote: Machine, manifest: RenderedFi
     const { knowsLeader } = await readMemberStatus(ctx, remote);
     return knowsLeader || 'the member has no leader';
   });
-}
-
-export async function awaitStopped(ctx: Context, remote: Machine, program: string): Promise<void> {
-  const condition = `${program} on ${remote.name} has stopped`;
-  const server = program === 'kube-apiserver' ? await runningApiServer(ctx, remote) : undefined;
-  await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(server), intervalMs: 500 }, async () =>
-    (await findPids(ctx, remote, program)) === '' ? true : 'still finishing its requests',
-  );
-}
-
-/** Kills a component that has no clients. The kubelet may restart it once before noticing that the manifest is gone. */
-export async function killProgram(ctx: Context, remote: Machine, program: string): Promise<void> {
-  const condition = `${program} on ${remote.name} is gone`;
-  await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(), intervalMs: 200 }, async () => {
-    await remote.exec(ctx, ['pkill', '-KILL', '-x', program.slice(0, 15)], { allowFailure: true });
-    return (await findPids(ctx, remote, program)) === '' ? true : 'the process is still running';
-  });
-}
-
-/** Stopping the leader causes an election and a second without writes. A leadership transfer does not. */
-export async function handOverLeadership(ctx: Context, remote: Machine): Promise<void> {
-  try {
-    const own = await readMemberStatus(ctx, remote);
-    if (!own.leads) return;
-    const { members } = await readEtcd(ctx, [remote]);
-    const heir = members.find(({ id, isLearner, status }) => id !== own.id && !isLearner && status !== undefined);
-    if (heir !== undefined) await moveLeader(ctx, remote, heir.id);
-  } catch (error) {
-    if (ctx.signal.aborted) throw error;
-    ctx.emit('note', { text: `${remote.name}: cannot transfer etcd leadership: ${messageOf(error)}` });
-  }
 }

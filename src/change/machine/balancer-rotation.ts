@@ -6,7 +6,6 @@ import { renderScript } from '../../node/script.ts';
 import tellHaproxy from '../../node/scripts/tell-haproxy.sh';
 import { loadBalancers } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { thenAwaitBalancer } from './external-balancer.ts';
 
 /**
  * Without its health check, HAProxy does not mark the server as down when it shuts down, which would cut its open
@@ -15,7 +14,7 @@ import { thenAwaitBalancer } from './external-balancer.ts';
 const OUT = ['set server % state drain', 'disable health %'];
 const IN = ['enable health %', 'set server % state ready'];
 
-/** If `work` restarts the API server, this returns once load balancers use it again. */
+/** For work that slows an API server down, but does not restart it. */
 export async function withoutBalancerTraffic<T>(
   ctx: Context,
   tools: Toolbox,
@@ -24,7 +23,7 @@ export async function withoutBalancerTraffic<T>(
 ): Promise<T> {
   await takeOutOfBalancers(ctx, tools, machine);
   try {
-    return await thenAwaitBalancer(ctx, tools.fleet, machine, work);
+    return await work();
   } finally {
     if (!ctx.signal.aborted) await returnToBalancers(ctx, tools, machine);
   }

@@ -1,6 +1,5 @@
 // Migrates one node to another pod network. Its pods are evicted or restarted; everything else keeps running.
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
-import { uncordonNode } from '../../cluster/kube/cordon.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
 import {
   deletePod,
@@ -10,12 +9,10 @@ import {
   podName,
   podsOnNode,
 } from '../../cluster/kube/pods.ts';
-import { named, readNodes } from '../../cluster/kube/read.ts';
+import { readNodes } from '../../cluster/kube/read.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
-import { firstLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -29,38 +26,28 @@ import keepFlannelAddress from '../../node/scripts/keep-flannel-address.sh';
 import removeCilium from '../../node/scripts/remove-cilium.sh';
 import { CILIUM_HEALTH_PORT } from '../../spec/ports.ts';
 import { isNode, type MachineSpec, type ManagedPodNetwork } from '../../spec/types.ts';
+import type { Change } from '../lifecycle/backend.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { withoutBalancerTraffic } from './balancer-rotation.ts';
-import { cordonAndDrain, cordonOf } from './drain-node.ts';
 
 /** Pods of DaemonSets get their own grace period. */
 const PODS_DEADLINE_MS = 600_000;
 /** Only one agent compiles here, and its node stays drained until the wait ends. */
 const REACHED_DEADLINE_MS = 180_000;
 
-/** Drains, migrates and uncordons the node. Throws ROLLED_BACK, NODE_NOT_GOOD, DRAIN_BLOCKED. */
-export async function changeNetwork(
-  ctx: Context,
-  tools: Toolbox,
-  machine: MachineSpec,
-  change: { readonly from: ManagedPodNetwork; readonly to: ManagedPodNetwork },
-): Promise<void> {
-  const { name } = machine;
-  const cordon = cordonOf(await readNodes(await tools.kube(ctx), named(machine.name)), machine);
-  await cordonAndDrain(ctx, tools, name, cordon === 'owner');
-  const work = async () => {
-    try {
-      await moveTo(ctx, tools, name, change.to);
-    } catch (error) {
-      await moveBack(ctx, tools, name, change.from, error);
-      if (cordon !== 'owner') await uncordonNode(await tools.kube(ctx), name).catch(() => {});
-      const text = `${messageOf(error)}\n${name} was rolled back to ${change.from}`;
-      throw new QuorateError('ROLLED_BACK', text, { cause: error, data: { machine: name } });
-    }
+export function networkChange({ name }: MachineSpec, from: ManagedPodNetwork, to: ManagedPodNetwork): Change {
+  return {
+    id: 'pod-network',
+    title: `migrate its pod network from ${from} to ${to}`,
+    why: 'cluster.yaml has another pod network',
+    drain: async () => ({ isNeeded: true }),
+    // Until its agent is ready, its API server may not reach webhooks on other nodes.
+    prepare: async () => ({ alsoStops: hasPodNetworkIp, isCutOff: true }),
+    begin: async (ctx, tools) => ({
+      apply: () => moveTo(ctx, tools, name, to),
+      rollBack: () => moveTo(ctx, tools, name, from),
+      former: from,
+    }),
   };
-  // Until its agent is ready, its API server may not reach webhooks on other nodes.
-  await (machine.role === 'control-plane' ? withoutBalancerTraffic(ctx, tools, name, work) : work());
-  if (cordon !== 'owner') await uncordonNode(await tools.kube(ctx), name);
 }
 
 /** Idempotent: safe to rerun after an interruption, in either direction. */
@@ -82,26 +69,6 @@ async function moveTo(ctx: Context, tools: Toolbox, name: string, network: Manag
     await runScript(ctx, remote, removeCilium);
   }
   await remote.exec(ctx, ['rm', '-f', HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH]);
-}
-
-async function moveBack(
-  ctx: Context,
-  tools: Toolbox,
-  name: string,
-  network: ManagedPodNetwork,
-  cause: unknown,
-): Promise<void> {
-  // The next run continues, or rolls back if cluster.yaml says so.
-  if (ctx.signal.aborted || hasCode(cause, 'MACHINE_UNREACHABLE')) throw cause;
-  const reason = firstLine(messageOf(cause));
-  ctx.emit('warning', { text: `${name} failed to migrate; rolling back to ${network}: ${reason}` });
-  try {
-    await moveTo(ctx, tools, name, network);
-  } catch (error) {
-    if (ctx.signal.aborted) throw error;
-    const text = `${messageOf(cause)}\n${name} could not be rolled back to ${network}: ${messageOf(error)}`;
-    throw new QuorateError('NODE_NOT_GOOD', text, { cause: error, data: { machine: name } });
-  }
 }
 
 function runScript(ctx: Context, remote: Machine, script: string): Promise<unknown> {

@@ -12,8 +12,8 @@ import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { handOverLeadership } from './apply-change.ts';
 import { withoutBalancerTraffic } from './balancer-rotation.ts';
+import { handOverLeadership } from './hand-over.ts';
 
 const SPARE_DEADLINE_MS = 60_000;
 

@@ -45,22 +45,6 @@ export function balancerWaitSteps(spec: ClusterSpec, { leaving }: Observed, star
   ];
 }
 
-/** Runs `work`. If it leaves a new API server behind, waits for the load balancer before the next one may stop. */
-export async function thenAwaitBalancer<T>(
-  ctx: Context,
-  fleet: Fleet,
-  machine: string,
-  work: () => Promise<T>,
-): Promise<T> {
-  if (detectionSecondsOf(fleet) === undefined) return work();
-  const remote = fleet.machine(machine);
-  const before = await runningApiServer(ctx, remote);
-  const result = await work();
-  const after = await runningApiServer(ctx, remote);
-  if (after !== undefined && after.pid !== before?.pid) await awaitBalancer(ctx, fleet, [machine]);
-  return result;
-}
-
 /**
  * Lets an API server that is being replaced serve to its end: a kubelet that restarts meanwhile would kill it after one
  * second (kubelet_pods.go, HandlePodCleanups). `isReplaced`: its manifest has just changed.

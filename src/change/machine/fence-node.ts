@@ -6,6 +6,7 @@ import { fencedBootOf, OUT_OF_SERVICE, removeOutOfService, taintOutOfService } f
 import { drainActionFor, MIRROR_ANNOTATION, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import { readNode } from '../../cluster/kube/read-node.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
+import { claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -115,8 +116,12 @@ async function warningsOf(kube: KubeClient, pods: readonly V1Pod[]): Promise<rea
   const bare = pods.filter((pod) => drainActionFor(pod) === 'unmanaged').map(podName);
   const bound = await planWarning(
     "the pods' volumes",
-    async () =>
-      (await mapLimit(pods, PARALLEL, async (pod) => ((await hasLocalVolume(kube, pod)) ? [pod] : []))).flat(),
+    async () => {
+      const volumes = pods.some((pod) => claimsOf(pod).length > 0) ? await readVolumes(kube) : [];
+      const isLocal = (pod: V1Pod) =>
+        volumes.some((volume) => claimsOf(pod).includes(volume.claim) && isOnNode(volume, pod.spec?.nodeName ?? ''));
+      return pods.filter(isLocal);
+    },
     (found) =>
       `these pods have a volume on the node, and stay Pending until it returns: ${found.map(podName).join(', ')}`,
   );
@@ -124,22 +129,6 @@ async function warningsOf(kube: KubeClient, pods: readonly V1Pod[]): Promise<rea
     ...(bare.length === 0 ? [] : [`these pods have no controller, and are not recreated: ${bare.join(', ')}`]),
     ...bound.flatMap((detail) => (typeof detail === 'object' && 'warning' in detail ? [detail.warning] : [])),
   ];
-}
-
-async function hasLocalVolume(kube: KubeClient, { metadata, spec }: V1Pod): Promise<boolean> {
-  const namespace = metadata?.namespace ?? '';
-  for (const name of (spec?.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? [])) {
-    const claim = await kube.get('PersistentVolumeClaim', { namespace, name });
-    const { volumeName } = claim.spec ?? {};
-    if (volumeName === undefined) continue;
-    const volume = await kube.get('PersistentVolume', { name: volumeName });
-    const rules = (volume.spec?.nodeAffinity?.required?.nodeSelectorTerms ?? []).flatMap((term) => [
-      ...(term.matchExpressions ?? []),
-      ...(term.matchFields ?? []),
-    ]);
-    if (rules.some(({ values }) => values?.length === 1 && values[0] === spec?.nodeName)) return true;
-  }
-  return false;
 }
 
 /**

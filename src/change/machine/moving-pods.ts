@@ -3,26 +3,32 @@ import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
+import { explainObjects, waitsForApplications } from '../applications/objects.ts';
 import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { incompletePlan } from './warn-of.ts';
 
 const SHOWN = 8;
 
 export async function explainDrain(
   ctx: Context,
-  tools: Pick<Toolbox, 'kube'>,
+  tools: Pick<Toolbox, 'fleet' | 'kube'>,
   node: string,
 ): Promise<readonly StepDetail[]> {
   const kube = await tools.kube(ctx);
   const moving = movingLines(await podsOnNode(kube, node));
   if (moving.length === 0) return [];
-  const { interrupts, blockers, unknown } = await forecastDrain(ctx, kube, node);
+  const isPaced = waitsForApplications(tools.fleet.spec);
+  const { interrupts, outages, blockers, unknown } = await forecastDrain(ctx, kube, node, { isPaced });
   const more = interrupts.length - SHOWN;
   return [
     ...moving,
     ...blockers.slice(0, SHOWN),
     ...interrupts.map(({ service, text }, at) => ({ interrupts: service, ...(at < SHOWN && { text }) })),
     ...(more > 0 ? [`interrupts ${count(more, 'more Service')}`] : []),
+    ...outages.slice(0, SHOWN).map((text) => ({ warning: `while ${node} is drained, ${text}` })),
+    ...(outages.length > SHOWN ? [`stops ${count(outages.length - SHOWN, 'more workload')}`] : []),
+    ...(await explainObjects(kube, tools.fleet.spec).catch(incompletePlan)),
     ...(unknown === undefined ? [] : [{ warning: unknown }]),
   ];
 }

@@ -1,5 +1,6 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import script from '../../node/scripts/running-api-server.sh';
@@ -47,4 +48,21 @@ const STOP_DEADLINE_MS = 90_000;
 /** How long a program may take to stop. `server`: for an API server. */
 export function stopDeadlineMs(server?: RunningApiServer): number {
   return STOP_DEADLINE_MS + (server?.delaySeconds ?? 0) * 1000;
+}
+
+export async function awaitStopped(ctx: Context, remote: Machine, program: string): Promise<void> {
+  const condition = `${program} on ${remote.name} has stopped`;
+  const server = program === 'kube-apiserver' ? await runningApiServer(ctx, remote) : undefined;
+  await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(server), intervalMs: 500 }, async () =>
+    (await findPids(ctx, remote, program)) === '' ? true : 'still finishing its requests',
+  );
+}
+
+/** Kills a component that has no clients. The kubelet may restart it once before noticing that the manifest is gone. */
+export async function killProgram(ctx: Context, remote: Machine, program: string): Promise<void> {
+  const condition = `${program} on ${remote.name} is gone`;
+  await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(), intervalMs: 200 }, async () => {
+    await remote.exec(ctx, ['pkill', '-KILL', '-x', program.slice(0, 15)], { allowFailure: true });
+    return (await findPids(ctx, remote, program)) === '' ? true : 'the process is still running';
+  });
 }

@@ -3,30 +3,21 @@
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
-import type { Component } from '../../node/component.ts';
 import { deleteCommand } from '../../node/delete.ts';
 import { BINARIES_STAMP } from '../../node/facts.ts';
 import { LAST_GOOD_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import keep from '../../node/scripts/keep-last-good.sh';
 import restore from '../../node/scripts/restore-last-good.sh';
-import { isOurs } from '../../spec/owners.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
 import { writtenCopyPath } from '../files/written.ts';
 import type { HealthyState } from './await-node.ts';
 import { runningApiServer } from './processes.ts';
 
-/** Rollback touches no file or unit of a part that quorate does not own. */
-function rolledComponents(spec: ClusterSpec | undefined): readonly Component[] {
-  return ROLLING_UPDATE_COMPONENTS.filter(({ part }) => spec === undefined || isOurs(spec, part));
-}
-
-function keepScript(spec: ClusterSpec | undefined): string {
-  const written = rolledComponents(spec).flatMap(pathsOf);
+const WRITTEN = ROLLING_UPDATE_COMPONENTS.flatMap(pathsOf);
+const KEEP_SCRIPT = renderScript(keep, {
   // Every file that a change of a running machine may write, relative to its root.
-  const kept = [...written, ...written.map(writtenCopyPath), BINARIES_STAMP].map((path) => path.slice(1));
-  return renderScript(keep, { KEPT_PATHS: kept.join(' ') });
-}
+  KEPT_PATHS: [...WRITTEN, ...WRITTEN.map(writtenCopyPath), BINARIES_STAMP].map((path) => path.slice(1)).join(' '),
+});
 
 const RESTORE_SCRIPT = renderScript(restore, {
   // Only those whose unit file was saved are restarted.
@@ -39,10 +30,9 @@ export async function saveRollbackState(
   machine: Machine,
   state: HealthyState,
   binaries: readonly string[],
-  spec?: ClusterSpec,
 ): Promise<HealthyState> {
   const paths = binaries.map((path) => path.slice(1));
-  const argv = ['sh', '-c', keepScript(spec), 'keep', JSON.stringify(state), ...paths];
+  const argv = ['sh', '-c', KEEP_SCRIPT, 'keep', JSON.stringify(state), ...paths];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 120_000 });
   return JSON.parse(stdout) as HealthyState;
 }

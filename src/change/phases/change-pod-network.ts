@@ -2,10 +2,10 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
 import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH } from '../../node/paths.ts';
-import { controlPlanes, type MachineSpec, type ManagedPodNetwork, machinesOf } from '../../spec/types.ts';
-import { changeNetwork } from '../machine/change-network.ts';
-import { explainDrain } from '../machine/moving-pods.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { controlPlanes, type ManagedPodNetwork, machinesOf } from '../../spec/types.ts';
+import { changeStep } from '../lifecycle/change.ts';
+import { networkChange } from '../machine/change-network.ts';
+import { type Phase, SERIAL_LANE } from '../step.ts';
 import { removeFormerNetwork } from '../steps/former-network.ts';
 
 /**
@@ -21,34 +21,16 @@ export const changePodNetwork: Phase = {
     const { cni, former } = spec.networking;
     if (cni === 'none') return [];
     const nodes = [...machinesOf(spec, 'worker'), ...controlPlanes(spec)];
-    const changes =
-      former === undefined ? [] : nodes.flatMap((machine) => changeSteps(observed, machine, { from: former, to: cni }));
+    const changes = nodes.flatMap((machine) =>
+      former === undefined || !observed.machines[machine.name]?.facts || hasNetwork(observed, machine.name, cni)
+        ? []
+        : changeStep(spec, observed, machine, networkChange(machine, former, cni), SERIAL_LANE),
+    );
     // Unreachable nodes still run the old network.
     const isLast = nodes.every(({ name }) => observed.machines[name]?.facts !== undefined);
     return [...changes, ...(isLast ? removeFormerNetwork(spec, observed) : [])];
   },
 };
-
-function changeSteps(
-  observed: Observed,
-  machine: MachineSpec,
-  change: { readonly from: ManagedPodNetwork; readonly to: ManagedPodNetwork },
-): Step[] {
-  const { name } = machine;
-  if (observed.machines[name]?.facts === undefined || hasNetwork(observed, name, change.to)) return [];
-  return [
-    {
-      id: `${name}/pod-network`,
-      lane: SERIAL_LANE,
-      machine: name,
-      title: `migrate its pod network from ${change.from} to ${change.to}`,
-      why: 'cluster.yaml has another pod network',
-      replacesPods: true,
-      explain: async (ctx, tools) => explainDrain(ctx, tools, name),
-      run: (ctx, tools) => changeNetwork(ctx, tools, machine, change),
-    },
-  ];
-}
 
 /** False for a node that an interrupted run left half migrated. */
 function hasNetwork({ machines, kube }: Observed, name: string, network: ManagedPodNetwork): boolean {

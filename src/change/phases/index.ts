@@ -10,13 +10,14 @@ import { changePodNetwork } from './change-pod-network.ts';
 import { denyByDefault } from './deny-by-default.ts';
 import { finishChange } from './finish-change.ts';
 import { formCluster } from './form-cluster.ts';
+import { guardVolumes } from './guard-volumes.ts';
 import { joinControlPlanes } from './join-control-planes.ts';
 import { applyAddons, prepareAddons } from './listed-addons.ts';
 import { prepareHost } from './prepare-host.ts';
 import { prepareMachines } from './prepare-machines.ts';
 import { recordCluster } from './record-cluster.ts';
 import { removeMachines } from './remove-machines.ts';
-import { returnNodes } from './return-nodes.ts';
+import { awaitRecovery, returnMachines, returnNodes } from './return-nodes.ts';
 import { rollControlPlanes } from './roll-control-planes.ts';
 import { rollWorkers } from './roll-workers.ts';
 import { startControlPlane } from './start-control-plane.ts';
@@ -34,6 +35,8 @@ function where(part: Part, owner: Owner, level: Level, phases: readonly Phase[])
 const ours = (part: Part, ...phases: readonly Phase[]) => where(part, 'quorate', 'operate', phases);
 const besideKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'kubeadm', 'operate', phases);
 const throughKubeadm = (...phases: readonly Phase[]) => where('control-plane', 'kubeadm', 'manage', phases);
+
+const repeat = (phase: Phase): Phase => ({ ...phase, isRepeat: true });
 
 /** What quorate adds to a kubeadm cluster: marks, tools and timers. These phases restart nothing. */
 export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm(
@@ -58,6 +61,8 @@ export const PHASES: readonly Phase[] = [
   ...throughKubeadm(serveEndpoint, ...MOVE_TO_ENDPOINT),
 
   // Joins
+  guardVolumes,
+  returnMachines,
   ...throughKubeadm(...JOIN_PHASES),
 
   // DNS on several nodes
@@ -68,15 +73,19 @@ export const PHASES: readonly Phase[] = [
 
   ...ours('pki', prepareMachines),
   ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
+  // The API may have been down until here.
+  repeat(guardVolumes),
   ...ours('cluster-objects', formCluster),
+  repeat(returnMachines),
   returnNodes,
   ...ours('kubelet', rollWorkers),
   ...ours('host', removeMachines),
   ...ours('pod-network', changePodNetwork, denyByDefault),
   ...ours('cluster-objects', finishChange),
   // Machines have joined, or have another version of etcd.
-  ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
+  ...ADOPTION_PHASES.map(repeat),
   ...besideKubeadm(recordCluster),
+  awaitRecovery,
 ];
 
 /** What `quorate up` does. */

@@ -1,7 +1,6 @@
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import { addLearner, memberDeadlineMs, promoteLearner, removeMember } from '../../cluster/etcd/membership.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
@@ -10,16 +9,16 @@ import type { Machine } from '../../machines/machine.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { peerURL } from '../../node/etcd.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
-import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
+import { joinSteps } from '../lifecycle/join.ts';
 import { waitUntilHealthy } from '../machine/await-node.ts';
-import { balancerWaitSteps } from '../machine/external-balancer.ts';
 import { allowFirstStart, initialClusterValue } from '../machine/first-start.ts';
 import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
 import { startMemberAlone } from '../machine/start-member.ts';
 import { stopEtcdMember } from '../machine/stop-member.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import type { Phase } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 /** Static pods start within seconds; a busy machine needs many times that. */
@@ -33,48 +32,22 @@ export const joinControlPlanes: Phase = {
   needsRunningCluster: true,
   plan: (spec, observed) => {
     const view = clusterView(spec, observed);
-    const members = etcdMachines(spec).filter(({ name }) => view.machine(name).stage === 'join');
-    const planes = members.filter(({ role }) => role === 'control-plane');
-    return [
-      ...members.flatMap((machine) => memberSteps(spec, observed, machine)),
-      ...planes.flatMap((machine) => planeSteps(spec, observed, machine)),
-      ...balancerWaitSteps(spec, observed, planes),
-    ];
+    const inputOf = (machine: MachineSpec) => fileGroupInput(spec, observed, machine) as FileGroupInput;
+    const machines = etcdMachines(spec).filter((one) => view.machine(one.name).stage === 'join' && inputOf(one));
+    return joinSteps(spec, observed, machines, {
+      member: {
+        id: 'member',
+        why: ({ name }) => (view.machine(name).member ? 'still an etcd learner' : 'not an etcd member yet'),
+        run: (ctx, tools, machine) => join(ctx, tools, inputOf(machine)),
+      },
+      start: {
+        id: 'control-plane',
+        why: () => 'its etcd member is ready',
+        run: (ctx, tools, machine) => startPlane(ctx, tools, inputOf(machine)),
+      },
+    });
   },
 };
-
-function memberSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = fileGroupInput(spec, observed, machine);
-  if (input === undefined) return [];
-  const { member } = clusterView(spec, observed).machine(machine.name);
-  const why = member === undefined ? 'not an etcd member yet' : 'still an etcd learner';
-  return [
-    {
-      id: `${machine.name}/member`,
-      lane: SERIAL_LANE,
-      machine: machine.name,
-      title: 'join etcd as a learner and be promoted',
-      why,
-      disruption: { machine: machine.name, kind: 'promote' },
-      run: (ctx, tools) => join(ctx, tools, input),
-    },
-  ];
-}
-
-function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
-  const input = fileGroupInput(spec, observed, machine);
-  if (input === undefined) return [];
-  return [
-    {
-      id: `${machine.name}/control-plane`,
-      lane: SERIAL_LANE,
-      machine: machine.name,
-      title: 'start its API server, controller-manager and scheduler',
-      why: 'its etcd member is ready',
-      run: (ctx, tools) => startPlane(ctx, tools, input),
-    },
-  ];
-}
 
 async function join(ctx: Context, tools: Toolbox, input: FileGroupInput): Promise<void> {
   const { machine } = input;

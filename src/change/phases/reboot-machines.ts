@@ -12,11 +12,11 @@ import {
   loadBalancers,
   type MachineSpec,
 } from '../../spec/types.ts';
+import { canDrain, componentsOf, isBroken } from '../lifecycle/out-of-service.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
 import { explainDrain } from '../machine/moving-pods.ts';
-import { isDrained } from '../machine/out-of-service.ts';
-import { type RebootResult, type RebootSettings, rebootDisruption, rebootMachine } from '../machine/reboot-machine.ts';
-import { deleteProgress, type RebootProgress, readProgress, writeProgress } from '../machine/reboot-progress.ts';
+import { type RebootResult, type RebootSettings, rebootMachine } from '../machine/reboot-machine.ts';
+import { REBOOTS, type RebootProgress } from '../machine/reboot-progress.ts';
 import { incompletePlan } from '../machine/warn-of.ts';
 import { inWorkerLanes } from '../machine/worker-lanes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
@@ -137,23 +137,28 @@ function rebootStep(
   const risks = own === undefined ? [] : bootNotes(spec, { ...seen, machines: { [name]: own } });
   const warnings = [...outages(spec, machine), ...risks.map(({ text }) => text)].map((warning) => ({ warning }));
   const isUp = own?.facts !== undefined;
+  const isDrained = canDrain(seen, machine);
+  const components = componentsOf(spec, machine);
+  const disruption = components.length > 0 ? ({ machine: name, kind: 'restart' } as const) : undefined;
+  const stops = { drain: isDrained ? {} : undefined, alsoStops: () => true, components, isOff: true };
+  const outage = { ...stops, machine, what: 'reboot', disruption, isRepair: isBroken(spec, seen, machine) };
   return {
     id: `${name}/reboot`,
     lane,
     machine: name,
     title: action === 'resume' ? 'finish the reboot' : title,
     why,
-    disruption: rebootDisruption(spec, machine),
-    ...(isDrained(spec, machine) && action !== 'resume' ? { replacesPods: true as const } : {}),
+    disruption,
+    ...(isDrained && action !== 'resume' ? { replacesPods: true as const } : {}),
     // The warnings need no query, so a failed query must not drop them.
     explain: async (ctx, tools) => [
       ...warnings,
-      ...(isDrained(spec, machine) ? await explainDrain(ctx, tools, name).catch(incompletePlan) : []),
+      ...(isDrained ? await explainDrain(ctx, tools, name).catch(incompletePlan) : []),
       ...(machine.role === 'control-plane' && isUp
         ? await explainEarlyStop(ctx, tools.fleet, name).catch(incompletePlan)
         : []),
     ],
-    run: (ctx, tools) => rebootMachine(ctx, tools, machine, settings, seen.machines[name]?.facts?.os),
+    run: (ctx, tools) => rebootMachine(ctx, tools, outage, settings, seen.machines[name]?.facts?.os),
   };
 }
 
@@ -181,7 +186,7 @@ function beginPhase(names: readonly string[]): Phase<undefined> {
     why: 'so that an interrupted run reboots none twice',
     run: async (ctx, tools) => {
       const waiting = names.map((name) => [name, { stage: 'waiting' }] as const);
-      await writeProgress(await tools.kube(ctx), Object.fromEntries(waiting));
+      await REBOOTS.write(await tools.kube(ctx), Object.fromEntries(waiting));
     },
   };
   return { id: 'begin-reboots', title: 'Begin the run', plan: () => (names.length === 0 ? [] : [step]) };
@@ -196,10 +201,10 @@ function endPhase(names: readonly string[]): Phase<undefined> {
     why: 'all its machines are done',
     run: async (ctx, tools) => {
       const kube = await tools.kube(ctx);
-      const progress = await readProgress(kube);
+      const progress = await REBOOTS.read(kube);
       const isLeft = ({ name }: MachineSpec) =>
         !names.includes(name) && (progress.get(name)?.stage ?? 'done') !== 'done';
-      if (!tools.fleet.spec.machines.some(isLeft)) await deleteProgress(kube);
+      if (!tools.fleet.spec.machines.some(isLeft)) await REBOOTS.delete(kube);
     },
   };
   return { id: 'end-reboots', title: 'End the run', plan: () => (names.length === 0 ? [] : [step]) };

@@ -3,7 +3,8 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { retireSteps } from '../machine/retire-steps.ts';
+import { retireSteps } from '../lifecycle/retire.ts';
+import { ownBackend } from '../own/backend.ts';
 import type { Phase } from '../step.ts';
 
 /**
@@ -17,7 +18,10 @@ export const removeMachines: Phase = {
   needsRunningCluster: true,
   plan: (spec, observed) =>
     inOrder(spec, observed).flatMap((machine) =>
-      retireSteps(withLeavingMachines(spec, observed.leaving), observed, machine, 'no longer in cluster.yaml'),
+      retireSteps(withLeavingMachines(spec, observed.leaving), observed, ownBackend, {
+        machine,
+        why: 'no longer in cluster.yaml',
+      }),
     ),
 };
 

@@ -5,9 +5,10 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { leaveEtcd } from '../lifecycle/retire.ts';
+import { stopApi } from '../lifecycle/stop-api.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
 import { findHealthyVoter } from '../machine/healthy-member.ts';
-import { leaveEtcd, stopApi } from '../machine/retire-steps.ts';
 import { stopEtcdMember } from '../machine/stop-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -41,7 +42,7 @@ function steps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Ste
             id: `${name}/stop-api`,
             title: 'stop its API server, after clients have moved away',
             explain: (ctx, { fleet }) => explainEarlyStop(ctx, fleet, name),
-            run: (ctx, tools) => stopApi(ctx, tools, name),
+            run: (ctx, tools) => stopApi(ctx, tools, name, 'delete'),
           } satisfies Step,
         ]
       : []),

@@ -1,39 +1,40 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { isOurs, requireLevel } from '../../spec/owners.ts';
-import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { retireKubeadmMachine } from '../kubeadm/retire.ts';
-import { refuseLosingLastCaCopy, retireSteps } from '../machine/retire-steps.ts';
+import { findByName } from '../../core/per-object.ts';
+import { requireLevel } from '../../spec/owners.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { backendOf } from '../backends.ts';
+import { type Retirement, retireSteps } from '../lifecycle/retire.ts';
 import type { Phase } from '../step.ts';
 
 /** Removes one machine that is in cluster.yaml, for `machine replace` and `reset`. */
-export function retireMachine(name: string, title: string, why: string): Phase {
+export function retireMachine(name: string, title: string, why: string, isReplaced = false): Phase {
   return {
     id: 'retire-machine',
     title,
     retires: name,
+    needs: ['etcd', 'kube'],
+    precheck: async (ctx, { fleet }, observed) => {
+      const machine = findByName(fleet.spec.machines, name);
+      if (machine) await backendOf(fleet.spec).refuseLastKeys(ctx, fleet, fleet.spec, observed, machine);
+    },
     plan: (spec, observed) => {
-      const machine = spec.machines.find((candidate) => candidate.name === name);
-      return machine ? retireSteps(spec, observed, machine, why) : [];
+      const machine = findByName(spec.machines, name);
+      if (machine === undefined) return [];
+      const backend = backendOf(spec);
+      const first = backend.beforeRetiring(spec, observed, machine);
+      return [...first, ...retireSteps(spec, observed, backend, { machine, why, isReplaced })];
     },
   };
 }
 
-/** The phase for this cluster. Throws ADOPTED_CLUSTER, ETCD_UNAVAILABLE, PKI_LAST_COPY. */
-export function retirePhase(
-  spec: ClusterSpec,
-  observed: Observed,
-  machine: MachineSpec,
-  title: string,
-  why: string,
-): Phase {
-  const { name } = machine;
+/** Throws ADOPTED_CLUSTER, ETCD_UNAVAILABLE. */
+export function retirePhase(spec: ClusterSpec, observed: Observed, title: string, retirement: Retirement): Phase {
+  const { name } = retirement.machine;
   requireLevel(spec, 'manage', `removing ${name}`);
   refuseWithoutEtcd(observed, name);
-  if (!isOurs(spec, 'control-plane')) return retireKubeadmMachine(name, title, why);
-  refuseLosingLastCaCopy(spec, observed, machine);
-  return retireMachine(name, title, why);
+  return retireMachine(name, title, retirement.why, retirement.isReplaced);
 }
 
 /** The cluster as it will be without the machine. */

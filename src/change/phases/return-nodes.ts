@@ -1,11 +1,21 @@
 import { fencedBootOf } from '../../cluster/kube/fence.ts';
 import { findByName } from '../../core/per-object.ts';
-import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
+import { awaitApplications } from '../applications/recovery.ts';
+import { backendOf } from '../backends.ts';
+import { leftoverSteps } from '../lifecycle/roll.ts';
 import { unfenceNode } from '../machine/fence-node.ts';
-import { returnNode } from '../machine/out-of-service.ts';
 import type { Phase, Step } from '../step.ts';
 
-/** Ends what `node fence` and an interrupted `machine reboot` have left on nodes whose machines run. */
+/** Before any other machine goes: a cordoned control plane counts as planned down. */
+export const returnMachines: Phase = {
+  id: 'return-machines',
+  title: 'Return machines to service',
+  needs: ['etcd', 'kube'],
+  needsRunningCluster: true,
+  plan: (spec, observed) => leftoverSteps(spec, observed, backendOf(spec)),
+};
+
+/** Ends what `node fence` has left on nodes whose machines run. */
 export const returnNodes: Phase = {
   id: 'return-nodes',
   title: 'Return nodes to service',
@@ -15,25 +25,28 @@ export const returnNodes: Phase = {
     spec.machines.flatMap(({ name }): Step[] => {
       const node = findByName(kube?.nodes, name);
       const { facts } = machines[name] ?? {};
-      if (node === undefined || facts === undefined) return [];
-      const about = { lane: name, machine: name };
-      const unfence: Step = {
-        ...about,
-        id: `${name}/unfence`,
-        title: 'remove the out-of-service taint',
-        why: 'it has booted since it was fenced',
-        run: (ctx, tools) => unfenceNode(ctx, tools, name),
-      };
-      const include: Step = {
-        ...about,
-        id: `${name}/return`,
-        title: 'uncordon the node, and return it to the load balancers of Services',
-        why: 'left over from an interrupted reboot',
-        run: (ctx, tools) => returnNode(ctx, tools, name),
-      };
+      if (node === undefined || facts === undefined || [undefined, facts.bootId].includes(fencedBootOf(node)))
+        return [];
       return [
-        ...([undefined, facts.bootId].includes(fencedBootOf(node)) ? [] : [unfence]),
-        ...(node.labels[EXCLUDE_FROM_LOAD_BALANCERS] === EXCLUDED_FOR_REBOOT ? [include] : []),
+        {
+          ...{ id: `${name}/unfence`, lane: name, machine: name, title: 'remove the out-of-service taint' },
+          why: 'it has booted since it was fenced',
+          run: (ctx, tools) => unfenceNode(ctx, tools, name),
+        },
       ];
     }),
+};
+
+/** For a replaced machine, and for a run that was stopped while it waited after its last machine. */
+export const awaitRecovery: Phase = {
+  id: 'await-applications',
+  title: 'Wait for applications',
+  needs: ['kube'],
+  needsRunningCluster: true,
+  plan: (_spec, { kube }) =>
+    (kube?.awaited ?? []).map((name) => ({
+      ...{ id: `${name}/applications`, lane: name, machine: name, title: 'wait until its applications have recovered' },
+      why: 'it was out of service',
+      run: (ctx, tools) => awaitApplications(ctx, tools, name),
+    })),
 };

@@ -8,7 +8,7 @@ import { API_SERVER_MANIFEST } from '../../node/paths.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { killProgram } from '../machine/apply-change.ts';
+import { killProgram } from '../machine/processes.ts';
 import { stopEtcdMember } from '../machine/stop-member.ts';
 import { openFleet } from '../open-cluster.ts';
 import type { Phase } from '../step.ts';

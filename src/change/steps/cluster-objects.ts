@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { addonDigest, addonKey, MANAGED_SELECTOR, objectOfKey, stampAddon } from '../../cluster/kube/addons.ts';
 import { applyAddonObject, isForeign, releaseIfEdited } from '../../cluster/kube/apply-addon.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
+import { readVolumes } from '../../cluster/kube/volumes.ts';
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
@@ -17,8 +18,11 @@ import { isUpstreamPatch, parseManifest, patchUpstream } from '../../node/addons
 import type { KubeObject } from '../../node/object.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
-import { SERVING_LANE, type Step } from '../step.ts';
+import { incompletePlan } from '../machine/warn-of.ts';
+import { SERVING_LANE, type Step, type StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { affected, volumeDetail } from '../volumes/affected.ts';
+import { machineOf } from '../volumes/removal.ts';
 import { alertmanagerConfigSteps, expectedConfig } from './alertmanager-config.ts';
 import { ciliumRolloutSteps } from './cilium-rollout.ts';
 
@@ -140,18 +144,32 @@ export function retireObjectSteps(spec: ClusterSpec, observed: Observed): Step[]
     .filter(({ objects }) => objects.length > 0);
   const gone = new Map(retired.flatMap(({ objects }) => objects).map((object) => [addonKey(object), object]));
   if (gone.size === 0) return [];
-  const warnings = retired.flatMap(({ addon }) =>
-    addon.whenRemoved === undefined || addonsOf(spec).includes(addon) ? [] : [{ warning: addon.whenRemoved }],
-  );
+  const removed = retired.flatMap(({ addon }) => (addon.whenRemoved && !addonsOf(spec).includes(addon) ? addon : []));
   return [
     {
       id: 'retired-objects',
       lane: 'cluster',
       title: `delete ${count(gone.size, 'object')} (${[...gone.keys()].map(shortKey).join(', ')})`,
       why: 'no longer needed by cluster.yaml',
-      ...(warnings.length === 0 ? {} : { explain: async () => warnings }),
+      explain: removed.length === 0 ? undefined : (ctx, tools) => explainRemoval(ctx, tools, removed),
       run: (ctx, tools) => retire(ctx, tools, gone),
     },
+  ];
+}
+
+async function explainRemoval(
+  ctx: Context,
+  tools: Pick<Toolbox, 'fleet' | 'kube'>,
+  addons: readonly Addon[],
+): Promise<readonly StepDetail[]> {
+  const provisioners = addons.flatMap(({ provisioner }) => provisioner ?? []);
+  const volumes = async () =>
+    (await readVolumes(await tools.kube(ctx)))
+      .filter(({ provisioner = '' }) => provisioners.includes(provisioner))
+      .map((volume) => volumeDetail(affected(volume, machineOf(tools.fleet, volume), 'unmanaged')));
+  return [
+    ...addons.map(({ whenRemoved = '' }) => ({ warning: whenRemoved })),
+    ...(provisioners.length === 0 ? [] : await volumes().catch(incompletePlan)),
   ];
 }
 

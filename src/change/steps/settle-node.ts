@@ -1,7 +1,5 @@
 import type { V1Pod, V1Toleration } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
-import { DRAIN_DEADLINE_MS, drainNode } from '../../cluster/kube/drain.ts';
 import { describeLabelTaintDrift, labelTaintDrift, patchNode } from '../../cluster/kube/nodes.ts';
 import { drainActionFor, isDaemonSetPod, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
@@ -11,6 +9,8 @@ import { findByName } from '../../core/per-object.ts';
 import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/node-labels.ts';
 import { BOOTSTRAP_KUBELET_CONF_PATH, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { MachineSpec, Taint } from '../../spec/types.ts';
+import { awaitApplications } from '../applications/recovery.ts';
+import { returnNode, takeOut } from '../lifecycle/out-of-service.ts';
 import { taintEvictionLines } from '../machine/moving-pods.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -73,12 +73,14 @@ async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Pro
   if (node === undefined || pods.length === 0) return mark();
   // Evict the pods first: the taint would delete them at once, whereas evictions respect PodDisruptionBudgets.
   ctx.emit('note', { text: `${machine.name}: ${taintEvictionLines(pods).join('; ')}` });
-  if (node.schedulable) await cordonNode(kube, machine.name, CORDON_MARK);
   const taints = newTaints(machine, node.taints);
   const only = (pod: V1Pod) => isEvictedByTaints(pod, taints);
-  await drainNode(ctx, kube, machine.name, { deadlineMs: DRAIN_DEADLINE_MS, only });
+  const outage = { machine, what: 'taint the node', drain: { only, isNeeded: true } } as const;
+  await takeOut(ctx, tools, outage);
   await mark();
-  if (node.schedulable) await uncordonNode(kube, machine.name);
+  // The taint keeps the pods away, so those that find no other node are not waited for.
+  await awaitApplications(ctx, tools, machine.name);
+  await returnNode(ctx, tools, machine.name);
 }
 
 /**

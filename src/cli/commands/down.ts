@@ -4,12 +4,13 @@ import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
-import { type DownReport, down, removeKubeconfigContext } from '../operations/down.ts';
+import { type DownOptions, type DownReport, down, removeKubeconfigContext } from '../operations/down.ts';
+import { volumeClause, volumeResults, volumeTexts } from '../screens/volumes.ts';
 
 export const command: CommandDefinition = {
   kind: 'Down',
   description:
-    'Destroys every machine that quorate created for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings. From hosts over SSH it removes all cluster files and data; Debian packages stay. The backup key, reports, logs and download cache stay on this host. A host that belongs to another cluster is refused, and so is an adopted cluster.',
+    'Destroys every machine that quorate created for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings. From hosts over SSH it removes all cluster files and data; Debian packages and local volumes stay. The question names the volumes. The backup key, reports, logs and download cache stay on this host. A host that belongs to another cluster is refused, and so is an adopted cluster.',
   examples: [
     ['quorate down', 'the demo, or the cluster of ./cluster.yaml; asks first'],
     ['quorate down --cluster demo --yes', 'by name, without asking'],
@@ -24,16 +25,24 @@ export async function run(
 ): Promise<Result> {
   const { ctx } = session;
   const spec = await session.spec();
-  const confirm = (machines: readonly string[]) =>
-    session.confirm(
+  const confirm: DownOptions['confirm'] = (machines, volumes, warning) => {
+    const question =
       spec.machines[0]?.driver === 'ssh'
-        ? `Remove cluster ${spec.name} with all data from ${count(machines.length, 'host')} (${machines.join(', ')})?`
-        : `Destroy ${count(machines.length, 'machine')} of cluster ${spec.name} with all data (${machines.join(', ')})?`,
-    );
+        ? `Remove cluster ${spec.name} with all data from ${count(machines.length, 'host')} (${machines.join(', ')})`
+        : `Destroy ${count(machines.length, 'machine')} of cluster ${spec.name} with all data (${machines.join(', ')})`;
+    const warnings = [...volumeTexts(volumes), ...(warning === undefined ? [] : [warning])];
+    const details = ({ style, glyphs }: Theme) =>
+      warnings.map((text) => `${style.yellow(glyphs.warning)} ${text}`).join('\n');
+    return session.confirm(`${question}${volumeClause(volumes)}?`, warnings.length === 0 ? {} : { warnings, details });
+  };
   const report = await down(ctx, spec, { ...options, confirm });
   await removeKubeconfigContext(ctx, spec.name);
   const exitCode = report.skipped.length === 0 ? 0 : FAMILIES.incomplete;
-  return { data: report, exitCode, text: (theme) => render(report, theme) };
+  return {
+    data: report,
+    exitCode,
+    text: (theme) => [render(report, theme), ...volumeResults(report.volumes, theme, false)].join('\n'),
+  };
 }
 
 function render({ cluster, destroyed, skipped, durationMs }: DownReport, { style, glyphs }: Theme): string {

@@ -12,11 +12,12 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { confirmPlan } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
+import { volumeResults } from '../screens/volumes.ts';
 
 export const command: CommandDefinition = {
   kind: 'Reset',
   description:
-    'Drains a machine, removes its etcd member if etcd keeps its quorum, deletes its Node, and removes all cluster files and data from it. A machine that quorate created is destroyed; on other hosts Debian packages stay. The machine is still in cluster.yaml, so the next quorate up adds it again.',
+    'Drains a machine, removes its etcd member if etcd keeps its quorum, deletes its Node, and removes all cluster files and data from it. A machine that quorate created is destroyed; on other hosts Debian packages and local volumes stay. The plan names the volumes on the machine. The machine is still in cluster.yaml, so the next quorate up adds it again.',
   examples: [
     ['quorate reset worker2', ''],
     ['quorate reset worker2 --wipe-foreign worker2', 'even if another cluster is on it'],
@@ -50,7 +51,7 @@ export function resetMachine(
       return (await apply(cluster, { phases: [wipeForeign], ignoresApi: true })).report;
     }
     const { report } = await apply(cluster, {
-      phases: [retirePhase(spec, observed, machine, `Reset ${name}`, 'requested')],
+      phases: [retirePhase(spec, observed, `Reset ${name}`, { machine, why: 'requested' })],
     });
     if (fleet.provider) await forgetMachineFaults(ctx, spec.name, name);
     return report;
@@ -65,12 +66,13 @@ export async function run(
   const report = await resetMachine(session.ctx, await session.spec(), name, { ...options, confirm });
   const left = `${name} has left cluster ${report.cluster}`;
   const isUnresponsive = report.skipped.some((machine) => machine.name === name);
-  if (!isUnresponsive)
-    return { data: report, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${left} and is clean` };
-  return {
-    data: report,
-    exitCode: FAMILIES.incomplete,
-    text: ({ style, glyphs }) =>
-      `${style.yellow(glyphs.warning)} ${left}; it was unreachable, so its disk still has data`,
+  const text: Result['text'] = (theme) => {
+    const { style, glyphs } = theme;
+    const hasVolumes = report.volumes?.some(({ data }) => data === 'orphaned');
+    const verdict = isUnresponsive
+      ? `${style.yellow(glyphs.warning)} ${left}; it was unreachable, so its disk still has data`
+      : `${style.green(glyphs.ok)} ${left} and is clean${hasVolumes ? ', except for its volumes' : ''}`;
+    return [verdict, ...volumeResults(report.volumes, theme)].join('\n');
   };
+  return { data: report, text, ...(isUnresponsive ? { exitCode: FAMILIES.incomplete } : {}) };
 }

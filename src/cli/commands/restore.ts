@@ -4,6 +4,8 @@ import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
 import { planSummary } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
+import { planVolumes } from '../screens/plan-screen.ts';
+import { volumeClause, volumeResults } from '../screens/volumes.ts';
 import {
   ARCHIVE_ARGUMENT,
   OPEN_BACKUP_OPTIONS,
@@ -51,14 +53,15 @@ export async function run(session: Session, { args, options }: Invocation<Restor
     startedMs,
     bundle: keys.bundle,
     confirm: async (plan) => {
-      const question = `The state of cluster ${spec.name} will be replaced. Type its name to continue:`;
+      const question = `The state of cluster ${spec.name} will be replaced${volumeClause(planVolumes(plan), 'which will')}. Type its name to continue:`;
       await session.confirmName(question, spec.name, given, planSummary(plan));
     },
   });
   return { data: report, text: (theme) => render(report, theme) };
 }
 
-function render(report: RestoreReport, { style, glyphs }: Theme): string {
+function render(report: RestoreReport, theme: Theme): string {
+  const { style, glyphs } = theme;
   const { cluster, endpoint, takenAt, apiReadyMs, durationMs, keys, contentHash, revision, restoredRevision } = report;
   const { notes = ['the replaced data is in /var/lib/etcd/before-restore-* on the members; remove it when you like'] } =
     report;
@@ -68,5 +71,6 @@ function render(report: RestoreReport, { style, glyphs }: Theme): string {
     `  ${keys} keys with content hash ${contentHash.slice(0, 16)}${glyphs.ellipsis}, as in the backup`,
     `  revision ${revision} continues at ${restoredRevision}, higher than any revision that clients have seen`,
     ...notes.map((note) => `  ${style.dim(note)}`),
+    ...volumeResults(report.volumes, theme),
   ].join('\n');
 }

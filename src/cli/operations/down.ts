@@ -4,6 +4,9 @@ import { changeCluster } from '../../change/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guard.ts';
 import { wipeMachine } from '../../change/machine/wipe-machine.ts';
 import { type FleetOptions, openFleet } from '../../change/open-cluster.ts';
+import { ownBackend } from '../../change/own/backend.ts';
+import { type AffectedVolume, affected } from '../../change/volumes/affected.ts';
+import { findAllVolumes, isDeleted } from '../../change/volumes/removal.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -18,7 +21,11 @@ import { defaultKubeconfigPath, removeFromKubeconfig } from '../kubeconfig/merge
 
 export interface DownOptions extends FleetOptions {
   /** Gets the machines to destroy, and throws to decline. Not called when none is left. */
-  readonly confirm: (machines: readonly string[]) => Promise<void>;
+  readonly confirm: (
+    machines: readonly string[],
+    volumes: readonly AffectedVolume[],
+    warning?: string,
+  ) => Promise<void>;
 }
 
 export interface DownReport {
@@ -27,6 +34,8 @@ export interface DownReport {
   readonly destroyed: readonly string[];
   /** Unreachable hosts: their disks still have data. */
   readonly skipped: readonly string[];
+  /** The volumes whose data was deleted or orphaned. */
+  readonly volumes?: readonly AffectedVolume[];
   readonly durationMs: number;
 }
 
@@ -56,7 +65,12 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
     ? (await provider.status(ctx, spec)).filter(({ state }) => state !== 'absent')
     : spec.machines;
   const names = existing.map(({ name }) => name);
-  if (names.length > 0) await confirm(names);
+  const { volumes: found, warning } = names.length === 0 ? { volumes: [] } : await findAllVolumes(ctx, fleet);
+  const deletes = ownBackend.wipe.deletes(fleet, undefined);
+  const volumes = found.map((one) =>
+    affected(one, one.machine, one.machine && isDeleted(one, deletes) ? 'deleted' : 'orphaned'),
+  );
+  if (names.length > 0) await confirm(names, volumes, warning);
   const gone = new Set<string>();
   await mapLimit(spec.machines, PARALLEL, async (machine) => {
     if (await wipeMachine(ctx, fleet, machine)) gone.add(machine.name);
@@ -68,6 +82,7 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
     cluster: spec.name,
     destroyed: names.filter((name) => gone.has(name)),
     skipped: names.filter((name) => !gone.has(name)),
+    ...(volumes.length === 0 ? {} : { volumes }),
     durationMs: Date.now() - start,
   };
 }

@@ -1,9 +1,11 @@
 import { interruptionWarning } from '../../assess/drains.ts';
 import type { PlanReport, PlanStep } from '../../change/engine/plan.ts';
+import { type AffectedVolume, volumesIn } from '../../change/volumes/affected.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { noteLines } from '../render/notes.ts';
+import { volumeTexts } from './volumes.ts';
 
 interface Checked {
   readonly checks?: readonly { readonly state: string; readonly evidence: string; readonly fix?: string }[];
@@ -37,10 +39,15 @@ function withoutSteps({ skipped }: PlanReport, refusedUntil: string | undefined)
 export function planWarnings({ phases }: Pick<PlanReport, 'phases'>): readonly string[] {
   const steps = phases.flatMap((phase) => phase.steps);
   return [
+    ...volumeTexts(planVolumes({ phases })),
     ...revertedText(steps),
     ...interruptionWarning(steps.flatMap(({ interrupts = [] }) => interrupts)),
     ...new Set(steps.flatMap(({ warnings = [] }) => warnings)),
   ];
+}
+
+export function planVolumes({ phases }: Pick<PlanReport, 'phases'>): readonly AffectedVolume[] {
+  return volumesIn(phases.flatMap(({ steps }) => steps));
 }
 
 /** The warning about manually changed files that the plan overwrites, if there are any. */

@@ -64,7 +64,8 @@ export type SituationId =
   | 'addon-broken'
   | 'backups-failing'
   | 'api-server-trouble'
-  | 'no-leader-elected';
+  | 'no-leader-elected'
+  | 'volume-lost';
 
 export type SituationRule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
 

@@ -32,6 +32,8 @@ export interface DrainOptions {
   readonly pauseMs?: number;
   /** Selects the pods to evict. Default: all pods that a drain evicts. */
   readonly only?: (pod: V1Pod) => boolean;
+  /** Gets the pods that each poll is about to evict, and returns those that must wait, with the reason. */
+  readonly holdBack?: (pods: readonly V1Pod[]) => Promise<ReadonlyMap<V1Pod, string>>;
 }
 
 /** What became of the pods, each as `namespace/name`. */
@@ -49,6 +51,9 @@ interface Drain {
   /** An evicted pod counts as gone. */
   readonly skipWait: boolean;
   readonly only: (pod: V1Pod) => boolean;
+  readonly holdBack: DrainOptions['holdBack'];
+  /** The UIDs of the pods that the node had at the start. */
+  readonly original: Set<string | undefined>;
   /** Names of the pods whose eviction was accepted, by UID. */
   readonly evicted: Map<string, string>;
   /** Why each pod was still on the node at the last poll, by pod name. */
@@ -67,12 +72,23 @@ export async function drainNode(
   node: string,
   options: DrainOptions,
 ): Promise<DrainReport> {
-  const { force = false, skipWait = false, deadlineMs, pauseMs = PAUSE_MS, only = () => true } = options;
-  const drain: Drain = { kube, node, force, skipWait, only, evicted: new Map(), held: new Map() };
+  const { force = false, skipWait = false, deadlineMs, pauseMs = PAUSE_MS, only = () => true, holdBack } = options;
+  const drain: Drain = {
+    kube,
+    node,
+    force,
+    skipWait,
+    only,
+    holdBack,
+    original: new Set(),
+    evicted: new Map(),
+    held: new Map(),
+  };
   await prepare(drain);
   const start = Date.now();
+  const isFinal = (error: unknown) => hasCode(error, 'APPLICATIONS_NOT_READY');
   try {
-    await waitFor(ctx, { condition: `node ${node} is drained`, deadlineMs, intervalMs: pauseMs }, () =>
+    await waitFor(ctx, { condition: `node ${node} is drained`, deadlineMs, intervalMs: pauseMs, isFinal }, () =>
       pollDrain(ctx, drain),
     );
   } catch (error) {
@@ -84,9 +100,10 @@ export async function drainNode(
 }
 
 /** Refuses pods without a controller unless forced, then cordons the node. */
-async function prepare({ kube, node, force, only }: Drain): Promise<void> {
+async function prepare({ kube, node, force, only, original }: Drain): Promise<void> {
   const { spec } = await kube.get('Node', { name: node });
   const pods = (await podsOnNode(kube, node)).filter(only);
+  for (const { metadata } of pods) original.add(metadata?.uid);
   const unmanaged = pods.filter((pod) => drainActionFor(pod) === 'unmanaged').map(podName);
   if (unmanaged.length > 0 && !force) {
     throw new QuorateError(
@@ -113,12 +130,15 @@ async function canEnd(ctx: Context, { kube, node }: Drain): Promise<boolean> {
 
 /** One poll: evicts what can be evicted. Returns true when done, or else what the drain is waiting for. */
 async function pollDrain(ctx: Context, drain: Drain): Promise<true | string> {
-  const { kube, node, skipWait, evicted, only } = drain;
-  const pods = (await podsOnNode(kube, node)).filter((pod) => drainActionFor(pod) !== 'skip' && only(pod));
+  const { kube, node, skipWait, evicted, only, original } = drain;
+  const hasReturned = (pod: V1Pod) => !original.has(pod.metadata?.uid) && toleratesCordon(pod);
+  const all = await podsOnNode(kube, node);
+  const pods = all.filter((pod) => drainActionFor(pod) !== 'skip' && only(pod) && !hasReturned(pod));
+  const waiting = await drain.holdBack?.(pods.filter((pod) => !isEnding(pod, evicted)));
   const held = new Map<string, string>();
   let refused = 0;
   await mapLimit(pods, PARALLEL, async (pod) => {
-    const reason = isEnding(pod, evicted) ? undefined : await evict(drain, pod);
+    const reason = isEnding(pod, evicted) ? undefined : (waiting?.get(pod) ?? (await evict(drain, pod)));
     if (reason === undefined) evicted.set(pod.metadata?.uid ?? podName(pod), podName(pod));
     else refused += 1;
     held.set(podName(pod), reason ?? 'is still terminating');
@@ -133,6 +153,15 @@ async function pollDrain(ctx: Context, drain: Drain): Promise<true | string> {
 async function evict({ kube, force }: Drain, pod: V1Pod): Promise<string | undefined> {
   if (drainActionFor(pod) === 'unmanaged' && !force) return 'it has no controller';
   return evictPod(kube, pod);
+}
+
+/** The replacement of such a pod may get the same node again and again. */
+function toleratesCordon({ spec }: V1Pod): boolean {
+  return (spec?.tolerations ?? []).some(
+    ({ key, operator, effect }) =>
+      (key ? key === 'node.kubernetes.io/unschedulable' : operator === 'Exists') &&
+      (!effect || effect === 'NoSchedule'),
+  );
 }
 
 function isEnding({ metadata }: V1Pod, evicted: ReadonlyMap<string, string>): boolean {

@@ -29,7 +29,8 @@ export function discovery(api: Api): (kind: Kind) => Promise<Resource | undefine
 
 const discoveryOf = memoizeByObject((kube: KubeClient) => discovery(kube.request));
 
-async function resourceOf(kube: KubeClient, [apiVersion, kind]: Kind): Promise<Resource | undefined> {
+/** Undefined if the API does not serve the kind. */
+export async function resourceOf(kube: KubeClient, [apiVersion, kind]: Kind): Promise<Resource | undefined> {
   const known = (RESOURCES as Readonly<Record<string, Resource>>)[kind];
   return known?.apiVersion === apiVersion ? known : discoveryOf(kube)([apiVersion, kind]);
 }

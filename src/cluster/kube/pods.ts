@@ -13,13 +13,18 @@ const NOT_FOUND = 404;
 export type DrainAction = 'skip' | 'evict' | 'unmanaged';
 
 /** Decides about one pod: mirror pods, finished ones and those of DaemonSets stay. */
-export function drainActionFor({ metadata, status }: V1Pod): DrainAction {
+export function drainActionFor(pod: V1Pod): DrainAction {
+  const { metadata } = pod;
   if (metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined) return 'skip';
-  if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return 'skip';
+  if (hasEnded(pod)) return 'skip';
   const controller = metadata?.ownerReferences?.find((owner) => owner.controller);
   if (controller === undefined) return 'unmanaged';
   // DaemonSets ignore cordons, so the pod would be recreated at once.
   return controller.kind === 'DaemonSet' ? 'skip' : 'evict';
+}
+
+export function hasEnded({ status }: V1Pod): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
 }
 
 /** True if a DaemonSet controls the pod. */
@@ -38,9 +43,8 @@ export function isReady({ status }: V1Pod): boolean {
 }
 
 /** True for a pod that runs with an address of its node's subnet. */
-export function hasPodNetworkIp({ spec, status }: V1Pod): boolean {
-  const hasEnded = status?.phase === 'Succeeded' || status?.phase === 'Failed';
-  return spec?.hostNetwork !== true && status?.podIP !== undefined && !hasEnded;
+export function hasPodNetworkIp(pod: V1Pod): boolean {
+  return pod.spec?.hostNetwork !== true && pod.status?.podIP !== undefined && !hasEnded(pod);
 }
 
 /** Ignores PodDisruptionBudgets. A pod that is already gone is fine. Throws KUBE_FAILED, API_UNREACHABLE. */

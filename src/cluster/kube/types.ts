@@ -66,6 +66,8 @@ export interface ObservedKube extends KubeState {
   readonly record?: ClusterRecord;
   /** Objects that hold an address of the API. */
   readonly apiUsers?: readonly ApiUser[];
+  /** Machines whose applications a run has not seen recover. */
+  readonly awaited?: readonly string[];
   /** From kubeadm-config, as YAML. */
   readonly clusterConfiguration?: string;
 }

@@ -44,6 +44,8 @@ export interface Addon {
   readonly removable?: (spec: ClusterSpec, input: AddonInput) => readonly ObjectName[];
   /** The plan's warning when the add-on is switched off. */
   readonly whenRemoved?: string;
+  /** The name under which it creates PersistentVolumes. A plan that removes the add-on names them. */
+  readonly provisioner?: string;
   /** Kinds of its objects besides COMMON_KINDS. */
   readonly kinds?: readonly Kind[];
   /** Kinds that its own CustomResourceDefinitions define. */

@@ -22,6 +22,7 @@ export const localPath: Addon = {
   step: { id: 'storage-objects', lane: 'storage' },
   removable: objects,
   whenRemoved: 'local volumes keep their data and stay usable, but none are created or deleted any more',
+  provisioner: 'rancher.io/local-path',
   kinds: [STORAGE_CLASS],
   mayBeForeign: true,
   namespace: NAMESPACE,
@@ -37,7 +38,11 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
     ['enforce', 'audit', 'warn'].map((mode) => [`pod-security.kubernetes.io/${mode}`, 'privileged']),
   );
   const hasCloudVolumes = spec.cloud?.provider === 'aws' && spec.cloud.volumes !== false;
-  const annotations = { 'storageclass.kubernetes.io/is-default-class': String(!hasCloudVolumes) };
+  const annotations = {
+    'storageclass.kubernetes.io/is-default-class': String(!hasCloudVolumes),
+    // For a hostPath volume, the kubelet would replace a lost directory by an empty one.
+    defaultVolumeType: 'local',
+  };
   return [
     upstream(KINDS.namespace, { name: NAMESPACE, labels }),
     upstream(KINDS.deployment, named(NAME), {

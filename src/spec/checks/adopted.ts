@@ -18,6 +18,7 @@ import {
 } from './roles.ts';
 import { checkKubernetesVersion, checkRecipients, checkSnapshots } from './support.ts';
 import { type Check, ENDPOINT_FIELD, MACHINES_FIELD, type SpecView } from './view.ts';
+import { checkWaitRules } from './wait-rules.ts';
 
 const CHECKS: readonly Check[] = [
   checkNames,
@@ -33,6 +34,7 @@ const CHECKS: readonly Check[] = [
   checkLoadBalancers,
   checkDrivers,
   checkAddonList,
+  checkWaitRules,
   checkHosts,
   checkRenderedSettings,
 ];

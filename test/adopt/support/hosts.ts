@@ -1,4 +1,5 @@
 // Hosts with an operating system, sshd and Debian's containerd. No file of a cluster on them is quorate's.
+
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import type { MachineProvider } from '../../../src/machines/machine.ts';
 import type { MachineSpec } from '../../../src/spec/types.ts';
 import { type SshLab, startServer, writeConfig } from '../../contract/ssh-subject.ts';
 import { makeSpec } from '../../helpers/spec.ts';
+import { asFirmware } from '../../support/ssh-hosts.ts';
 import ownerScript from './owner.sh';
 import { writeImages, writePackages } from './software.ts';
 
@@ -97,6 +99,12 @@ export class Hosts {
       await power.start(ctx, this.spec, machine);
       await startServer(ctx, this.ssh, this.machine(machine.name));
     });
+  }
+
+  /** Starts hosts that have shut down for a reboot, until `done` is settled. */
+  async asFirmware(done: Promise<unknown>): Promise<void> {
+    await Promise.all(this.present.map((host) => this.run(host, 'systemctl enable ssh.service')));
+    await asFirmware(done, () => this.present.map((host) => power.start(ctx, this.spec, this.machineOf(host))));
   }
 
   /** Cuts the power. Without names: of all. */

@@ -3,7 +3,7 @@ import { type ChangeOptions, changeCluster } from '../../../change/change-cluste
 import { REBOOT_VERB } from '../../../change/engine/operator-lock.ts';
 import { isOperatorHost } from '../../../change/machine/boot.ts';
 import type { RebootResult, RebootSettings } from '../../../change/machine/reboot-machine.ts';
-import { readProgress } from '../../../change/machine/reboot-progress.ts';
+import { REBOOTS } from '../../../change/machine/reboot-progress.ts';
 import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
 import {
   chooseReboots,
@@ -66,7 +66,7 @@ export function rebootMachines(
     requireApi(cluster.observed);
     const { machines } = await observe(ctx, fleet, { parts: [], nextBoot: true });
     const observed = { ...cluster.observed, machines };
-    const progress = await readProgress(await connectKube(ctx, fleet));
+    const progress = await REBOOTS.read(await connectKube(ctx, fleet));
     const choices = chooseReboots(fleet.spec, observed, progress, request);
     await refuseOwnHost(ctx, fleet, choices);
     const { report, results } = await apply(cluster, { phases: rebootPhases(choices, progress, request, observed) });

@@ -1,5 +1,7 @@
 import { Argument } from 'commander';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../change/change-cluster.ts';
+import { isBroken } from '../../../change/lifecycle/out-of-service.ts';
+import { isDead } from '../../../change/lifecycle/retire.ts';
 import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
 import { PHASES } from '../../../change/phases/index.ts';
 import { retirePhase, withoutMachine } from '../../../change/phases/retire-machine.ts';
@@ -13,7 +15,7 @@ import type { CommandDefinition, Invocation, Result, Session } from '../../comma
 export const command: CommandDefinition = {
   kind: 'MachineReplace',
   description:
-    'Removes what is left of a machine from the cluster and creates a new machine with the same name. Its etcd member is removed only if etcd keeps its quorum. It works for every machine, reachable or not.',
+    'Removes what is left of a machine from the cluster and creates a new machine with the same name. Its etcd member is removed only if etcd keeps its quorum. It works for every machine, reachable or not. The volumes on a local machine are deleted with its disk, and the plan names them.',
   examples: [
     ['quorate machine replace cp2', 'its disk is lost, or the whole machine'],
     ['quorate machine replace cp2 --yes', 'skip the confirmation'],
@@ -35,7 +37,10 @@ export function replaceMachine(
     const { fleet, observed } = cluster;
     const machine = machineNamed(fleet, name);
     const { report } = await apply(cluster, {
-      phases: [retirePhase(spec, observed, machine, `Remove ${name}`, 'it is being replaced')],
+      phases: [
+        retirePhase(spec, observed, `Remove ${name}`, { machine, why: 'it is being replaced', isReplaced: true }),
+      ],
+      isRepair: isDead(spec, observed, machine) || isBroken(spec, observed, machine),
       expected: (seen) => withoutMachine(spec, seen, name, fleet.provider !== undefined),
       rest: PHASES,
     });

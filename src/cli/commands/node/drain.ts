@@ -1,12 +1,15 @@
 import { Argument, Option } from 'commander';
 import { forecastDrain, interruptionWarning } from '../../../assess/drains.ts';
+import { waitsForApplications } from '../../../change/applications/objects.ts';
+import { awaitApplications } from '../../../change/applications/recovery.ts';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
+import { createToolbox } from '../../../change/engine/toolbox.ts';
+import { takeOut } from '../../../change/lifecycle/out-of-service.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { cordonNode } from '../../../cluster/kube/cordon.ts';
-import { DRAIN_DEADLINE_MS, drainNode } from '../../../cluster/kube/drain.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import type { Observed } from '../../../cluster/observe/observed.ts';
 import type { Context } from '../../../core/context.ts';
@@ -22,7 +25,7 @@ import { nodesNamed } from './scheduling.ts';
 export const command: CommandDefinition = {
   kind: 'NodeDrain',
   description:
-    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
+    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
   examples: [
     ['quorate node drain worker1', 'ask first'],
     ['quorate node drain worker1 --yes --timeout 5m', 'in a script'],
@@ -60,12 +63,12 @@ export interface NodeDrainReport {
   readonly durationMs: number;
 }
 
-/** The nodes stay cordoned. Throws NODE_NOT_FOUND, LOCKED, DRAIN_BLOCKED, API_UNREACHABLE, KUBE_FAILED. */
+/** The nodes stay cordoned. Throws NODE_NOT_FOUND, LOCKED, DRAIN_BLOCKED, APPLICATIONS_NOT_READY, API_UNREACHABLE, KUBE_FAILED. */
 export async function drainNodes(
   ctx: Context,
   tools: DrainTools,
   names: readonly string[],
-  { confirm, force = false, deadlineMs = DRAIN_DEADLINE_MS }: NodeDrainOptions,
+  { confirm, force = false, deadlineMs }: NodeDrainOptions,
 ): Promise<NodeDrainReport> {
   const { spec, fleet, kube } = tools;
   const start = Date.now();
@@ -74,11 +77,15 @@ export async function drainNodes(
     const observed = await tools.observe();
     await confirm(nodes, quorumRiskOfStopping(spec, observed, nodes));
     return alone({ fleet, observed }, async (own) => {
+      const steps = { ...createToolbox(fleet), kube: async () => kube };
       const done: NodeDrainReport['nodes'][number][] = [];
       for (const name of nodes) {
-        done.push({ name, ...(await drainNode(own, kube, name, { deadlineMs, force })) });
-        // From now on the cordon belongs to the user, not to a change by quorate.
+        const drain = { force, deadlineMs, isNeeded: true, isUsers: true } as const;
+        const machine = { name, role: 'worker' } as const;
+        done.push({ name, ...(await takeOut(own, steps, { machine, what: 'drain', drain })) });
+        // An interrupted change may have cordoned the node. The cordon is the user's from here on.
         await cordonNode(kube, name);
+        await awaitApplications(own, steps, name);
       }
       return done;
     });
@@ -99,7 +106,7 @@ export async function run(
     ...options,
     ...(timeoutMs === undefined ? {} : { deadlineMs: unscaled(timeoutMs) }),
     confirm: async (nodes, risk) => {
-      const warnings = await serviceWarnings(ctx, tools.kube, nodes);
+      const warnings = await outageWarnings(ctx, tools, nodes);
       await (risk === undefined
         ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`, { warnings })
         : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { warnings: [...warnings, risk] }));
@@ -108,10 +115,14 @@ export async function run(
   return { data: report, text: (theme) => renderDrain(report, theme) };
 }
 
-async function serviceWarnings(ctx: Context, kube: KubeClient, nodes: readonly string[]): Promise<string[]> {
-  const forecasts = await Promise.all(nodes.map((node) => forecastDrain(ctx, kube, node)));
+async function outageWarnings(ctx: Context, { spec, kube }: DrainTools, nodes: readonly string[]): Promise<string[]> {
+  const isPaced = waitsForApplications(spec);
+  const forecasts = await Promise.all(
+    nodes.map((node, index) => forecastDrain(ctx, kube, node, { isPaced, others: nodes.slice(0, index) })),
+  );
   const services = forecasts.flatMap(({ interrupts }) => interrupts.map(({ service }) => service));
-  return [...interruptionWarning(services), ...new Set(forecasts.flatMap(({ unknown }) => unknown ?? []))];
+  const others = forecasts.flatMap(({ outages, unknown }) => [...outages, ...(unknown === undefined ? [] : [unknown])]);
+  return [...interruptionWarning(services), ...new Set(others)];
 }
 
 export function renderDrain({ nodes, durationMs }: NodeDrainReport, { style, glyphs }: Theme): string {

@@ -1,5 +1,6 @@
 import { BUCKET, listArchives } from '../../../backup-archive/store.ts';
 import { type DriverOptions, openFleet } from '../../../change/open-cluster.ts';
+import { lostVolumes } from '../../../change/volumes/situation.ts';
 import { type CheckedCondition, evaluate } from '../../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../cluster/health/health.ts';
 import { healthNotes } from '../../../cluster/health/notes.ts';
@@ -11,9 +12,11 @@ import type { Note } from '../../../cluster/policies/notes.ts';
 import { clusterView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
-import { QuorateError } from '../../../core/errors.ts';
+import { messageOf, QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
+import { firstLine } from '../../../core/text.ts';
+import { throwIfAborted } from '../../../core/wait.ts';
 import { examineMachines, type MachineExamination } from '../../../doctor/examine.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -48,9 +51,16 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   if (clusterView(spec, observed).life === 'new')
     return { cluster: spec.name, situations: [await lostCluster(ctx, fleet)], checks: [], problems: [] };
   const problems = evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
+  const examination = await examineMachines(ctx, fleet, observed);
+  const volumes = await lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
+    throwIfAborted(ctx);
+    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}` });
+    return [];
+  });
   return {
     cluster: spec.name,
-    ...(await examineMachines(ctx, fleet, observed)),
+    ...examination,
+    situations: [...examination.situations, ...volumes],
     problems,
     notes: healthNotes(spec, observed),
   };

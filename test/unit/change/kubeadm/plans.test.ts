@@ -114,7 +114,7 @@ describe('joins', () => {
 
   it('follow the removal of a replaced machine in the same plan', () => {
     const observed = observe({ cp2: { hasNode: false } });
-    expect(ids([retirePhase(SPEC, observed, CP2, '', '')], observed)).toMatch(
+    expect(ids([retirePhase(SPEC, observed, '', { machine: CP2, why: '' })], observed)).toMatch(
       /cp2\/stop-api cp2\/leave-etcd cp2\/wipe$/,
     );
     expect(ids(JOIN_PHASES, withoutMachine(SPEC, observed, 'cp2', false))).toContain('cp2/member');

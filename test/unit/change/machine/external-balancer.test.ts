@@ -1,11 +1,11 @@
 // Planned stops of API servers behind a load balancer that quorate cannot tell anything.
 import { describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
+import { bringBack } from '../../../../src/change/lifecycle/out-of-service.ts';
+import { stopApi } from '../../../../src/change/lifecycle/stop-api.ts';
 import { applyChange } from '../../../../src/change/machine/apply-change.ts';
-import { withoutBalancerTraffic } from '../../../../src/change/machine/balancer-rotation.ts';
 import { explainEarlyStop, leaveBalancer } from '../../../../src/change/machine/external-balancer.ts';
 import { machineChange } from '../../../../src/change/machine/machine-change.ts';
-import { stopApi } from '../../../../src/change/machine/retire-steps.ts';
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
 import { apiServerPod } from '../../../../src/node/kube-apiserver.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
@@ -58,27 +58,23 @@ describe('the pod of an API server', () => {
 });
 
 describe('the next control plane', () => {
-  const wait = (spec: ClusterSpec, after: string, leaving: ClusterSpec['machines'] = []) => {
-    let server = '7 30s';
-    const { tools } = toolsFor(spec, () => server);
-    const work = async () => {
-      server = after;
-    };
-    return secondsOf(() => withoutBalancerTraffic(ctx, { ...tools, fleet: { ...tools.fleet, leaving } }, 'cp1', work));
+  const wait = (spec: ClusterSpec, components = ['kube-apiserver'], leaving: ClusterSpec['machines'] = []) => {
+    const { tools } = toolsFor(spec, () => '');
+    const kube = async () => ({ list: async () => ({ items: [] }) }) as never;
+    const outage = { machine: machineOf(spec, 'cp1'), what: 'change', components };
+    return secondsOf(() => bringBack(ctx, { ...tools, kube, fleet: { ...tools.fleet, leaving } }, outage));
   };
 
   it('waits for an external load balancer to notice a restarted API server', async () => {
-    expect([await wait(external(), '8 30s'), await wait(slow, '8 200s')]).toEqual([30, 200]);
+    expect([await wait(external()), await wait(slow)]).toEqual([30, 200]);
   });
 
   it('also waits for the only API server that stays', async () => {
-    expect(await wait(external({}, 1), '8 5s', external().machines.slice(1, 3))).toBe(30);
+    expect(await wait(external({}, 1), undefined, external().machines.slice(1, 3))).toBe(30);
   });
 
-  it("does not wait without a restart, after a removal, or for quorate's own load balancers", async () => {
-    expect([await wait(external(), '7 30s'), await wait(external(), ''), await wait(makeSpec(), '8 5s')]).toEqual([
-      0, 0, 0,
-    ]);
+  it("does not wait without a restart, or for quorate's own load balancers", async () => {
+    expect([await wait(external(), ['kube-scheduler']), await wait(makeSpec())]).toEqual([0, 0]);
   });
 
   it('restarts or leaves only after a wait for control planes that have joined', async () => {
@@ -117,7 +113,7 @@ describe('the removal of an API server', () => {
   ])('%s outwaits a long delay and kills nothing', async (_what, detail) => {
     const endMs = Date.now() + 200_000;
     const { tools, log } = toolsFor(slow, () => (Date.now() < endMs ? '7 200s' : ''), detail);
-    await stopApi(ctx, tools, 'cp1');
+    await stopApi(ctx, tools, 'cp1', 'aside');
     expect(Date.now()).toBeGreaterThanOrEqual(endMs);
     expect(log.filter((line) => line.includes('pkill'))).toEqual([]);
   });

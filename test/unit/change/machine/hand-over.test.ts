@@ -1,8 +1,9 @@
 // What happens before and while the static pods of a control plane are replaced.
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import { applyChange } from '../../../../src/change/machine/apply-change.ts';
-import { handOverLeases } from '../../../../src/change/machine/hand-over-leases.ts';
+import { handOverRoles, isBroken } from '../../../../src/change/lifecycle/out-of-service.ts';
+import { applyChange, stoppedComponents } from '../../../../src/change/machine/apply-change.ts';
+import { handOverLeases } from '../../../../src/change/machine/hand-over.ts';
 import { machineChange } from '../../../../src/change/machine/machine-change.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
@@ -79,7 +80,11 @@ it('a change does not wait for an API that is down to hand over leases', async (
     const input = fileGroupInput(spec, observed, machineOf(spec, 'cp1')) ?? expect.fail('cp1');
     const { tools } = recordingTools(spec);
     const kube = vi.fn(tools.kube);
-    await applyChange(ctx, { ...tools, kube }, input, machineChange(input) ?? expect.fail('a change'));
+    const { machine } = input;
+    const change = machineChange(input) ?? expect.fail('a change');
+    const components = await stoppedComponents(ctx, tools.fleet.machine('cp1'), input, change);
+    const isRepair = isBroken(spec, observed, machine);
+    await handOverRoles(ctx, { ...tools, kube }, { machine, what: 'change', components, isRepair });
     return kube.mock.calls.length;
   };
   expect([await connections(healthy), await connections({ ...healthy, kube: undefined })]).toEqual([2, 0]);

@@ -17,7 +17,7 @@ async function planDrains(lists?: Parameters<typeof smallApi>[0]) {
   const steps = ['w1', 'w2'].map(
     (machine): Step => ({
       ...{ id: machine, lane: machine, machine, title: 'upgrade', why: 'new version', run: async () => {} },
-      explain: () => explainDrain(ctx, { kube: async () => kube }, machine),
+      explain: () => explainDrain(ctx, { fleet: { spec: makeSpec() } as Fleet, kube: async () => kube }, machine),
     }),
   );
   const planned = await explainPlan(ctx, {} as Fleet, [{ phase: { id: 'roll', title: 'Roll' } as Phase, steps }]);

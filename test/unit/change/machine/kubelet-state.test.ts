@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { kubeletReset } from '../../../../src/change/machine/kubelet-state.ts';
 import { machineChange } from '../../../../src/change/machine/machine-change.ts';
-import { rollStep } from '../../../../src/change/machine/roll-machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
+import { rollStep } from '../../../helpers/roll-step.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 skipPauses();

@@ -1,7 +1,7 @@
 // `quorate machine reboot` from its choice of machines to its last step, on simulated hosts.
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { refuseQuorumRisk } from '../../../../src/change/engine/gate.ts';
-import { readProgress } from '../../../../src/change/machine/reboot-progress.ts';
+import { REBOOTS } from '../../../../src/change/machine/reboot-progress.ts';
 import { chooseReboots, type RebootRequest, rebootPhases } from '../../../../src/change/phases/reboot-machines.ts';
 import { parseNextBoot } from '../../../../src/cluster/observe/next-boot.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
@@ -38,7 +38,7 @@ async function reboot(cluster: RebootingCluster, request: Partial<RebootRequest>
   const { tools, close } = await cluster.connect(ctx);
   try {
     const observed = observe(cluster);
-    const progress = await readProgress(await tools.kube(ctx));
+    const progress = await REBOOTS.read(await tools.kube(ctx));
     const choices = chooseReboots(spec, observed, progress, { names: [], ...request });
     const phases = rebootPhases(choices, progress, request, observed);
     refuseQuorumRisk(
@@ -79,19 +79,6 @@ describe('a run', () => {
     Object.assign(cluster.nodes.w1 ?? {}, { spec: { unschedulable: true }, metadata: { name: 'w1', labels } });
     await reboot(cluster, { names: ['w1'] });
     expect(cluster.log).toEqual(['w1: reboot']);
-  });
-
-  it('evicts the last ready replica only when another node has one', async () => {
-    const cluster = new RebootingCluster(spec);
-    cluster.pods = [podOn('w1', 'web-1', 'ReplicaSet'), podOn('w1', 'web-2', 'ReplicaSet')];
-    cluster.onChange = (line) => {
-      if (line === 'evict web-1') cluster.pods.push({ ...podOn('w2', 'web-3', 'ReplicaSet'), status: {} });
-    };
-    const { ctx } = await reboot(cluster, { names: ['w1'] });
-    expect(linesOf(cluster, /evict/)).toEqual(['evict web-1', 'evict web-2']);
-    expect(ctx.events.flatMap(({ code, data }) => (code === 'warning' ? [data.text] : []))).toEqual([
-      'w1: evicting the last ready replica: shop/web-2',
-    ]);
   });
 
   it('does not believe a ready pod whose container ran before the boot', async () => {

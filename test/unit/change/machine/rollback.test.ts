@@ -2,7 +2,6 @@
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
-import { rollStep } from '../../../../src/change/machine/roll-machine.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { QuorateError } from '../../../../src/core/errors.ts';
 import { recordingContext } from '../../../helpers/context.ts';
@@ -10,6 +9,7 @@ import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
+import { rollStep } from '../../../helpers/roll-step.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 skipPauses();

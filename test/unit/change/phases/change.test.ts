@@ -261,7 +261,7 @@ describe('what a killed run has left', () => {
 
   it.each(['DRAIN', 'MAINT', 'no check', 'DRAIN (agent)'])('is undone in a load balancer that reports %s', (state) => {
     const observed = withFacts(healthy, 'cp3', () => ({ backends: { cp1: state, cp2: 'UP', cp3: 'UP' } }));
-    expect(outline(spec, observed)).toEqual(['roll-control-planes: cp1/rotation']);
+    expect(outline(spec, observed)).toEqual(['return-machines: cp1/rotation']);
   });
 
   it.each(['UP', 'DOWN', 'UP 1/2', 'L7TOUT'])('nothing in a balancer that says %s', (state) => {
@@ -271,7 +271,7 @@ describe('what a killed run has left', () => {
 
   it('is undone on a worker that quorate cordoned', () => {
     const observed = withNode(healthy, 'w1', { schedulable: false, cordonedFor: CORDON_MARK });
-    expect(outline(spec, observed)).toEqual(['roll-workers: w1/uncordon']);
+    expect(outline(spec, observed)).toEqual(['return-machines: w1/uncordon']);
   });
 
   it.each(['cp1', 'w1'])('nothing on %s, which its owner has cordoned', (name) => {

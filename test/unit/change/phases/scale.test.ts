@@ -1,6 +1,6 @@
 // Machines that come and go: what is planned, in which order, and what the gate will say to it.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { refuseLosingLastCaCopy } from '../../../../src/change/machine/retire-steps.ts';
+import { refuseLosingLastCaCopy } from '../../../../src/change/own/backend.ts';
 import type { ObservedMember } from '../../../../src/cluster/etcd/types.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordAfterChange } from '../../../../src/node/cluster-record.ts';

@@ -8,6 +8,7 @@ import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { type ApiRequest, type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
+import { mergePatch } from '../../../helpers/simulated-api.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 import { outline, planned, withNode } from './scenario.ts';
@@ -47,17 +48,13 @@ const dns = {
 /** Tools for cp2, whose node has no taints and whose pods go when they are evicted. */
 async function tools(ctx = recordingContext()) {
   let pods = [web, dns, agent];
-  let unschedulable = false;
+  const node = { metadata: { name: 'cp2' }, spec: {}, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
   api = await startApi(ctx, ({ method, path, body }: ApiRequest) => {
     const evicted = /pods\/([^/]+)\/eviction$/.exec(path)?.[1];
     if (evicted !== undefined) pods = pods.filter(({ metadata }) => metadata.name !== evicted);
     if (path === '/api/v1/pods') return { body: { kind: 'PodList', items: pods } };
-    if (method === 'PATCH') unschedulable = (body as { spec: { unschedulable?: boolean } }).spec.unschedulable === true;
-    const node = {
-      metadata: { name: 'cp2' },
-      spec: { unschedulable },
-      status: { conditions: [{ type: 'Ready', status: 'True' }] },
-    };
+    if (!path.startsWith('/api/v1/nodes')) return evicted === undefined ? undefined : { body: {} };
+    if (method === 'PATCH') mergePatch(node, body as Record<string, unknown>);
     return { body: path === '/api/v1/nodes' ? { kind: 'NodeList', items: [node] } : node };
   });
   const { kube } = api;
@@ -81,6 +78,7 @@ describe('a control plane whose taints were removed', () => {
     await stepOf(steps(), 'cp2/labels').run(ctx, box);
     const changes = (api?.requests ?? []).flatMap(({ method, path, body }) => {
       if (method === 'POST') return [path.split('/').slice(-2).join('/')];
+      if (path.includes('configmaps')) return [];
       const { spec: patch } = (body ?? {}) as { spec?: { unschedulable?: boolean | null; taints?: unknown[] } };
       if (patch?.taints) return [`${patch.taints.length} taints`];
       return method === 'PATCH' ? [`unschedulable: ${patch?.unschedulable}`] : [];

@@ -125,7 +125,7 @@ describe('draining', () => {
   it('asks, cordons on behalf of the user, and shows how to uncordon', async () => {
     const { asked, report } = await drain(['w1', 'w2']);
     expect(asked).toEqual([[['w1', 'w2'], undefined]]);
-    expect(patches()).toEqual(['/api/v1/nodes/w1', '/api/v1/nodes/w2']);
+    expect(patches().filter((path) => path.includes('/nodes/'))).toEqual(['/api/v1/nodes/w1', '/api/v1/nodes/w2']);
     expect(renderDrain({ ...report, durationMs: 1_500 }, PLAIN_THEME)).toMatchInlineSnapshot(`
       "✓ drained w1: 0 pods evicted
       ✓ drained w2: 0 pods evicted

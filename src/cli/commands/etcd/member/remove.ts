@@ -1,6 +1,6 @@
 import { Argument, Option } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../../change/change-cluster.ts';
-import { handOverLeadership } from '../../../../change/machine/apply-change.ts';
+import { handOverLeadership } from '../../../../change/machine/hand-over.ts';
 import { findHealthyVoter, removeEtcdMember } from '../../../../change/machine/healthy-member.ts';
 import { openEtcd, requireMember } from '../../../../change/open-etcd.ts';
 import { type Phase, SERIAL_LANE } from '../../../../change/step.ts';

@@ -1,0 +1,160 @@
+// The application gate: when a machine may go out of service. ADR 0023.
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
+import type { KubeClient } from '../../cluster/kube/client.ts';
+import { podsOnNode } from '../../cluster/kube/pods.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, QuorateError } from '../../core/errors.ts';
+import { waitFor } from '../../core/wait.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { objectProblems, type Rule, rulesInForce, waitsForApplications } from './objects.ts';
+import { AWAITED, type Awaited, type Disturbed } from './record.ts';
+import { awaitApplications, awaitObjects, readAbsent } from './recovery.ts';
+import { baselineOf, keptCount, serves } from './replicas.ts';
+import { nameOf, readWorkloads, workloadsOf } from './workloads.ts';
+
+/** The steps of the other machines have their own timeouts. */
+const TURN_DEADLINE_MS = 24 * 3_600_000;
+
+export interface Departure {
+  readonly machine: string;
+  /** Selects the node's pods that stop. Absent: none does. */
+  readonly stops?: (pod: V1Pod) => boolean;
+  /** An earlier run has taken the machine out, which may be why applications are degraded. */
+  readonly isResumed: boolean;
+}
+
+/**
+ * Waits until applications can spare the machine, records what they have, and calls `leave` with the workloads that it
+ * disturbs. The machine counts as out of service until awaitApplications returns. Throws APPLICATIONS_NOT_READY.
+ */
+export async function throughGate<T>(
+  ctx: Context,
+  tools: Toolbox,
+  departure: Departure,
+  leave: (workloads: readonly Disturbed[]) => Promise<T>,
+): Promise<T> {
+  const { run, fleet } = tools;
+  const { machine } = departure;
+  const { left } = await run.door.use(ctx, async () => {
+    const rules = await rulesInForce(await tools.kube(ctx), fleet.spec, departure.stops !== undefined);
+    const entries = await AWAITED.read(await tools.kube(ctx));
+    const isResumed = departure.isResumed || entries.has(machine);
+    for (const { workloads, excused } of entries.values()) {
+      for (const workload of workloads) remember(tools, workload);
+      run.excused ??= excused;
+    }
+    if (!isResumed) await finishEarlierRuns(ctx, tools, [...entries.keys()]);
+    const { entry, needsAllOthers } = await awaitTurn(ctx, tools, departure, rules, entries.get(machine));
+    if (rules.length > 0) run.excused ??= await findBeyondRepair(ctx, await tools.kube(ctx), rules);
+    const excused = rules.length === 0 ? undefined : [...(run.excused ?? [])];
+    if (excused && !isResumed && othersOut(tools, machine).length === 0)
+      await awaitObjects(ctx, tools, rules, { excused, when: `before ${machine}`, isAfter: false });
+    if (excused || entry.workloads.length + entry.daemons.length > 0)
+      await AWAITED.write(await tools.kube(ctx), { [machine]: { ...entry, excused } });
+    run.out.set(
+      machine,
+      entry.daemons.map(({ uid }) => uid),
+    );
+    const leaving = leave(entry.workloads);
+    // Replacements need the other nodes, so none is cordoned until they run.
+    await (needsAllOthers ? leaving : void leaving.catch(() => {}));
+    return { left: leaving };
+  });
+  return left;
+}
+
+function othersOut({ run }: Toolbox, machine: string): readonly string[] {
+  return [...run.out.keys()].filter((name) => name !== machine);
+}
+
+/** The highest count wins: a later one may lack the pods of another machine. */
+function remember({ run }: Toolbox, found: Disturbed): Disturbed {
+  const known = run.before.get(found.uid);
+  const best = known !== undefined && known.ready >= found.ready ? known : found;
+  run.before.set(found.uid, best);
+  return best;
+}
+
+/** A run that timed out, or was interrupted, after its machine had returned. */
+async function finishEarlierRuns(ctx: Context, tools: Toolbox, machines: readonly string[]): Promise<void> {
+  const earlier = machines.filter((name) => !tools.run.out.has(name));
+  if (earlier.length === 0) return;
+  const absent = await readAbsent(await tools.kube(ctx));
+  for (const name of earlier) if (!absent.has(name)) await awaitApplications(ctx, tools, name);
+}
+
+interface Survey {
+  readonly entry: Awaited;
+  /** Why the machine cannot go together with others. */
+  readonly needsAllOthers: string | undefined;
+}
+
+async function awaitTurn(
+  ctx: Context,
+  tools: Toolbox,
+  departure: Departure,
+  rules: readonly Rule[],
+  earlier: Awaited | undefined,
+): Promise<Survey> {
+  const { machine } = departure;
+  const look = async (): Promise<Survey & { readonly obstacle?: string }> => {
+    if (tools.run.hasFailed) throw new QuorateError('ABORTED', `${machine} was not changed: another step failed`);
+    const others = othersOut(tools, machine);
+    const found = await survey(ctx, tools, departure, earlier);
+    const storage = rules.find(({ hasPods }) => !hasPods);
+    const reason = found.needsAllOthers ?? (storage && `${storage.kind} (${storage.apiVersion}) needs one at a time`);
+    return {
+      ...found,
+      obstacle: reason && others.length > 0 ? `${reason}; waiting for ${others.join(', ')}` : undefined,
+    };
+  };
+  let last = await look();
+  if (last.obstacle === undefined) return last;
+  const isFinal = (error: unknown) => hasCode(error, 'KUBE_FAILED');
+  const wait = {
+    condition: `${machine} can go out of service`,
+    deadlineMs: TURN_DEADLINE_MS,
+    intervalMs: 2_000,
+    isFinal,
+  };
+  await waitFor(ctx, wait, async () => {
+    last = await look();
+    return last.obstacle ?? true;
+  });
+  return last;
+}
+
+async function survey(ctx: Context, tools: Toolbox, departure: Departure, earlier?: Awaited): Promise<Survey> {
+  const { machine, stops } = departure;
+  const { run, fleet } = tools;
+  const kube = await tools.kube(ctx);
+  const pods = stops && waitsForApplications(fleet.spec) ? await podsOnNode(kube, machine) : [];
+  const found = await workloadsOf(
+    kube,
+    pods.filter((pod) => stops?.(pod) && serves(pod)),
+  );
+  const gone = [machine, ...run.out.keys()];
+  const disturbed = new Map([...(earlier?.workloads ?? []), ...(earlier?.daemons ?? [])].map((one) => [one.uid, one]));
+  let needsAllOthers: string | undefined;
+  for (const [workload, state] of await readWorkloads(kube, found)) {
+    const before = remember(tools, baselineOf(workload, state, run.startedMs));
+    disturbed.set(before.uid, before);
+    const sharing = othersOut(tools, machine).filter((name) => run.out.get(name)?.includes(before.uid)).length;
+    const elsewhere = state.pods.filter((pod) => serves(pod) && !gone.includes(pod.spec?.nodeName ?? '')).length;
+    const left = before.kind === 'DaemonSet' ? before.ready - sharing - 1 : elsewhere;
+    if (left < keptCount(before, state, Date.now())) needsAllOthers ??= `${nameOf(before)} would keep too few pods`;
+  }
+  const all = [...disturbed.values()];
+  const stoppedPods = stops !== undefined || earlier?.stoppedPods === true;
+  const daemons = all.filter(({ kind }) => kind === 'DaemonSet');
+  return { entry: { workloads: all.filter((one) => !daemons.includes(one)), daemons, stoppedPods }, needsAllOthers };
+}
+
+async function findBeyondRepair(ctx: Context, kube: KubeClient, rules: readonly Rule[]): Promise<readonly string[]> {
+  const problems = await Promise.all(rules.map((rule) => (rule.isBeyondRepair ? objectProblems(kube, rule) : [])));
+  return problems.flat().flatMap(({ object, text, isBeyondRepair }) => {
+    if (!isBeyondRepair || object === undefined) return [];
+    ctx.emit('warning', { text: `not waiting for what was unhealthy before the run: ${text}` });
+    return nameOf(object);
+  });
+}

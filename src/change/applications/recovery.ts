@@ -1,0 +1,122 @@
+// Waits until applications have what they had before a machine went out of service.
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { podsOnNode } from '../../cluster/kube/pods.ts';
+import type { Context } from '../../core/context.ts';
+import { waitTimeout } from '../../spec/rolling-update.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { awaitNoProblem, type Problem } from './not-ready.ts';
+import { objectProblems, type Rule, rulesInForce, waitsForApplications } from './objects.ts';
+import { AWAITED, type Awaited, type Disturbed } from './record.ts';
+import { isStuck, serves, shortfall, troubleOf } from './replicas.ts';
+import { belongsTo, nameOf, readWorkloads } from './workloads.ts';
+
+/** The entries of the machines that take no pods: their Node is cordoned or gone. */
+export async function readAbsent(kube: KubeClient): Promise<ReadonlyMap<string, Awaited>> {
+  const absent = new Map<string, Awaited>();
+  for (const [name, entry] of await AWAITED.read(kube)) {
+    // A machine without workloads may be no node at all.
+    const node = await unlessMissing(kube.get('Node', { name }));
+    if (node === undefined ? entry.workloads.length > 0 : node.spec?.unschedulable) absent.set(name, entry);
+  }
+  return absent;
+}
+
+/**
+ * Waits for what the machine's entry lists, and removes the entry unless `keep` gives a new one. Throws
+ * APPLICATIONS_NOT_READY; the entry then stays for the next run.
+ */
+export async function awaitApplications(
+  ctx: Context,
+  tools: Toolbox,
+  machine: string,
+  keep?: (entry: Awaited) => Awaited,
+): Promise<void> {
+  const { spec } = tools.fleet;
+  const entry = (await AWAITED.read(await tools.kube(ctx))).get(machine);
+  if (entry !== undefined && !tools.run.isRepair) {
+    if (waitsForApplications(spec)) await awaitWorkloads(ctx, tools, machine, entry);
+    const kube = await tools.kube(ctx);
+    // Storage cannot be whole while a node is missing, so the last machine that returns waits for it.
+    if (entry.excused !== undefined && (await readAbsent(kube)).size === 0) {
+      const rules = await rulesInForce(kube, spec, entry.stoppedPods);
+      await awaitObjects(ctx, tools, rules, { excused: entry.excused, when: `after ${machine}`, isAfter: true });
+    }
+  }
+  const kube = await tools.kube(ctx);
+  await (entry && keep ? AWAITED.write(kube, { [machine]: keep(entry) }) : AWAITED.remove(kube, machine));
+  tools.run.out.delete(machine);
+}
+
+async function awaitWorkloads(ctx: Context, tools: Toolbox, machine: string, entry: Awaited): Promise<void> {
+  let { workloads, daemons } = entry;
+  if (workloads.length + daemons.length === 0) return;
+  const condition = `the workloads of ${machine} have as many ready pods as before`;
+  await awaitNoProblem(ctx, condition, waitTimeout(tools.fleet.spec.rollingUpdate), async () => {
+    const kube = await tools.kube(ctx);
+    const [short, unready] = await Promise.all([
+      shortWorkloads(ctx, tools, { ...entry, workloads }),
+      unreadyDaemons(kube, machine, daemons),
+    ]);
+    // What has recovered is not read again.
+    workloads = short.map(({ object }) => object);
+    daemons = unready.map(({ object }) => object);
+    return [...short, ...unready];
+  });
+}
+
+type Short = Problem & { readonly object: Disturbed };
+
+async function shortWorkloads(ctx: Context, tools: Toolbox, { workloads, isReplaced }: Awaited): Promise<Short[]> {
+  const kube = await tools.kube(ctx);
+  const short = (await readWorkloads(kube, workloads)).filter(([before, state]) => shortfall(before, state));
+  const absent = short.some(([before, state]) => isStuck(before, state)) ? await readAbsent(kube) : [];
+  return short.flatMap(([before, state]) => {
+    const text = `${nameOf(before)}: ${shortfall(before, state)}`;
+    const missed = [...absent].flatMap(([name, other]) =>
+      other.workloads.some(({ uid }) => uid === before.uid) ? name : [],
+    );
+    if (!isStuck(before, state) || (missed.length === 0 && !isReplaced)) return [{ object: before, text }];
+    // If another machine of this run is missing, its step waits for the rest.
+    if (missed.filter((name) => tools.run.out.has(name)).length < 2) {
+      ctx.emit('warning', { text: `not waiting for ${text}` });
+      tools.run.before.delete(before.uid);
+    }
+    return [];
+  });
+}
+
+async function unreadyDaemons(kube: KubeClient, node: string, daemons: readonly Disturbed[]): Promise<Short[]> {
+  const here = daemons.length === 0 ? [] : await podsOnNode(kube, node);
+  const podsOf = (daemon: Disturbed) => here.filter((pod) => belongsTo(pod, daemon));
+  const unready = daemons.filter((daemon) => podsOf(daemon).length > 0 && !podsOf(daemon).some(serves));
+  return (await readWorkloads(kube, unready)).flatMap(([object, { isAccepted }]) =>
+    isAccepted
+      ? []
+      : { object, text: `${nameOf(object)}: no ready pod on ${node}${troubleOf({ pods: podsOf(object) })}` },
+  );
+}
+
+interface ObjectWait {
+  readonly excused: readonly string[];
+  /** `after w1` */
+  readonly when: string;
+  /** A status from before the wait does not count. */
+  readonly isAfter: boolean;
+}
+
+/** Throws APPLICATIONS_NOT_READY. */
+export async function awaitObjects(
+  ctx: Context,
+  tools: Toolbox,
+  rules: readonly Rule[],
+  { excused, when, isAfter }: ObjectWait,
+): Promise<void> {
+  for (const rule of rules) {
+    const polls = isAfter ? new Map<string, string | undefined>() : undefined;
+    const condition = `${rule.name ?? 'each'} ${rule.kind} (${rule.apiVersion}) is healthy ${when}`;
+    await awaitNoProblem(ctx, condition, waitTimeout(tools.fleet.spec.rollingUpdate, rule), async () => {
+      const problems = await objectProblems(await tools.kube(ctx), rule, polls);
+      return problems.filter(({ object }) => object === undefined || !excused.includes(nameOf(object)));
+    });
+  }
+}

@@ -1,0 +1,23 @@
+// What the steps of one run know about each other's machines. Losing it loses nothing that a resumed run needs.
+import { Semaphore } from '../../core/semaphore.ts';
+import type { Disturbed } from './record.ts';
+
+export class RunState {
+  readonly startedMs: number = Date.now();
+  /** A repair never waits for applications. */
+  readonly isRepair: boolean;
+  /** Machines go out of service one at a time, so that each decision counts the earlier ones. */
+  readonly door: Semaphore = new Semaphore(1);
+  /** The machines that are out of service, with the UIDs of their DaemonSets. */
+  readonly out = new Map<string, readonly string[]>();
+  /** By UID. A workload that fails between two machines was not broken before the run. */
+  readonly before = new Map<string, Disturbed>();
+  /** See Awaited. */
+  excused: readonly string[] | undefined;
+  /** A step has failed, so no further machine may go. */
+  hasFailed = false;
+
+  constructor(isRepair = false) {
+    this.isRepair = isRepair;
+  }
+}

@@ -1,0 +1,170 @@
+// Takes a machine out of service, and brings it back. All of it is idempotent. ADR 0023.
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
+import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
+import type { DrainOptions, DrainReport } from '../../cluster/kube/drain.ts';
+import { patchNode } from '../../cluster/kube/nodes.ts';
+import { drainActionFor } from '../../cluster/kube/pods.ts';
+import { COMPONENT_LEASES, named, readNodes } from '../../cluster/kube/read.ts';
+import type { ObservedNode } from '../../cluster/kube/types.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { findByName } from '../../core/per-object.ts';
+import { sleep } from '../../core/wait.ts';
+import { withLeavingMachines } from '../../machines/fleet.ts';
+import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
+import { type ClusterSpec, controlPlanes, isNode, type MachineSpec, workloadMachines } from '../../spec/types.ts';
+import { throughGate } from '../applications/gate.ts';
+import { pacedDrain } from '../applications/paced-drain.ts';
+import type { Disturbed } from '../applications/record.ts';
+import { awaitApplications } from '../applications/recovery.ts';
+import { returnToBalancers, takeOutOfBalancers } from '../machine/balancer-rotation.ts';
+import { awaitBalancer } from '../machine/external-balancer.ts';
+import { handOverLeadership, handOverLeases, handOverVirtualIp } from '../machine/hand-over.ts';
+import type { Disruption, Toolbox } from '../toolbox.ts';
+
+/** For MetalLB to announce its addresses from another node, and for neighbours to learn that. */
+const ANNOUNCEMENT_MS = 2_000;
+
+/** What stops on a machine. */
+export interface Outage {
+  readonly machine: Pick<MachineSpec, 'name' | 'role'>;
+  /** Names the action in errors. */
+  readonly what: string;
+  /** Absent: the node is not drained. */
+  readonly drain?: Drain;
+  /** Pods that stop although no drain evicts them. */
+  readonly alsoStops?: (pod: V1Pod) => boolean;
+  /** Components of the control plane that stop: `etcd`, `kube-apiserver`. */
+  readonly components?: readonly string[];
+  /** Its API server keeps running, but must get no requests. */
+  readonly isCutOff?: boolean;
+  /** The whole machine stops, with its addresses. */
+  readonly isOff?: boolean;
+  readonly disruption?: Disruption;
+  /** The machine or the API is broken, and the change may repair it. Nothing is waited for. */
+  readonly isRepair?: boolean;
+}
+
+export interface Drain extends Pick<Partial<DrainOptions>, 'force' | 'only' | 'deadlineMs'> {
+  /** The pods must go even if the node is not Ready. Otherwise they stay, because its kubelet cannot end them. */
+  readonly isNeeded?: true;
+  /** The cordon is the user's, and no later run removes it. */
+  readonly isUsers?: true;
+}
+
+/** A single node has no place for its pods, and nothing is drained while the API is down. */
+export function canDrain({ kube }: Observed, { name }: Pick<MachineSpec, 'name'>): boolean {
+  return findByName(kube?.nodes, name) !== undefined && (kube?.nodes.length ?? 0) > 1;
+}
+
+/** True if the API is down, or the machine's etcd member or API server. A node that is not Ready shows later. */
+export function isBroken(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+  const { member } = clusterView(spec, observed).machine(machine.name);
+  const server = observed.apiServers.find((one) => one.machine === machine.name);
+  return observed.kube === undefined || member?.isUp === false || server?.ready === false;
+}
+
+/** Throws APPLICATIONS_NOT_READY, DRAIN_BLOCKED, and the errors of the quorum gate. */
+export async function takeOut(ctx: Context, tools: Toolbox, outage: Outage): Promise<DrainReport> {
+  const drained = await movePods(ctx, tools, outage);
+  if (drained && outage.isOff) await leaveServiceBalancers(ctx, tools, outage);
+  // Another member may have failed while applications were waited for.
+  if (drained && outage.disruption) await tools.checkQuorumGate(ctx, outage.what, outage.disruption);
+  await handOverRoles(ctx, tools, outage);
+  return drained ?? { evicted: [], left: [] };
+}
+
+/** Undoes takeOut, and waits until applications have recovered. Throws APPLICATIONS_NOT_READY. */
+export async function bringBack(ctx: Context, tools: Toolbox, outage: Outage): Promise<void> {
+  const { machine, components = [] } = outage;
+  if (leavesBalancers(tools, outage)) await returnToBalancers(ctx, tools, machine.name);
+  if (isNode(machine)) await returnNode(ctx, tools, machine.name);
+  if (isBalanced(tools, machine) && components.includes('kube-apiserver'))
+    await awaitBalancer(ctx, tools.fleet, [machine.name]);
+  if (concernsApplications(tools, outage)) await awaitApplications(ctx, tools, machine.name);
+}
+
+/** For a machine that stays unhealthy. With its health check back, HAProxy uses the API server once it is ready. */
+export async function abandon(ctx: Context, tools: Toolbox, outage: Outage): Promise<void> {
+  if (!ctx.signal.aborted && leavesBalancers(tools, outage)) await returnToBalancers(ctx, tools, outage.machine.name);
+}
+
+function concernsApplications({ fleet }: Toolbox, { machine, drain, alsoStops, isRepair }: Outage): boolean {
+  const hasRules = (fleet.spec.rollingUpdate?.waitFor?.length ?? 0) > 0;
+  return (isNode(machine) && (drain ?? alsoStops) !== undefined) || (hasRules && !isRepair);
+}
+
+/** Undefined if there was nothing to move or to wait for. */
+async function movePods(ctx: Context, tools: Toolbox, outage: Outage): Promise<DrainReport | undefined> {
+  if (!concernsApplications(tools, outage)) return undefined;
+  const { machine, drain, alsoStops } = outage;
+  const { name } = machine;
+  // A user may have cordoned the node since the plan was made.
+  const [node] = await readNodes(await tools.kube(ctx), named(name));
+  const leave = async (workloads: readonly Disturbed[]): Promise<DrainReport> => {
+    if (drain === undefined || node === undefined || !(node.ready || drain.isNeeded)) return { evicted: [], left: [] };
+    if (node.schedulable && !drain.isUsers) await cordonNode(await tools.kube(ctx), name, CORDON_MARK);
+    return pacedDrain(ctx, tools, name, workloads, drain);
+  };
+  if (outage.isRepair || tools.run.isRepair || node?.ready === false) return leave([]);
+  const isEvicted = (pod: V1Pod) =>
+    drain !== undefined && drainActionFor(pod) !== 'skip' && (drain.only?.(pod) ?? true);
+  const stops = node && (drain ?? alsoStops) && ((pod: V1Pod) => isEvicted(pod) || alsoStops?.(pod) === true);
+  return throughGate(ctx, tools, { machine: name, stops, isResumed: node?.cordonedFor === CORDON_MARK }, leave);
+}
+
+/** The label also keeps addresses away after the boot, until the node forwards packets again. */
+async function leaveServiceBalancers(
+  ctx: Context,
+  tools: Toolbox,
+  { machine: { name }, drain }: Outage,
+): Promise<void> {
+  if (drain === undefined || workloadMachines(tools.fleet.spec).every((other) => other.name === name)) return;
+  const kube = await tools.kube(ctx);
+  const [node] = await readNodes(kube, named(name));
+  if (node === undefined || node.labels[EXCLUDE_FROM_LOAD_BALANCERS] !== undefined) return;
+  await patchNode(kube, name, { labels: { [EXCLUDE_FROM_LOAD_BALANCERS]: EXCLUDED_FOR_REBOOT } });
+  await sleep(ANNOUNCEMENT_MS, ctx);
+}
+
+/** Moves the virtual IP, etcd's leadership, the leases and the API's clients away from what stops. */
+export async function handOverRoles(ctx: Context, tools: Toolbox, outage: Outage): Promise<void> {
+  const { fleet } = tools;
+  const { machine, components = [] } = outage;
+  // A leader that loses its API server cannot release its lease.
+  const leases = COMPONENT_LEASES.filter((name) => components.includes(name) || components.includes('kube-apiserver'));
+  if (outage.isOff) await handOverVirtualIp(ctx, fleet, machine.name);
+  if (components.includes('etcd')) await handOverLeadership(ctx, fleet.machine(machine.name));
+  if (!outage.isRepair) await handOverLeases(ctx, tools, machine.name, leases);
+  if (leavesBalancers(tools, outage)) await takeOutOfBalancers(ctx, tools, machine.name);
+}
+
+/** All components of the control plane that a machine runs. */
+export function componentsOf(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
+  return [
+    ...(runsEtcd(spec, machine) ? ['etcd'] : []),
+    ...(machine.role === 'control-plane' ? ['kube-apiserver', ...COMPONENT_LEASES] : []),
+  ];
+}
+
+/** Its clients have another API server to go to. */
+export function isBalanced({ fleet }: Pick<Toolbox, 'fleet'>, { role }: Pick<MachineSpec, 'role'>): boolean {
+  return role === 'control-plane' && controlPlanes(withLeavingMachines(fleet.spec, fleet.leaving)).length > 1;
+}
+
+function leavesBalancers(tools: Toolbox, { machine, components = [], isCutOff = false }: Outage): boolean {
+  return isBalanced(tools, machine) && (isCutOff || components.includes('kube-apiserver'));
+}
+
+export function isExcluded({ labels }: ObservedNode): boolean {
+  return labels[EXCLUDE_FROM_LOAD_BALANCERS] === EXCLUDED_FOR_REBOOT;
+}
+
+/** A cordon or label that the user has set stays. */
+export async function returnNode(ctx: Context, tools: Toolbox, name: string): Promise<void> {
+  const kube = await tools.kube(ctx);
+  const [node] = await readNodes(kube, named(name));
+  if (node?.cordonedFor === CORDON_MARK) await uncordonNode(kube, name);
+  if (node && isExcluded(node)) await patchNode(kube, name, { labels: { [EXCLUDE_FROM_LOAD_BALANCERS]: null } });
+}

@@ -1,0 +1,118 @@
+// How a machine leaves the cluster.
+import { deleteNode } from '../../cluster/kube/cordon.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
+import type { Awaited } from '../applications/record.ts';
+import { awaitApplications } from '../applications/recovery.ts';
+import { explainEarlyStop } from '../machine/external-balancer.ts';
+import { handOverLeadership } from '../machine/hand-over.ts';
+import { awaitHealthyEtcd, removeEtcdMember } from '../machine/healthy-member.ts';
+import { explainDrain } from '../machine/moving-pods.ts';
+import { SERIAL_LANE, type Step } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { explainWipe } from '../volumes/removal.ts';
+import type { Backend } from './backend.ts';
+import { isBroken, takeOut } from './out-of-service.ts';
+import { requireEndpointWithout, stopApi } from './stop-api.ts';
+
+export interface Retirement {
+  readonly machine: MachineSpec;
+  /** For the plan. */
+  readonly why: string;
+  /** A machine with its name joins in the same run. */
+  readonly isReplaced?: boolean;
+}
+
+/** For an unreachable machine, only the steps that other machines can do. Pure. */
+export function retireSteps(spec: ClusterSpec, observed: Observed, backend: Backend, retirement: Retirement): Step[] {
+  const { machine, why, isReplaced = false } = retirement;
+  const { name } = machine;
+  const view = clusterView(spec, observed);
+  const { facts, node, member, state } = view.machine(name);
+  const step = (isDue: unknown, id: string, title: string, run: Step['run'], more: Partial<Step> = {}): Step[] =>
+    isDue ? [{ id: `${name}/${id}`, lane: SERIAL_LANE, machine: name, title, why, run, ...more }] : [];
+  const leave = (isDue: unknown) =>
+    step(isDue, 'leave-etcd', `remove its member ${member?.id ?? ''} from etcd`, (c, t) => leaveEtcd(c, t, machine), {
+      disruption: { machine: name, kind: 'remove' },
+    });
+  // If etcd is unreachable, the quorum gate refuses the removal, so no other step may run before it.
+  if (runsEtcd(spec, machine) && observed.etcd === undefined && view.life !== 'new') return leave(true);
+  const deletes = (fleet: Fleet) => (state === 'absent' ? ['/'] : backend.wipe.deletes(fleet, facts));
+  const explainData: Step['explain'] = (c, t) =>
+    isNode(machine)
+      ? explainWipe(c, t, { name, node, state, isReplaced, deletes: deletes(t.fleet) })
+      : Promise.resolve([]);
+  const drain: Step['run'] = async (ctx, tools) => {
+    // The user has removed the machine, so pods without a controller are deleted too.
+    const outage = { machine, what: 'drain', drain: { force: true, isNeeded: true } } as const;
+    await takeOut(ctx, tools, { ...outage, isRepair: isBroken(spec, observed, machine) });
+    await awaitApplications(
+      ctx,
+      tools,
+      name,
+      isReplaced ? awaitedAgain(deletes(tools.fleet).includes('/')) : undefined,
+    );
+  };
+  const stop: Step['run'] = async (ctx, tools) => {
+    await stopApi(ctx, tools, name, 'aside');
+    // quorate's own load balancers know every control plane, so this machine is not why they fail.
+    if (loadBalancers(spec).length === 0 || observed.endpoint?.ready) await requireEndpointWithout(ctx, tools, name);
+  };
+  const wipe: Step['run'] = async (ctx, { fleet, observe }) => {
+    // Its own facts are from before its manifests were moved, which say where its keys are.
+    const machines = { ...(await observe(ctx, [])).machines, [name]: { name, state, facts } };
+    await backend.refuseLastKeys(ctx, fleet, spec, { ...observed, machines }, machine);
+    await backend.wipe.run(ctx, fleet, spec, observed, machine);
+  };
+  const isAlive = node && !isDead(spec, observed, machine);
+  return [
+    ...step(isAlive, 'drain', 'drain its node', drain, {
+      replacesPods: true,
+      explain: (c, t) => explainDrain(c, t, name),
+    }),
+    ...step(machine.role === 'control-plane' && facts, 'stop-api', 'stop its API server gracefully', stop, {
+      explain: (c, t) => explainEarlyStop(c, t.fleet, name),
+    }),
+    ...leave(member),
+    ...step(node, 'node', 'remove its node from Kubernetes', (c, t) => removeNode(c, t, name, facts !== undefined), {
+      explain: state === 'absent' ? explainData : undefined,
+    }),
+    ...step(state !== 'absent', 'wipe', backend.wipe.title, wipe, { explain: explainData }),
+  ];
+}
+
+/** What the run waits for once the new machine has joined. What had its data on the old disk cannot recover. */
+function awaitedAgain(losesDisk: boolean): (entry: Awaited) => Awaited {
+  return ({ workloads, excused }) => ({
+    workloads: workloads.filter(({ hasClaims }) => !(losesDisk && hasClaims)),
+    daemons: [],
+    stoppedPods: true,
+    excused: losesDisk ? undefined : excused,
+    isReplaced: true,
+  });
+}
+
+/** True if its pods cannot terminate gracefully. A machine that quorate cannot reach may still reach the API. */
+export function isDead(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+  const { state, node, facts, member } = clusterView(spec, observed).machine(machine.name);
+  if (state === 'absent' || state === 'stopped') return true;
+  if (node?.ready) return false;
+  return facts === undefined || (runsEtcd(spec, machine) && member?.status === undefined);
+}
+
+/** Call it after the quorum gate. Throws ETCD_UNAVAILABLE, ETCD_QUORUM_AT_RISK. */
+export async function leaveEtcd(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
+  await handOverLeadership(ctx, tools.fleet.machine(machine.name));
+  const { members, own, via } = await awaitHealthyEtcd(ctx, tools, machine);
+  if (own !== undefined) await removeEtcdMember(ctx, tools, members, { member: own, via });
+}
+
+/** A kubelet would register its Node again after a restart, so it stops first. */
+export async function removeNode(ctx: Context, tools: Toolbox, name: string, isReachable: boolean): Promise<void> {
+  const stop = ['systemctl', 'stop', 'kubelet.service'];
+  if (isReachable) await tools.fleet.machine(name).exec(ctx, stop, { allowFailure: true, timeoutMs: 120_000 });
+  await deleteNode(await tools.kube(ctx), name);
+}

@@ -1,0 +1,157 @@
+// Changes a running machine of a cluster that quorate built, by writing its files.
+import { componentVersions } from '../../artifacts/catalog.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { staticPodDigests } from '../../node/components/static-pods.ts';
+import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
+import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
+import { explainFiles } from '../files/changed-lines.ts';
+import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import type { Attempt, Change } from '../lifecycle/backend.ts';
+import { applyChange, stoppedComponents } from '../machine/apply-change.ts';
+import { type HealthyState, waitUntilHealthy } from '../machine/await-node.ts';
+import { hasEtcdVersionSkew, prepareEtcdVersion } from '../machine/etcd-version.ts';
+import { explainFailure } from '../machine/explain-failure.ts';
+import { explainEarlyStop } from '../machine/external-balancer.ts';
+import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from '../machine/kubelet-state.ts';
+import { type MachineChange, machineChange, requiresDrain, stopsControlPlane } from '../machine/machine-change.ts';
+import { explainRefusals } from '../machine/refused-pods.ts';
+import { discardRollbackState, restoreRollbackState, saveRollbackState } from '../machine/rollback-state.ts';
+import { validateApiServerConfig } from '../machine/try-api-server.ts';
+import { incompletePlan } from '../machine/warn-of.ts';
+import { SERIAL_LANE, type StepDetail } from '../step.ts';
+import { hasJoined } from '../steps/join-worker.ts';
+import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
+import type { Toolbox } from '../toolbox.ts';
+
+/** Machines that are starting or joining get their files from other phases. Pure. */
+export function pendingChange(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Change | undefined {
+  const input = fileGroupInput(spec, observed, machine);
+  const { stage } = clusterView(spec, observed).machine(machine.name);
+  const isRunning = machine.role === 'worker' ? hasJoined(observed, machine) : stage === 'running';
+  const change = input && isRunning ? machineChange(input) : undefined;
+  return input && change && ownChange(input, change);
+}
+
+export function ownChange(input: FileGroupInput, change: MachineChange): Change {
+  const { spec, machine } = input;
+  const { name } = machine;
+  const serves = runsEtcd(spec, machine) || machine.role === 'control-plane';
+  const files = change.parts.flatMap(({ work }) => work.changed);
+  const changes = (...paths: readonly string[]) => files.some(({ path }) => paths.includes(path));
+  return {
+    id: 'roll',
+    title: titleOf(input, change),
+    why: whyOf(change),
+    details: change.details,
+    disruption: serves && stopsControlPlane(change) ? { machine: name, kind: 'restart' } : undefined,
+    // Right after the change, so that Prometheus misses metrics only for seconds.
+    after: serves ? metricsSocketSteps(input, SERIAL_LANE) : [],
+    drain: async (ctx, fleet) =>
+      requiresDrain(change) || (await findKubeletReset(ctx, fleet.machine(name), input, change)).fields.length > 0
+        ? {}
+        : undefined,
+    explain: async (ctx, tools, isDrained) => [
+      ...(await explainFiles(ctx, tools.fleet.machine(name), input.facts, files).catch(incompletePlan)),
+      ...resetLines(name, await findKubeletReset(ctx, tools.fleet.machine(name), input, change), isDrained),
+      ...(changes(API_SERVER_MANIFEST, ETCD_MANIFEST)
+        ? await explainEarlyStop(ctx, tools.fleet, name).catch(incompletePlan)
+        : []),
+      ...(changes(ADMISSION_CONFIG_PATH) ? await explainRefusals(ctx, tools, spec) : []),
+    ],
+    prepare: async (ctx, { fleet }) => {
+      if (machine.role === 'control-plane') await validateApiServerConfig(ctx, fleet.machine(name), input, change);
+      return {
+        components: await stoppedComponents(ctx, fleet.machine(name), input, change),
+        isCutOff: change.isResumed,
+      };
+    },
+    begin: (ctx, tools) => begin(ctx, tools, input, change),
+  };
+}
+
+function resetLines(name: string, reset: KubeletReset, isDrained: boolean): readonly StepDetail[] {
+  const fields = reset.fields.join(', ');
+  const kept = { warning: `${name} cannot be drained: the new ${fields} applies to its pods once you restart them` };
+  return [
+    ...(fields === '' ? [] : [isDrained ? `drains the node first, because of ${fields}` : kept]),
+    ...reset.files.map((file) => `removes ${file} while the kubelet is stopped`),
+  ];
+}
+
+function titleOf({ spec, observed, machine }: FileGroupInput, change: MachineChange): string {
+  const from = observed.kube?.nodes.find(({ name }) => name === machine.name)?.version;
+  const isUpgrade = change.binaries.some(({ name }) => name === 'kubelet') && from !== undefined;
+  if (isUpgrade && from !== spec.kubernetesVersion)
+    return `change Kubernetes from ${from} to ${spec.kubernetesVersion}`;
+  return change.onlyPart ?? `apply ${change.details.length} ${change.details.length === 1 ? 'change' : 'changes'}`;
+}
+
+function whyOf({ binaries, isResumed }: MachineChange): string {
+  if (isResumed) return 'the last run was interrupted before the health check';
+  return binaries.length > 0 ? 'missing or wrong version' : 'differs from cluster.yaml';
+}
+
+async function begin(ctx: Context, tools: Toolbox, input: FileGroupInput, change: MachineChange): Promise<Attempt> {
+  const { spec, machine } = input;
+  const remote = tools.fleet.machine(machine.name);
+  const reset = await findKubeletReset(ctx, remote, input, change);
+  const programs = change.binaries.map(({ installPath }) => installPath);
+  const former = await saveRollbackState(ctx, remote, formerState(input), programs);
+  return {
+    apply: async () => {
+      const wanted = wantedState(spec, machine, input);
+      await allowEtcdVersion(ctx, tools, input, wanted);
+      await applyChange(ctx, tools, input, change, reset.files);
+      await waitUntilHealthy(ctx, tools, wanted);
+    },
+    diagnose: () => explainFailure(ctx, remote, machine, change),
+    rollBack: async () => {
+      await allowEtcdVersion(ctx, tools, input, former);
+      // The old kubelet does not start with the new one's state files, and an interrupted run may have written any.
+      await removeKubeletState(ctx, remote, change.isResumed && isNode(machine) ? STATE_FILES : reset.files);
+      await restoreRollbackState(ctx, remote);
+      await waitUntilHealthy(ctx, tools, former);
+    },
+    finish: () => discardRollbackState(ctx, remote),
+  };
+}
+
+function wantedState(spec: ClusterSpec, machine: MachineSpec, input: FileGroupInput): HealthyState {
+  const isPlane = machine.role === 'control-plane';
+  const pods = isPlane ? staticPodDigests(input) : undefined;
+  return {
+    machine: machine.name,
+    ...(runsEtcd(spec, machine) ? { etcd: componentVersions(spec.kubernetesVersion).etcd.slice(1) } : {}),
+    ...(pods ? { pods } : {}),
+    ...(isNode(machine) ? { kubelet: spec.kubernetesVersion } : {}),
+  };
+}
+
+function formerState({ spec, observed, machine }: FileGroupInput): HealthyState {
+  const pods = Object.entries(observed.kube?.staticPods ?? {}).flatMap(([name, { digest }]): [string, string][] =>
+    name.endsWith(`-${machine.name}`) ? [[name.slice(0, -machine.name.length - 1), digest]] : [],
+  );
+  const kubelet = observed.kube?.nodes.find(({ name }) => name === machine.name)?.version;
+  const etcd = clusterView(spec, observed).machine(machine.name).member?.status?.version;
+  return {
+    machine: machine.name,
+    etcd,
+    ...(pods.length === 0 ? {} : { pods: Object.fromEntries(pods) }),
+    kubelet,
+  };
+}
+
+/** Does nothing unless etcd's minor version changes, in an upgrade or a rollback. */
+async function allowEtcdVersion(
+  ctx: Context,
+  { fleet }: Toolbox,
+  { spec, observed }: FileGroupInput,
+  { etcd }: HealthyState,
+): Promise<void> {
+  const target = componentVersions(spec.kubernetesVersion).etcd;
+  if (etcd === undefined || !(hasEtcdVersionSkew(observed, etcd) || hasEtcdVersionSkew(observed, target))) return;
+  const members = etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
+  await prepareEtcdVersion(ctx, members, etcd);
+}

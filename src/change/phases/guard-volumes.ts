@@ -1,0 +1,87 @@
+// Keeps pods from starting on an empty directory in place of their volume.
+import { isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
+import type { Observed } from '../../cluster/observe/observed.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { findByName } from '../../core/per-object.ts';
+import { KUBELET_CONF_PATH } from '../../pki/names.ts';
+import { isNode, type MachineSpec } from '../../spec/types.ts';
+import { type Phase, SERIAL_LANE } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { type AffectedVolume, affected, volumeDetail } from '../volumes/affected.ts';
+import { missingVolumes } from '../volumes/missing.ts';
+import { findAllVolumes, findDirectories } from '../volumes/removal.ts';
+
+const PARALLEL = 16;
+
+/** Before a kubelet starts on a machine that may have a new disk. */
+export const guardVolumes: Phase = {
+  id: 'guard-volumes',
+  title: 'Check the volumes of joining machines',
+  needs: ['etcd', 'kube'],
+  needsRunningCluster: true,
+  plan: (spec, observed) => {
+    const joining = spec.machines.filter(isNode).filter(({ name }) => {
+      const { state, facts } = observed.machines[name] ?? {};
+      const isEmpty = facts === undefined ? state === 'absent' || state === 'running' : !facts.files[KUBELET_CONF_PATH];
+      return isEmpty && facts?.layout.components.kubelet?.pid === undefined;
+    });
+    if (observed.kube === undefined || joining.length === 0) return [];
+    return [
+      {
+        id: 'volumes',
+        lane: SERIAL_LANE,
+        title: `check the local volumes of ${joining.map(({ name }) => name).join(', ')}`,
+        why: 'no pod may start on an empty directory',
+        explain: async (ctx, tools) => (await findLost(ctx, tools, observed, joining, 'check')).map(volumeDetail),
+        run: async (ctx, tools) => ({ volumes: await findLost(ctx, tools, observed, joining, 'block') }),
+      },
+    ];
+  },
+};
+
+async function findLost(
+  ctx: Context,
+  tools: Pick<Toolbox, 'fleet' | 'kube'>,
+  { kube, machines }: Observed,
+  nodes: readonly MachineSpec[],
+  mode: 'check' | 'block',
+): Promise<readonly AffectedVolume[]> {
+  const volumes = await readVolumes(await tools.kube(ctx));
+  const lost = await mapLimit(nodes, PARALLEL, async ({ name }) => {
+    const own = volumes.filter((volume) => isOnNode(volume, name, findByName(kube?.nodes, name)));
+    const isNew = machines[name]?.state === 'absent';
+    const missing = isNew ? own : await missingVolumes(ctx, tools.fleet.machine(name), own, mode);
+    return missing.map((volume) => affected(volume, name, 'lost'));
+  });
+  return lost.flat();
+}
+
+/** Right after a restored API has started: it lacks newer claims, and has claims that were deleted since. */
+export function checkRestoredVolumes(takenAt: string): Phase {
+  return {
+    id: 'restored-volumes',
+    title: 'Check the volumes',
+    plan: (spec, observed) => [
+      {
+        id: 'volumes',
+        lane: SERIAL_LANE,
+        title: "compare the backup's volumes with the machines",
+        why: 'a backup does not contain the data of volumes',
+        explain: async (ctx, { fleet }) => {
+          const { volumes, warning } = await findAllVolumes(ctx, fleet);
+          const newer = volumes.filter(({ createdMs }) => createdMs > Date.parse(takenAt));
+          const details = newer.map((volume) => volumeDetail(affected(volume, volume.machine, 'orphaned')));
+          return [...details, ...(warning === undefined ? [] : [warning])];
+        },
+        run: async (ctx, tools) => {
+          const running = spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts);
+          const lost = await findLost(ctx, tools, observed, running, 'block');
+          const known = new Set((await readVolumes(await tools.kube(ctx))).map(({ name }) => name));
+          const orphans = (await findDirectories(ctx, tools.fleet)).volumes.filter(({ name }) => !known.has(name));
+          return { volumes: [...lost, ...orphans.map((volume) => affected(volume, volume.machine, 'orphaned'))] };
+        },
+      },
+    ],
+  };
+}

@@ -1,0 +1,24 @@
+// Volumes whose directory is not on their machine. A pod must not start on an empty one.
+import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
+import type { Context } from '../../core/context.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { renderScript } from '../../node/script.ts';
+import script from '../../node/scripts/check-volumes.sh';
+
+/** With `block`, the kubelet cannot create them afterwards. Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
+export async function missingVolumes(
+  ctx: Context,
+  host: Machine,
+  volumes: readonly ClaimedVolume[],
+  mode: 'check' | 'block',
+): Promise<readonly ClaimedVolume[]> {
+  const known = volumes.filter(({ path }) => path !== undefined && /^\/[^\n]*\S$/.test(path));
+  if (known.length === 0) return [];
+  const lineOf = ({ path = '', isCreatedIfMissing }: ClaimedVolume) =>
+    `${isCreatedIfMissing ? mode : 'check'} ${bare(path)}\n`;
+  const stdin = known.map(lineOf).join('');
+  const { stdout } = await host.exec(ctx, ['sh', '-c', renderScript(script), 'check-volumes'], { stdin });
+  return known.filter(({ path = '' }) => stdout.split('\n').includes(bare(path)));
+}
+
+const bare = (path: string): string => path.replace(/(?<=.)\/+$/, '');

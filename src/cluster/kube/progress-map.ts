@@ -1,0 +1,69 @@
+// A ConfigMap in kube-system with one entry for each machine of an unfinished run, so that any operator can resume it.
+import type * as z from 'zod';
+import { parseJson } from '../../core/text.ts';
+import type { V1ConfigMap } from './api-types.ts';
+import { httpStatus, type KubeClient, unlessMissing } from './client.ts';
+import { mergePatch } from './resources.ts';
+
+/** What applications must get back. change/applications/record.ts has its entries. */
+export const AWAITED_MAP = 'quorate-awaited';
+
+/** An older entry is of a run that was given up, or came back with a restored backup. */
+const RESUMABLE_MS = 7 * 24 * 3_600_000;
+const CONFLICT = 409;
+
+/** All methods throw API_UNREACHABLE, KUBE_FAILED. */
+export interface ProgressMap<T extends { readonly at: string }> {
+  /** By machine. */
+  read(kube: KubeClient): Promise<ReadonlyMap<string, T>>;
+  write(kube: KubeClient, entries: Readonly<Record<string, Omit<T, 'at'>>>): Promise<void>;
+  /** Deletes the ConfigMap with its last entry. */
+  remove(kube: KubeClient, machine: string): Promise<void>;
+  delete(kube: KubeClient): Promise<void>;
+}
+
+/** `what` names the content in errors. Each machine has its own key, so parallel steps do not conflict. */
+export function progressMap<T extends { readonly at: string }>(
+  name: string,
+  what: string,
+  schema: z.ZodType<T>,
+): ProgressMap<T> {
+  const place = { namespace: 'kube-system', name };
+  const patch = (kube: KubeClient, data: object) =>
+    unlessMissing(kube.patch(`record ${what}`, 'ConfigMap', place, mergePatch({ data })));
+  const unlessRaced = (error: unknown) => (httpStatus(error) === CONFLICT ? undefined : Promise.reject(error));
+  return {
+    read: async (kube) => {
+      const found = await unlessMissing(kube.get('ConfigMap', place));
+      const oldestMs = Date.now() - RESUMABLE_MS;
+      return new Map(
+        Object.entries(found?.data ?? {}).flatMap(([machine, text]) => {
+          const { data } = schema.safeParse(parseJson(text));
+          return data === undefined || Date.parse(data.at) < oldestMs ? [] : [[machine, data] as const];
+        }),
+      );
+    },
+    write: async (kube, entries) => {
+      const at = new Date().toISOString();
+      const data = Object.fromEntries(
+        Object.entries(entries).map(([machine, entry]) => [machine, JSON.stringify({ ...entry, at })]),
+      );
+      while ((await patch(kube, data)) === undefined)
+        if (await kube.create(`record ${what}`, 'ConfigMap', { metadata: place, data }).catch(unlessRaced)) return;
+    },
+    remove: async (kube, machine) => {
+      const isDeleted = async ({ data = {}, metadata }: V1ConfigMap) => {
+        if (Object.keys(data).some((key) => key !== machine)) return false;
+        const preconditions = { resourceVersion: metadata?.resourceVersion };
+        const deleted = unlessMissing(kube.delete(`delete ${what}`, 'ConfigMap', place, { preconditions }));
+        return deleted.then(() => true, unlessRaced);
+      };
+      const found = await unlessMissing(kube.get('ConfigMap', place));
+      if (found === undefined || (await isDeleted(found))) return;
+      // Another step may have removed the other entry meanwhile.
+      const left = await patch(kube, { [machine]: null });
+      if (left !== undefined) await isDeleted(left);
+    },
+    delete: async (kube) => void (await unlessMissing(kube.delete(`delete ${what}`, 'ConfigMap', place))),
+  };
+}

@@ -1,0 +1,14 @@
+#!/bin/sh
+# Prints the paths of volumes that this machine does not have. Input: a line for each volume, with `check` or `block`, a
+# space and the path. `block` puts a file in the place of a missing directory, so that the kubelet cannot create it.
+set -eu
+while read -r mode path; do
+  if [ -d "$path" ] || [ -b "$path" ]; then continue; fi
+  # A hostPath volume may be a file or a socket.
+  if [ -e "$path" ] && ! { [ -f "$path" ] && head -c 64 "$path" | grep -qF 'quorate: this volume is lost'; }; then continue; fi
+  printf '%s\n' "$path"
+  if [ "$mode" = block ] && [ ! -e "$path" ] && [ ! -L "$path" ]; then
+    mkdir -p "${path%/*}/"
+    echo 'quorate: this volume is lost. To use it again, replace this file by a directory with its data.' > "$path"
+  fi
+done

@@ -1,0 +1,68 @@
+// Runs that take workers out of service on a simulated API.
+import { applyPhases } from '../../../../src/change/engine/apply.ts';
+import { bringBack, type Outage, takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
+import { inWorkerLanes } from '../../../../src/change/machine/worker-lanes.ts';
+import type { Step } from '../../../../src/change/step.ts';
+import type { Toolbox } from '../../../../src/change/toolbox.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
+import type { QuorateError } from '../../../../src/core/errors.ts';
+import { sleep } from '../../../../src/core/wait.ts';
+import type { RollingUpdate } from '../../../../src/spec/rolling-update.ts';
+import { machinesOf } from '../../../../src/spec/types.ts';
+import { recordingContext } from '../../../helpers/context.ts';
+import { recordingTools } from '../../../helpers/recording-tools.ts';
+import type { SimulatedApi } from '../../../helpers/simulated-api.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
+
+export const WORKERS = ['w1', 'w2', 'w3'];
+const SPEC = makeSpec({ workers: 3 });
+
+export interface Outcome {
+  readonly error?: QuorateError;
+  readonly warnings: readonly string[];
+  /** What the run has shown as its reasons to wait. */
+  readonly waits: string;
+  /** Cordons and uncordons, in order. */
+  readonly order: string;
+}
+
+export function toolsOn(api: SimulatedApi, rollingUpdate: RollingUpdate = {}) {
+  const ctx = recordingContext();
+  const kube = api.client(ctx);
+  const tools: Toolbox = { ...recordingTools({ ...SPEC, rollingUpdate }).tools, kube: async () => kube };
+  return { ctx, tools };
+}
+
+/** Takes each worker out for ten seconds. */
+export async function roll(
+  api: SimulatedApi,
+  names: readonly string[],
+  rollingUpdate: RollingUpdate = {},
+  more: Partial<Outage> = {},
+): Promise<Outcome> {
+  const { ctx, tools } = toolsOn(api, rollingUpdate);
+  const from = api.log.length;
+  const workers = machinesOf(SPEC, 'worker').filter(({ name }) => names.includes(name));
+  const steps = inWorkerLanes(tools.fleet.spec, workers, (machine, lane): Step[] => {
+    const outage = { machine, what: 'change', drain: {}, ...more };
+    const run = async () => {
+      await takeOut(ctx, tools, outage);
+      for (let second = 0; second < 10; second++) await sleep(1_000, ctx);
+      await bringBack(ctx, tools, outage);
+    };
+    return [{ id: machine.name, lane, title: 'change', why: '', run }];
+  });
+  const error = await applyPhases(ctx, tools, EMPTY_OBSERVATION, [{ id: 'roll', title: '', plan: () => steps }]).then(
+    () => undefined,
+    (thrown: QuorateError) => thrown,
+  );
+  return {
+    error,
+    warnings: ctx.events.flatMap(({ code, data }) => (code === 'warning' ? data.text : [])),
+    waits: ctx.events.flatMap(({ code, data }) => (code === 'condition.changed' ? (data.detail ?? []) : [])).join('\n'),
+    order: api.log
+      .slice(from)
+      .flatMap((line) => (line.endsWith('cordon') ? line.replace(': uncordon', '+').replace(': cordon', '-') : []))
+      .join(' '),
+  };
+}
