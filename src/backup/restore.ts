@@ -15,6 +15,7 @@ import { formCluster } from '../change/phases/form-cluster.ts';
 import { checkRestoredVolumes } from '../change/phases/guard-volumes.ts';
 import { prepareHost } from '../change/phases/prepare-host.ts';
 import { prepareMachines } from '../change/phases/prepare-machines.ts';
+import { returnMachines } from '../change/phases/return-nodes.ts';
 import { rollWorkers } from '../change/phases/roll-workers.ts';
 import { startMachines } from '../change/phases/start-machines.ts';
 import { observe } from '../cluster/observe/observe.ts';
@@ -116,7 +117,7 @@ async function ownPlan(
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
   ];
-  const rest = [formCluster, rollWorkers, finishChange, verifyRestore(source)];
+  const rest = [formCluster, returnMachines, rollWorkers, finishChange, verifyRestore(source)];
   return { plan: { phases, rest, expected: withoutEtcd, ignoresApi: true } };
 }
 
