@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { extractPackagePrograms } from '../../src/artifacts/build/debian-programs.ts';
 import { layerEntries } from '../../src/artifacts/build/images.ts';
 import { withCacheLock } from '../../src/artifacts/cache.ts';
-import { goArch } from '../../src/artifacts/components.ts';
 import { imageArchive, tarStream } from '../../src/artifacts/oci.ts';
+import { goArch } from '../../src/artifacts/platform.ts';
 import type { Context } from '../../src/core/context.ts';
 import type { Machine } from '../../src/machines/machine.ts';
 

@@ -3,11 +3,12 @@
 import { clientsOf, isDns } from '../assess/model/clients.ts';
 import { indexCluster, keyOf } from '../assess/model/cluster.ts';
 import { configMap, hostsIn, isLoopback } from '../assess/model/layout.ts';
+import { abbreviateNames } from '../cluster/health/condition.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { endpointOf, planesOf } from './cluster-file.ts';
-import { type Finding, fault, some } from './findings.ts';
-import type { Survey } from './survey.ts';
+import { type Finding, fault } from './finding.ts';
+import type { Survey } from './surveyed.ts';
 
 interface Address {
   readonly host: string;
@@ -78,7 +79,7 @@ function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean): Ite
       users.set(host, [...(users.get(host) ?? []), name]);
   }
   for (const [host, names] of users)
-    yield fault('stale-kubelet', `kubelet.conf on ${some(names)} has ${instead(host)}`, 'quorate up');
+    yield fault('stale-kubelet', `kubelet.conf on ${abbreviateNames(names)} has ${instead(host)}`, 'quorate up');
 }
 
 /** Reported before there is an endpoint too: they are the clients that a conversion forgets. */

@@ -8,7 +8,7 @@ import { DEFAULTS, MAX_CLUSTER_NAME } from '../spec/defaults.ts';
 import { splitEndpoint, toLabelName } from '../spec/syntax.ts';
 import type { AdoptionLevel } from '../spec/types.ts';
 import { declined } from './api.ts';
-import type { Survey, SurveyedMachine } from './survey.ts';
+import type { Survey, SurveyedMachine } from './surveyed.ts';
 
 export interface FileChoices {
   readonly name?: string;

@@ -1,6 +1,7 @@
 // What is in the way in a surveyed cluster, each with the next command. Pure.
 import { hostsIn, isLoopback } from '../assess/model/layout.ts';
 import { peerAddress } from '../cluster/etcd/members.ts';
+import { abbreviateNames } from '../cluster/health/condition.ts';
 import { withOwnFacts } from '../cluster/observe/foreign.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine, shellJoin } from '../core/text.ts';
@@ -14,32 +15,13 @@ import { endOfLifeDate, isoDate, whyUnsupported } from '../spec/releases.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { addressFindings } from './address-findings.ts';
 import { planesOf, toolOf } from './cluster-file.ts';
-import { caKeyPathOf, type Survey, type SurveyedMachine } from './survey.ts';
-
-export interface Finding {
-  /** For scripts. */
-  readonly id: string;
-  /** blocker: stops the adoption. fault: stops a command later, or hurts when a machine fails. note: neither. */
-  readonly severity: 'blocker' | 'fault' | 'note';
-  readonly text: string;
-  readonly next: string;
-}
+import { blocker, type Finding, fault, note } from './finding.ts';
+import { caKeyPathOf } from './survey.ts';
+import type { Survey, SurveyedMachine } from './surveyed.ts';
 
 export type Finder = (survey: Survey, spec: ClusterSpec) => Iterable<Finding>;
 
-export const fault = (id: string, text: string, next: string): Finding => ({ id, severity: 'fault', text, next });
-export const note = (id: string, text: string, next: string): Finding => ({ id, severity: 'note', text, next });
-const blocker = (id: string, text: string, next: string): Finding => ({ id, severity: 'blocker', text, next });
-
-const SHOWN = 5;
-
-/** `a, b, c and 4 more` */
-export function some(names: readonly string[]): string {
-  const rest = names.length - SHOWN;
-  return `${names.slice(0, SHOWN).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
-}
-
-const namesOf = (list: readonly { readonly name: string }[]) => some(list.map(({ name }) => name));
+const namesOf = (list: readonly { readonly name: string }[]) => abbreviateNames(list.map(({ name }) => name));
 
 function reached(machines: readonly SurveyedMachine[]): readonly (SurveyedMachine & { facts: MachineFacts })[] {
   return machines.flatMap((machine) => (machine.facts ? [{ ...machine, facts: machine.facts }] : []));
@@ -121,7 +103,7 @@ function* versionFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> 
     yield fault('version-ended', `Kubernetes ${version} has had no security fixes since ${ended}`, 'quorate upgrade');
   const behind = (api?.nodes ?? []).filter((node) => node.version !== api?.version);
   if (behind.length > 0) {
-    const list = some(behind.map((node) => `${node.name} (${node.version})`));
+    const list = abbreviateNames(behind.map((node) => `${node.name} (${node.version})`));
     yield note('version-skew', `kubelets with another version than the API's ${version}: ${list}`, 'quorate plan');
   }
   const tool = toolOf(survey);

@@ -1,6 +1,7 @@
 // Whether kubeadm would write what runs, which joins and upgrades need.
 
-import { type Comparison, compareWithKubeadm, describeDifference } from '../change/kubeadm/compare.ts';
+import { compareWithKubeadm, describeDifference } from '../change/kubeadm/compare.ts';
+import type { Comparison } from '../change/kubeadm/comparison.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { observe } from '../cluster/observe/observe.ts';
@@ -11,8 +12,9 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Finding, fault } from './findings.ts';
-import { caKeyPathOf, type Survey } from './survey.ts';
+import { type Finding, fault } from './finding.ts';
+import { caKeyPathOf } from './survey.ts';
+import type { Survey } from './surveyed.ts';
 
 const SHOWN_DIFFERENCES = 5;
 

@@ -1,12 +1,14 @@
 // What quorate does with a surveyed cluster, and what it leaves alone. Pure.
 import { isKubeProxy, isPodNetwork } from '../assess/model/clients.ts';
 import { indexCluster } from '../assess/model/cluster.ts';
+import { abbreviateNames } from '../cluster/health/condition.ts';
 import { hostPort } from '../core/host-port.ts';
 import { hasLevel, isOurs } from '../spec/owners.ts';
 import type { AdoptionLevel, ClusterSpec, Role } from '../spec/types.ts';
 import { endpointOf } from './cluster-file.ts';
-import { type Finding, findingsOf, some } from './findings.ts';
-import type { Survey } from './survey.ts';
+import type { Finding } from './finding.ts';
+import { findingsOf } from './findings.ts';
+import type { Survey } from './surveyed.ts';
 
 export interface Ability {
   readonly what: string;
@@ -85,7 +87,7 @@ function leftAlone(survey: Survey, spec: ClusterSpec): readonly string[] {
   const layouts = survey.machines.flatMap(({ facts }) => facts?.layout ?? []);
   const workloads = survey.api ? indexCluster(survey.api.recording).groups.map(({ workload }) => workload) : [];
   const named = (what: string, names: readonly string[]) =>
-    names.length === 0 ? what : `${what} (${some([...new Set(names)])})`;
+    names.length === 0 ? what : `${what} (${abbreviateNames([...new Set(names)])})`;
   const ownPods = layouts
     .flatMap(({ staticPods }) => Object.keys(staticPods))
     .filter((name) => !KUBEADM_PODS.includes(name));

@@ -4,7 +4,6 @@ import { hostsIn, isLoopback } from '../assess/model/layout.ts';
 import { releaseOf } from '../change/engine/guard-adopted.ts';
 import { readEtcd } from '../cluster/etcd/etcdctl.ts';
 import { peerAddress } from '../cluster/etcd/members.ts';
-import type { ObservedMember } from '../cluster/etcd/types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
@@ -16,36 +15,10 @@ import type { MachineFacts } from '../node/facts.ts';
 import { caHashesOf } from '../node/joined.ts';
 import { parseIPv4 } from '../spec/cidr.ts';
 import { isSubdomain } from '../spec/syntax.ts';
-import type { Role } from '../spec/types.ts';
-import { type ApiNode, type ApiView, declined, readApi } from './api.ts';
+import { type ApiView, declined, readApi } from './api.ts';
 import { type AccessOptions, findHost, type HostChoice, type ReachedHost, reachHost } from './hosts.ts';
+import type { ControlPlaneHost, Survey, SurveyedMachine } from './surveyed.ts';
 import { readApiThrough, readIdFromDisk, readMembersByHttp, resolveNames } from './through-host.ts';
-
-export interface SurveyedMachine extends ReachedHost {
-  readonly name: string;
-  readonly role: Role;
-  readonly address: string;
-  readonly node?: ApiNode;
-  /** Only for control planes that were reached. */
-  readonly hasCaKey?: boolean;
-}
-
-export interface Survey {
-  readonly id: string;
-  readonly ca: string;
-  readonly version: string;
-  /** Absent if no credentials can read the API; `apiProblem` says why. */
-  readonly api?: ApiView;
-  readonly apiProblem?: string;
-  /** Why the user's own kubeconfig does not work. */
-  readonly kubeconfigProblem?: string;
-  readonly machines: readonly SurveyedMachine[];
-  /** Absent if no member responds. */
-  readonly members?: readonly ObservedMember[];
-  /** The IPv4 addresses of the API's names, as a control plane resolves them. */
-  readonly resolved: Readonly<Record<string, readonly string[]>>;
-  readonly takenAtMs: number;
-}
 
 export interface SurveyOptions extends AccessOptions {
   /** The user's kubeconfig: its server's host, and a client. */
@@ -110,8 +83,6 @@ async function reachSeeds(ctx: Context, options: SurveyOptions, needsWayIn: bool
   const own = await findHost(ctx, options, { name: server.facts.layout.node?.name ?? host, addresses: [address] }, []);
   return [...seeds, own.facts ? own : server];
 }
-
-export type ControlPlaneHost = ReachedHost & Required<Pick<ReachedHost, 'facts' | 'remote'>>;
 
 /** Prefers one whose API server runs. Throws why no host will do. */
 function firstControlPlane(hosts: readonly ReachedHost[], kubeconfigProblem?: string): ControlPlaneHost {

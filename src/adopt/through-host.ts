@@ -12,7 +12,7 @@ import { resolveSpec } from '../spec/resolve.ts';
 import { adoptedSchema } from '../spec/schema.ts';
 import { type ApiView, declined, readApi } from './api.ts';
 import type { AccessOptions } from './hosts.ts';
-import type { ControlPlaneHost, Survey, SurveyedMachine } from './survey.ts';
+import type { ControlPlaneHost, Survey, SurveyedMachine } from './surveyed.ts';
 
 const UNKNOWN_ID = '00000000-0000-0000-0000-000000000000';
 

@@ -5,8 +5,7 @@ import { writeAtomic } from '../core/atomic-file.ts';
 import { readTextOrUndefined } from '../core/file.ts';
 import { cacheDir } from '../core/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { goArch } from './components.ts';
-import { ARCHITECTURES } from './platform.ts';
+import { ARCHITECTURES, goArch } from './platform.ts';
 
 type Machines = Readonly<Record<string, { readonly facts?: { readonly arch: string } }>>;
 

@@ -132,8 +132,3 @@ function newerParts(before: Parts, learned: KubeadmVersions | undefined): Partia
   const parts = Object.entries(learned ?? {}) as [keyof KubeadmVersions, string][];
   return Object.fromEntries(parts.filter(([name, version]) => isOlder(before[name], version)));
 }
-
-/** The architecture of this host as Go and OCI spell it: amd64, arm64. */
-export function goArch(arch: string = process.arch): string {
-  return arch === 'x64' ? 'amd64' : arch;
-}

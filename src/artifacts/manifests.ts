@@ -4,11 +4,12 @@ import { readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { fetchSourceCode, projects, type SourceProject } from './build/index.ts';
+import { fetchSourceCode, projects } from './build/index.ts';
 import { fileKey, makeStagingDir, mapDiskFullError, storeInCache } from './cache.ts';
 import { GATEWAY_API_RESOURCES } from './catalog.ts';
 import { type ReleaseNetwork, readText } from './download/http.ts';
 import { withProgress } from './progress.ts';
+import type { SourceProject } from './recipe-types.ts';
 import { isFatal } from './source.ts';
 import type { ManifestArtifact, ManifestName } from './types.ts';
 

@@ -1,10 +1,14 @@
 // Where a binary or image runs: on a machine, which is Linux, or on the operator's host, which may be macOS.
 import { QuorateError } from '../core/errors.ts';
-import { goArch } from './components.ts';
 import type { Artifact, Platform } from './types.ts';
 
 /** Of machines, as Go, OCI and Debian spell them. */
 export const ARCHITECTURES: readonly string[] = ['amd64', 'arm64'];
+
+/** The architecture of this host as Go and OCI spell it: amd64, arm64. */
+export function goArch(arch: string = process.arch): string {
+  return arch === 'x64' ? 'amd64' : arch;
+}
 
 const FROM_UNAME: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' };
 

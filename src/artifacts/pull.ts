@@ -33,7 +33,8 @@ import { readRegistryAccess } from './download/registry-access.ts';
 import { downloadSource } from './download/releases.ts';
 import { cachedArtifact, listArtifacts, lookUpArtifact } from './list.ts';
 import { fetchManifest, manifestUrls } from './manifests.ts';
-import { type BinaryRecipe, binariesFor, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
+import type { BinaryRecipe } from './recipe-types.ts';
+import { binariesFor, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
 import { type BinarySource, groupBy } from './source.ts';
 import type { Artifact, CachedArtifact, ImageArtifact } from './types.ts';
 

@@ -2,7 +2,7 @@
 
 import { QuorateError } from '../core/errors.ts';
 import { whyUnsupported } from '../spec/releases.ts';
-import { type ImageRecipe, imageRecipe, projects, type SourceProject } from './build/index.ts';
+import { type ImageRecipe, imageRecipe, projects } from './build/index.ts';
 import {
   AGNHOST_VERSION,
   allArtifacts,
@@ -14,43 +14,11 @@ import {
   supportedKubernetesVersions,
   VERSITYGW_VERSION,
 } from './catalog.ts';
-import { goArch } from './components.ts';
-import { archOf, isNative, osOf, platformOf } from './platform.ts';
+import { archOf, goArch, isNative, osOf, platformOf } from './platform.ts';
+import type { BinaryRecipe, CondaPackage, ReleaseFile, SourceProject } from './recipe-types.ts';
 import { discoveredReleases } from './releases/store.ts';
-import { containerdSigning, type FileSigning, KUBERNETES_SIGNING, RUNC_SIGNING } from './signatures/signers.ts';
-import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact, Platform } from './types.ts';
-
-/** A file that upstream publishes together with its sha256. */
-export interface ReleaseFile {
-  readonly url: string;
-  /** A bare sha256, or lines of sha256sum. */
-  readonly checksumUrl: string;
-  /** The path of the binary in a tar.gz; absent if the file is the binary. */
-  readonly entry?: string;
-  /** Absent if only the checksum is verified. */
-  readonly signing?: FileSigning;
-}
-
-export interface CondaPackage {
-  /** name=version=build */
-  readonly spec: string;
-  /** Of the binary in the package. */
-  readonly sha256: string;
-}
-
-export interface BinaryRecipe {
-  readonly name: string;
-  readonly version: string;
-  readonly project: SourceProject;
-  /** Go import path, or the C file in the module. */
-  readonly source: string;
-  /** Absent if upstream publishes no binary with a checksum. */
-  readonly release?: ReleaseFile;
-  /** Tried if the release cannot be downloaded. */
-  readonly conda?: CondaPackage;
-  readonly fips?: FipsModule;
-  readonly platform?: Platform;
-}
+import { containerdSigning, KUBERNETES_SIGNING, RUNC_SIGNING } from './signatures/signers.ts';
+import type { Artifact, BinaryArtifact, ImageArtifact } from './types.ts';
 
 const KUBERNETES_BINARIES = [
   'kubelet',

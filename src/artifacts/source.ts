@@ -1,7 +1,7 @@
 // The interface of a source of binaries. pull.ts lists the sources.
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
-import type { BinaryRecipe } from './recipes.ts';
+import type { BinaryRecipe } from './recipe-types.ts';
 
 /** The reason for each binary that a source could not provide. All others are cached. */
 export type SourceFailures = ReadonlyMap<BinaryRecipe, string>;

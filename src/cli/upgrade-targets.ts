@@ -1,8 +1,7 @@
 // The releases that a cluster can be upgraded to, as `quorate upgrade` lists them.
 import { type ArtifactRequirements, requiredArtifacts, supportedKubernetesVersions } from '../artifacts/catalog.ts';
-import { goArch } from '../artifacts/components.ts';
 import { listArtifacts } from '../artifacts/list.ts';
-import { forArchitectures } from '../artifacts/platform.ts';
+import { forArchitectures, goArch } from '../artifacts/platform.ts';
 import { discoveredReleases } from '../artifacts/releases/store.ts';
 import { DEFAULT_KUBERNETES_VERSION, endOfLifeDate, minorOf, minorRelease } from '../spec/releases.ts';
 import { compareVersions, controlPlaneUpgrade, newestFirst, parseVersion, type Version } from '../spec/versions.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { goArch } from '../../src/artifacts/components.ts';
+import { goArch } from '../../src/artifacts/platform.ts';
 import type { StatusReport } from '../../src/cluster/status.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { workloadPod } from '../../src/drills/probes/workload.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { goArch } from '../../src/artifacts/components.ts';
+import { goArch } from '../../src/artifacts/platform.ts';
 import { ROOT } from '../support/cli.ts';
 import { traces } from '../support/host-state.ts';
 

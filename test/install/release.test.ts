@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { fetchNode, NODE_VERSION, type Platform } from '../../scripts/release/node.ts';
-import { goArch } from '../../src/artifacts/components.ts';
+import { goArch } from '../../src/artifacts/platform.ts';
 import { VERSION } from '../../src/cli/version.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { newAgeKey } from '../helpers/archive.ts';

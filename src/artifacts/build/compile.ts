@@ -6,10 +6,10 @@ import type { Context } from '../../core/context.ts';
 import { buildDir, mapDiskFullError } from '../cache.ts';
 import { archOf, gnuTriplet, osOf } from '../platform.ts';
 import type { ProgressState } from '../progress.ts';
-import type { BinaryRecipe } from '../recipes.ts';
+import type { BinaryRecipe, SourceProject } from '../recipe-types.ts';
 import { type CompileMeter, PACKAGE_FORMAT, readPackages, type SourcePackage } from './compile-meter.ts';
 import { type DownloadedModule, downloadModules, writeWrapperModule } from './modules.ts';
-import { modulesOf, type SourceBuild, type SourceProject } from './projects.ts';
+import { modulesOf, type SourceBuild } from './projects.ts';
 import { goEnv } from './tools.ts';
 
 /** Building Kubernetes takes a small fraction of this time, even on two slow cores. */

@@ -9,20 +9,19 @@ import { throwIfAborted } from '../../core/wait.ts';
 import { binaryKey, makeStagingDir, mapDiskFullError, storeInCache } from '../cache.ts';
 import type { ReleaseNetwork } from '../download/http.ts';
 import { withProgress } from '../progress.ts';
-import type { BinaryRecipe } from '../recipes.ts';
+import type { BinaryRecipe, SourceProject } from '../recipe-types.ts';
 import { type BinarySource, failAll, isFatal, type SourceFailures } from '../source.ts';
 import { type Compiler, outputFileName, prepareBuild } from './compile.ts';
 import { CompileMeter } from './compile-meter.ts';
 import { ensureGo } from './go-toolchain.ts';
 import { downloadModules } from './modules.ts';
-import { planBuilds, type SourceBuild, type SourceProject } from './projects.ts';
+import { planBuilds, type SourceBuild } from './projects.ts';
 import { describeMissing, missingTools } from './tools.ts';
 
 export { GO_VERSION, moduleProxies, toolchainUrls } from './go-toolchain.ts';
 export { missingHostTools } from './host-tools.ts';
 export { type ImageRecipe, imageRecipe } from './image-recipes.ts';
 export { imageRecipeHash, prepareImage } from './images.ts';
-export type { SourceProject } from './projects.ts';
 export * as projects from './projects.ts';
 export { findGo } from './tools.ts';
 

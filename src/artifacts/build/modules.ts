@@ -7,7 +7,8 @@ import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { mapDiskFullError } from '../cache.ts';
-import { type GoModule, modulesOf, type SourceBuild, type SourceProject } from './projects.ts';
+import type { GoModule, SourceProject } from '../recipe-types.ts';
+import { modulesOf, type SourceBuild } from './projects.ts';
 import { goEnv, goSetting } from './tools.ts';
 
 /** Allows for slow connections: the Kubernetes module is about 40 MB. */

@@ -2,54 +2,9 @@
 import { DEFAULT_KUBERNETES_VERSION } from '../../spec/releases.ts';
 import { kubernetesModuleSum } from '../components.ts';
 import { archOf, gnuTriplet } from '../platform.ts';
-import type { BinaryRecipe } from '../recipes.ts';
+import type { BinaryRecipe, BuildTool, GoModule, SourceEdit, SourceProject } from '../recipe-types.ts';
 import { groupBy } from '../source.ts';
 import type { FipsModule, Platform } from '../types.ts';
-
-export interface GoModule {
-  readonly path: string;
-  readonly version: string;
-  /** `h1:…` as in go.sum. Absent if only the Go checksum database knows it. */
-  readonly sum?: string;
-}
-
-/** A program or library that a build needs on this host. */
-export interface BuildTool {
-  readonly name: string;
-  /** Succeeds where the tool is installed. */
-  readonly probe: readonly string[];
-  readonly debianPackage: string;
-}
-
-/** Returns the new content of a file; the old content is empty for a new file. */
-type SourceEdit = (content: string) => string;
-
-export interface SourceProject {
-  /** kubernetes-v1.36.3 */
-  readonly id: string;
-  readonly version: string;
-  readonly compiler: 'go' | 'gcc';
-  /** The first is the main module. */
-  readonly modules: readonly GoModule[];
-  readonly cgo: boolean;
-  readonly tags: readonly string[];
-  /** Link flags beside `-s -w`; for gcc, all flags. */
-  readonly flags: readonly string[];
-  /** The published version of modules that the main module's go.mod takes from `./staging/`. */
-  readonly stagingVersion?: string;
-  /**
-   * Compiled in one build with this project and its versions of shared libraries. Otherwise every add-on would
-   * compile another version of the Kubernetes client.
-   */
-  readonly builtWith?: SourceProject;
-  /** Changes to files of the main module, by path. */
-  readonly edits?: Readonly<Record<string, SourceEdit>>;
-  readonly tools: readonly BuildTool[];
-  readonly fips?: FipsModule;
-  /** Set if this host cannot run the result, or is not Linux. */
-  readonly platform?: Platform;
-  readonly whyUnbuildable?: string;
-}
 
 /** The variant of this project that is built with Go's FIPS module. */
 export function withFips(project: SourceProject, fips: FipsModule): SourceProject {

@@ -8,8 +8,8 @@ import { hasCode } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
 import { aptInstall } from '../../core/package-hints.ts';
 import { cacheDir } from '../../core/paths.ts';
-import { goArch } from '../components.ts';
-import type { BuildTool, SourceProject } from './projects.ts';
+import { goArch } from '../platform.ts';
+import type { BuildTool, SourceProject } from '../recipe-types.ts';
 
 /** sudo's secure_path lacks these. */
 const GO_DIRECTORIES = ['/usr/local/go/bin', '/usr/lib/go/bin', '/snap/bin'];

@@ -16,10 +16,10 @@ import {
   relativePath,
   storeInCache,
 } from '../cache.ts';
-import { goArch } from '../components.ts';
 import { parseSums } from '../download/releases.ts';
+import { goArch } from '../platform.ts';
 import { withProgress } from '../progress.ts';
-import type { BinaryRecipe } from '../recipes.ts';
+import type { BinaryRecipe } from '../recipe-types.ts';
 import { type BinarySource, isFatal } from '../source.ts';
 import type { Artifact } from '../types.ts';
 import { CHECKSUMS_FILE, SBOM, SIGNATURE } from './format.ts';

@@ -6,7 +6,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lowerCaseProxies } from '../../core/proxy.ts';
 import { scaled } from '../../core/time-factor.ts';
-import { goArch } from '../components.ts';
+import { goArch } from '../platform.ts';
 
 const DEADLINE_MS = 10 * 60_000;
 

@@ -7,7 +7,7 @@ import { sha256File } from '../../core/file.ts';
 import { binaryKey, makeStagingDir, storeInCache } from '../cache.ts';
 import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
-import type { BinaryRecipe, CondaPackage } from '../recipes.ts';
+import type { BinaryRecipe, CondaPackage } from '../recipe-types.ts';
 
 const DEADLINE_MS = 15 * 60_000;
 

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import type { Context } from '../../core/context.ts';
 import { messageOf, type QuorateError } from '../../core/errors.ts';
-import type { ReleaseFile } from '../recipes.ts';
+import type { ReleaseFile } from '../recipe-types.ts';
 import { verifyOpenPgp } from '../signatures/openpgp.ts';
 import {
   discardedDownloadError,

@@ -7,7 +7,7 @@ import { messageOf } from '../../core/errors.ts';
 import { binaryKey, makeStagingDir, partialDir, storeInCache } from '../cache.ts';
 import { currentLock, type Lock, lockMismatchError } from '../lock.ts';
 import { withProgress } from '../progress.ts';
-import type { BinaryRecipe, ReleaseFile } from '../recipes.ts';
+import type { BinaryRecipe, ReleaseFile } from '../recipe-types.ts';
 import { type BinarySource, failAll, groupBy, isFatal } from '../source.ts';
 import { downloadFromConda } from './conda.ts';
 import { verifyFileSignature } from './file-signature.ts';

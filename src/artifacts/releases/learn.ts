@@ -12,7 +12,8 @@ import { isKnownRelease, requireSupported } from '../components.ts';
 import { type ReleaseNetwork, releaseNetwork } from '../download/http.ts';
 import { downloadSource } from '../download/releases.ts';
 import { isLinuxHost } from '../platform.ts';
-import { type BinaryRecipe, recipeOfBinary } from '../recipes.ts';
+import type { BinaryRecipe } from '../recipe-types.ts';
+import { recipeOfBinary } from '../recipes.ts';
 import { type BinarySource, isFatal } from '../source.ts';
 import { type KubeadmVersions, storeKubeadmVersions } from './store.ts';
 

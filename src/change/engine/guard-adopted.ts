@@ -7,7 +7,7 @@ import { identityOf } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import type { Toolbox } from '../toolbox.ts';
-import type { FieldChange } from './guard.ts';
+import type { FieldChange } from './field-change.ts';
 
 /** Backup keys and archives are found by the cluster's name. */
 export function adoptedNameChange(spec: ClusterSpec, { machines }: Observed): readonly FieldChange[] {

@@ -7,7 +7,7 @@ import type { ClusterRecord } from '../../node/cluster-record.ts';
 import { isDualStack } from '../../spec/dual-stack.ts';
 import type { ClusterSpec, Networking } from '../../spec/types.ts';
 import { MAX_CLUSTERS, MAX_CLUSTERS_KEY } from '../../spec/upstream/cilium.ts';
-import type { FieldChange } from './guard.ts';
+import type { FieldChange } from './field-change.ts';
 
 const FIELD = 'spec.networking';
 

@@ -18,17 +18,10 @@ import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../
 import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.ts';
 import { refuseEndpointChange } from '../endpoint/guard.ts';
 import type { Phase } from '../step.ts';
+import type { FieldChange } from './field-change.ts';
 import { adoptedNameChange, changesVersion } from './guard-adopted.ts';
 import { networkChanges } from './guard-network.ts';
 import { versionChange } from './version-change.ts';
-
-export interface FieldChange {
-  readonly field: string;
-  readonly was: string;
-  readonly is: string;
-  /** Why it is refused, or what to do instead. */
-  readonly why: string;
-}
 
 /**
  * Throws IMMUTABLE_CHANGE with every immutable field, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, or a machine's login

@@ -12,56 +12,16 @@ import { MANIFESTS_DIR } from '../../node/paths.ts';
 import { isNode } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { hideSecrets } from '../files/changed-lines.ts';
+import type { Comparison, Difference, NodeChanges, Obstacle, Survey } from './comparison.ts';
 import { type Json, type KubeadmConfig, NAMESPACE, readConfigMapKey, readKubeadmConfig } from './config.ts';
-import { type Change, compareObjects, nameOf, type Objects, splitImage, type Target } from './differences.ts';
+import { compareObjects, nameOf, splitImage, type Target } from './differences.ts';
 import { isChangingVersion, isMember, isUpgrading } from './machines.ts';
 import { imageOf, type NodeState, readNode, render, replaceCoreDns, versionOf } from './render.ts';
 import { correctSettings } from './settings.ts';
 
+export type { Obstacle } from './comparison.ts';
+
 const MACHINES_AT_ONCE = 16;
-
-export interface Difference {
-  /** Empty for a setting of the whole cluster. */
-  readonly machines: readonly string[];
-  readonly component: string;
-  readonly what: string;
-  /** Absent if that side lacks it. Secrets are hidden. */
-  readonly running?: string;
-  readonly kubeadm?: string;
-}
-
-export interface Obstacle {
-  readonly text: string;
-  readonly hint: string;
-}
-
-export interface Comparison {
-  readonly differences: readonly Difference[];
-  /** What keeps kubeadm from joining and upgrading machines, and cannot be imported. */
-  readonly obstacles: readonly Obstacle[];
-  readonly notes: readonly string[];
-}
-
-/** What a comparison reads from the cluster. */
-export interface Survey {
-  readonly config: KubeadmConfig;
-  readonly nodes: readonly NodeState[];
-  /** Absent if kubeadm has not installed it. */
-  readonly coreDns?: Json;
-  readonly hasProxy: boolean;
-  /** An upgrade is in progress, so versions differ. */
-  readonly isChanging: boolean;
-  readonly obstacles: readonly Obstacle[];
-  /** Nodes that were not read. */
-  readonly unread: readonly string[];
-}
-
-export interface NodeChanges {
-  readonly node: NodeState;
-  readonly changes: readonly Change[];
-  readonly rendered: Objects;
-  readonly corefile?: string;
-}
 
 /** Changes nothing. Throws the errors of KubeClient, MACHINE_UNREACHABLE. */
 export async function compareWithKubeadm(

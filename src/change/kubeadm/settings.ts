@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { writeYaml } from '../../core/yaml.ts';
 import { hideSecrets } from '../files/changed-lines.ts';
-import type { Difference, NodeChanges, Survey } from './compare.ts';
+import type { Difference, NodeChanges, Survey } from './comparison.ts';
 import {
   type ClusterConfiguration,
   type ComponentSettings,

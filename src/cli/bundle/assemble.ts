@@ -5,9 +5,9 @@ import { type Bundle, bundledArchitectures } from '../../artifacts/bundle/open.t
 import { renderSbom, type SbomComponent, sbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
 import { artifactFile, textFile, writeBundle } from '../../artifacts/bundle/write.ts';
-import { goArch } from '../../artifacts/components.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { archiveDigest } from '../../artifacts/oci.ts';
+import { goArch } from '../../artifacts/platform.ts';
 import type { CachedArtifact } from '../../artifacts/types.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, type QuorateError } from '../../core/errors.ts';

@@ -1,5 +1,5 @@
 import type { AdoptedReport } from '../../adopt/adopt.ts';
-import type { Finding } from '../../adopt/findings.ts';
+import type { Finding } from '../../adopt/finding.ts';
 import type { Ability, AdoptionReport } from '../../adopt/report.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';

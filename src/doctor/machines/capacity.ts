@@ -1,7 +1,6 @@
 // Resources and system of each machine. Local machines share this host, which has its own checks.
 
-import { goArch } from '../../artifacts/components.ts';
-import { ARCHITECTURES } from '../../artifacts/platform.ts';
+import { ARCHITECTURES, goArch } from '../../artifacts/platform.ts';
 import { minFreeBytes } from '../../cluster/health/disks.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../cluster/health/health.ts';
 import { bytes, count } from '../../core/terminal/format.ts';

@@ -4,8 +4,8 @@ import { extractPackagePrograms } from '../../../src/artifacts/build/debian-prog
 import { layerEntries } from '../../../src/artifacts/build/images.ts';
 import { binaryKey, cachePath, withCacheLock } from '../../../src/artifacts/cache.ts';
 import { AGNHOST_VERSION } from '../../../src/artifacts/catalog.ts';
-import { goArch } from '../../../src/artifacts/components.ts';
 import { fileEntry, imageArchive, isLocallyBuilt, linkEntry, tarStream } from '../../../src/artifacts/oci.ts';
+import { goArch } from '../../../src/artifacts/platform.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { artifactPath } from '../artifacts.ts';
 import { AGNHOST } from '../image.ts';

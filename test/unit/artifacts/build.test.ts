@@ -4,7 +4,8 @@ import { checkDownload, renderWrapperGoMod } from '../../../src/artifacts/build/
 import { planBuilds, type SourceBuild } from '../../../src/artifacts/build/projects.ts';
 import { describeMissing, goEnv, memoryLimitMiB } from '../../../src/artifacts/build/tools.ts';
 import { requiredArtifacts, supportedKubernetesVersions, testArtifacts } from '../../../src/artifacts/catalog.ts';
-import { type BinaryRecipe, binariesFor, binaryRecipes } from '../../../src/artifacts/recipes.ts';
+import type { BinaryRecipe } from '../../../src/artifacts/recipe-types.ts';
+import { binariesFor, binaryRecipes } from '../../../src/artifacts/recipes.ts';
 import type { Artifact } from '../../../src/artifacts/types.ts';
 
 /** The one build that makes these programs of the newest release. */

@@ -8,7 +8,7 @@ import { renderSbom, sbomComponent } from '../../../src/artifacts/bundle/sbom.ts
 import { createSigningKey, readSigningKey } from '../../../src/artifacts/bundle/signature.ts';
 import { textFile, type WriteOptions, writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
-import { goArch } from '../../../src/artifacts/components.ts';
+import { goArch } from '../../../src/artifacts/platform.ts';
 import type { ErrorCode } from '../../../src/core/error-codes.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';

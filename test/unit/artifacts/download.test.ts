@@ -9,7 +9,8 @@ import { binaryKey, lookUpCache, partialDir } from '../../../src/artifacts/cache
 import { releaseNetwork } from '../../../src/artifacts/download/http.ts';
 import { downloadSource, findChecksum, parseSums } from '../../../src/artifacts/download/releases.ts';
 import { unpack } from '../../../src/artifacts/download/unpack.ts';
-import { type BinaryRecipe, binaryRecipes } from '../../../src/artifacts/recipes.ts';
+import type { BinaryRecipe } from '../../../src/artifacts/recipe-types.ts';
+import { binaryRecipes } from '../../../src/artifacts/recipes.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
 
 const CONTENT = Buffer.from(Array.from({ length: 300_000 }, (_, index) => index % 251));

@@ -5,7 +5,7 @@ import { execaSync } from 'execa';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { lazyBundle } from '../../../src/artifacts/bundle/open.ts';
 import { writeBundle } from '../../../src/artifacts/bundle/write.ts';
-import { goArch } from '../../../src/artifacts/components.ts';
+import { goArch } from '../../../src/artifacts/platform.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { writeSystemAptSources } from '../../../src/machines/debian.ts';
 import type { Machine } from '../../../src/machines/machine.ts';

@@ -10,6 +10,39 @@ function describeViolation(file: SourceFile, target: string, { line }: Import): 
   return `${file.path}:${line} imports ${target}; it may import from: ${allowed}`;
 }
 
+/** At least one circle for each group of files that import each other: `a.ts -> b.ts -> a.ts`. Types count too. */
+function circlesAmong(files: readonly SourceFile[]): readonly string[] {
+  const targets = new Map(
+    files.map((file) => [file.path, importsOf(file).flatMap(({ specifier }) => resolveImport(file, specifier) ?? [])]),
+  );
+  const circles: string[] = [];
+  const done = new Set<string>();
+  const visit = (path: string, trail: readonly string[]): void => {
+    if (trail.includes(path)) circles.push([...trail.slice(trail.indexOf(path)), path].join(' -> '));
+    if (trail.includes(path) || done.has(path)) return;
+    for (const target of new Set(targets.get(path))) visit(target, [...trail, path]);
+    done.add(path);
+  };
+  for (const { path } of files) visit(path, []);
+  return circles;
+}
+
+describe('circles of imports', () => {
+  it.each(['src/adopt', 'src/artifacts', 'src/change'])('%s has none', (folder) => {
+    expect(circlesAmong(SOURCES.filter(({ path }) => path.startsWith(`${folder}/`)))).toEqual([]);
+  });
+
+  it('are found through types and subfolders, and a shared import is none', () => {
+    const files = [
+      { path: 'src/a.ts', text: "import { b } from './sub/b.ts';\nimport { d } from './d.ts';" },
+      { path: 'src/sub/b.ts', text: "export { c } from '../c.ts';\nimport { d } from '../d.ts';" },
+      { path: 'src/c.ts', text: "import type { A } from './a.ts';" },
+      { path: 'src/d.ts', text: '' },
+    ];
+    expect(circlesAmong(files)).toEqual(['src/a.ts -> src/sub/b.ts -> src/c.ts -> src/a.ts']);
+  });
+});
+
 describe('the folders of src/', () => {
   it('are all in the layer table', () => {
     expect(SOURCES.filter(({ path }) => layerOf(path) < 0).map(({ path }) => path)).toEqual([]);

@@ -1,12 +1,7 @@
 import { Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
-import {
-  type Comparison,
-  type Difference,
-  describeDifference,
-  refuseObstacles,
-  surveyCluster,
-} from '../../../change/kubeadm/compare.ts';
+import { describeDifference, refuseObstacles, surveyCluster } from '../../../change/kubeadm/compare.ts';
+import type { Comparison, Difference } from '../../../change/kubeadm/comparison.ts';
 import { CONFIG_MAPS } from '../../../change/kubeadm/config.ts';
 import { PATCHES_DIR } from '../../../change/kubeadm/host.ts';
 import { applyImport, type KubeadmImport, planImport } from '../../../change/kubeadm/import.ts';

@@ -1,11 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import {
-  describeDifference,
-  differencesOf,
-  type NodeChanges,
-  type Survey,
-} from '../../../../src/change/kubeadm/compare.ts';
+import { describeDifference, differencesOf } from '../../../../src/change/kubeadm/compare.ts';
+import type { NodeChanges, Survey } from '../../../../src/change/kubeadm/comparison.ts';
 import type { Json, KubeadmConfig } from '../../../../src/change/kubeadm/config.ts';
 import { compareObjects, type Objects } from '../../../../src/change/kubeadm/differences.ts';
 import type { NodeState } from '../../../../src/change/kubeadm/render.ts';

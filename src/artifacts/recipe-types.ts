@@ -1,0 +1,80 @@
+// The form of a binary's recipe, which recipes.ts fills in and every source reads.
+import type { FileSigning } from './signatures/signers.ts';
+import type { FipsModule, Platform } from './types.ts';
+
+export interface GoModule {
+  readonly path: string;
+  readonly version: string;
+  /** `h1:…` as in go.sum. Absent if only the Go checksum database knows it. */
+  readonly sum?: string;
+}
+
+/** A program or library that a build needs on this host. */
+export interface BuildTool {
+  readonly name: string;
+  /** Succeeds where the tool is installed. */
+  readonly probe: readonly string[];
+  readonly debianPackage: string;
+}
+
+/** Returns the new content of a file; the old content is empty for a new file. */
+export type SourceEdit = (content: string) => string;
+
+export interface SourceProject {
+  /** kubernetes-v1.36.3 */
+  readonly id: string;
+  readonly version: string;
+  readonly compiler: 'go' | 'gcc';
+  /** The first is the main module. */
+  readonly modules: readonly GoModule[];
+  readonly cgo: boolean;
+  readonly tags: readonly string[];
+  /** Link flags beside `-s -w`; for gcc, all flags. */
+  readonly flags: readonly string[];
+  /** The published version of modules that the main module's go.mod takes from `./staging/`. */
+  readonly stagingVersion?: string;
+  /**
+   * Compiled in one build with this project and its versions of shared libraries. Otherwise every add-on would
+   * compile another version of the Kubernetes client.
+   */
+  readonly builtWith?: SourceProject;
+  /** Changes to files of the main module, by path. */
+  readonly edits?: Readonly<Record<string, SourceEdit>>;
+  readonly tools: readonly BuildTool[];
+  readonly fips?: FipsModule;
+  /** Set if this host cannot run the result, or is not Linux. */
+  readonly platform?: Platform;
+  readonly whyUnbuildable?: string;
+}
+
+/** A file that upstream publishes together with its sha256. */
+export interface ReleaseFile {
+  readonly url: string;
+  /** A bare sha256, or lines of sha256sum. */
+  readonly checksumUrl: string;
+  /** The path of the binary in a tar.gz; absent if the file is the binary. */
+  readonly entry?: string;
+  /** Absent if only the checksum is verified. */
+  readonly signing?: FileSigning;
+}
+
+export interface CondaPackage {
+  /** name=version=build */
+  readonly spec: string;
+  /** Of the binary in the package. */
+  readonly sha256: string;
+}
+
+export interface BinaryRecipe {
+  readonly name: string;
+  readonly version: string;
+  readonly project: SourceProject;
+  /** Go import path, or the C file in the module. */
+  readonly source: string;
+  /** Absent if upstream publishes no binary with a checksum. */
+  readonly release?: ReleaseFile;
+  /** Tried if the release cannot be downloaded. */
+  readonly conda?: CondaPackage;
+  readonly fips?: FipsModule;
+  readonly platform?: Platform;
+}
