@@ -10,7 +10,7 @@ import type { BinaryArtifact } from '../artifacts/types.ts';
 import { type ArchiveLabel, type ArchiveMeta, minorVersionNumber } from '../backup-archive/format.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
-import { isOurs } from '../spec/owners.ts';
+import { machinesWithOwnFiles } from '../node/components/machine-files.ts';
 import { nearestRelease } from '../spec/releases.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
@@ -24,7 +24,7 @@ export interface Etcdutl {
 
 /** Before a backup without a label is decrypted, only cluster.yaml can tell. */
 export function isFromKubeadm(spec: ClusterSpec, label: ArchiveLabel | undefined): boolean {
-  return label === undefined ? !isOurs(spec, 'control-plane') : label.machines !== undefined;
+  return label === undefined ? machinesWithOwnFiles(spec).length > 0 : label.machines !== undefined;
 }
 
 /** For the snapshot of a kubeadm cluster. `arch`: of the machine that runs it. Throws ARTIFACT_UNAVAILABLE. */

@@ -13,8 +13,8 @@ import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
+import { nodeBackend } from '../node/backend.ts';
 import type { MachineFacts } from '../node/facts.ts';
-import { kubeadmPorts } from '../node/kubeadm-pki.ts';
 import { leafCertificatesOf } from '../pki/expected.ts';
 import {
   type CertificateRow,
@@ -24,7 +24,6 @@ import {
   servedPort,
 } from '../pki/inventory.ts';
 import { ENCRYPTION_CONFIG_PATH, KUBELET_CONF_PATH, keyPath, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
-import { servingPorts } from '../pki/serving.ts';
 import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { isNode } from '../spec/types.ts';
@@ -70,7 +69,7 @@ async function surveyMachine(
   const { spec } = fleet;
   const { certificates, files, renewal, layout } = facts;
   const isKubeadms = !isOurs(spec, 'pki');
-  const asked = isKubeadms ? kubeadmPorts(machine, layout, certificates) : servingPorts(spec, machine);
+  const asked = nodeBackend(spec).ports(spec, machine, layout, certificates);
   const found = isKubeadms ? { leaves: kubeadmLeaves(spec, facts), pkiDir: layout.pkiDir } : {};
   const { presented, kubeconfigs, programs } = await readServingFacts(ctx, fleet.machine(machine.name), asked);
   const ports = asked.map((port) => servedPort(port, presented[port.target], certificates));

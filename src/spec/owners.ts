@@ -52,11 +52,23 @@ export function isOurs(spec: ClusterSpec, part: Part): boolean {
   return ownerOf(spec, part) === 'quorate';
 }
 
+/** An item that applies only where quorate owns its part. Without a part, it applies everywhere. */
+export type OfPart = { readonly part?: Part };
+
+export function appliesIn(spec: ClusterSpec): (item: OfPart) => boolean {
+  return ({ part }) => part === undefined || isOurs(spec, part);
+}
+
 /** What writes the files of a machine's Kubernetes: quorate itself, or kubeadm. */
 export type BackendId = 'own' | 'kubeadm';
 
 export function backendId({ adopted }: ClusterSpec): BackendId {
   return adopted === undefined ? 'own' : 'kubeadm';
+}
+
+/** The function that gives a cluster its implementation of `T`. Callers use `T`, and do not learn which one it is. */
+export function byBackend<T>(backends: Readonly<Record<BackendId, T>>): (spec: ClusterSpec) => T {
+  return (spec) => backends[backendId(spec)];
 }
 
 /** What identifies an adopted cluster, for marks and guards. Undefined for a cluster that quorate built. */
@@ -67,6 +79,11 @@ export function identityOf({ adopted }: ClusterSpec): Pick<Adoption, 'id' | 'ca'
 /** The port of the API servers on the control planes. */
 export function apiServerPortOf({ adopted }: ClusterSpec): number {
   return adopted?.apiServerPort ?? API_SERVER_PORT;
+}
+
+/** The level that `quorate adopt` shows and compares. */
+export function adoptionLevelOf({ adopted }: ClusterSpec): AdoptionLevel {
+  return adopted?.level ?? 'manage';
 }
 
 /** built: quorate built the cluster. Each level includes the earlier ones. */

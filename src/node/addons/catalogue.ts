@@ -1,6 +1,6 @@
 // Every add-on, in the order of the plan. A new add-on is an entry here; its images are in artifacts/catalog.ts.
 import { ADDON_FILES } from '../../artifacts/catalog.ts';
-import { isOurs } from '../../spec/owners.ts';
+import { appliesIn } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { podNetworkOf } from '../cni.ts';
 import { alertmanagerSecret } from '../monitoring/alertmanager.ts';
@@ -127,7 +127,7 @@ export const ADDONS: readonly Addon[] = [
 
 /** The add-ons that the cluster has. */
 export function addonsOf(spec: ClusterSpec): readonly Addon[] {
-  return ADDONS.filter(({ part, isWanted }) => isOurs(spec, part) && (isWanted?.(spec) ?? true));
+  return ADDONS.filter(appliesIn(spec)).filter(({ isWanted }) => isWanted?.(spec) ?? true);
 }
 
 /** Namespaces whose pods keep their connections when the cluster denies connections by default. */

@@ -1,5 +1,5 @@
 // The objects of a cluster's add-ons.
-import { isOurs } from '../../spec/owners.ts';
+import { appliesIn } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeObject } from '../object.ts';
 import { scaledWorkload } from '../slow-machines.ts';
@@ -42,7 +42,7 @@ export function removableObjects(
   spec: ClusterSpec,
   input: AddonInput,
 ): readonly { readonly addon: Addon; readonly objects: readonly ObjectName[] }[] {
-  return ADDONS.filter(({ part }) => isOurs(spec, part)).map((addon) => ({
+  return ADDONS.filter(appliesIn(spec)).map((addon) => ({
     addon,
     objects: (addon.removable?.(spec, input) ?? []).filter(({ kind }) => !CONTAINERS.includes(kind)),
   }));

@@ -1,15 +1,10 @@
 // Backups that control planes make by themselves (ADR 0012).
-import { imageReference } from '../../artifacts/catalog.ts';
-import { hostPort } from '../../core/host-port.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';
-import { certificatePath, keyPath } from '../../pki/names.ts';
-import { sharedPathsOf } from '../../pki/shared.ts';
 import { ARCHIVE_SUFFIXES, CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
 import { clusterFileText } from '../../spec/export.ts';
-import { isOurs } from '../../spec/owners.ts';
-import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
-import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec, type S3Spec } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, type MachineSpec, type S3Spec } from '../../spec/types.ts';
+import { nodeBackend } from '../backend.ts';
 import { BACKUP_PATH, BACKUP_SERVICE, BACKUP_TIMER, backupTimer, backupUnit } from '../backup-units.ts';
 import { type Component, PLACEMENTS, unitPath } from '../component.ts';
 import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../etcd-keys.ts';
@@ -24,10 +19,6 @@ import {
 } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/backup.sh';
-import ownEtcd from '../scripts/lib/backup-etcd.sh';
-import kubeadmEtcd from '../scripts/lib/backup-etcd-kubeadm.sh';
-import ownFiles from '../scripts/lib/backup-files.sh';
-import kubeadmFiles from '../scripts/lib/backup-files-kubeadm.sh';
 import { SHARE_FILES_PATH } from './machine-files.ts';
 
 export const backup: Component = {
@@ -80,9 +71,6 @@ export function encryptedIdentityPath(spec: ClusterSpec): string {
 
 function backupScript(spec: ClusterSpec): string {
   const cipher = cipherNameOf(spec);
-  const library = isOurs(spec, 'control-plane')
-    ? { 'backup-etcd': ownEtcd, 'backup-files': ownFiles }
-    : { 'backup-etcd': kubeadmEtcd, 'backup-files': kubeadmFiles };
   const constants = {
     CONTENT_AWK: KEYSPACE_SUMMARY_AWK,
     CONTENT_QUERY: KEYSPACE_QUERY,
@@ -93,26 +81,7 @@ function backupScript(spec: ClusterSpec): string {
     ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' '),
     SHARE_FILES_PATH,
   };
-  return renderScript(script, constants, library);
-}
-
-/** Where etcd and the keys of a cluster that quorate built are. On kubeadm's hosts the script discovers this. */
-function ownPaths(spec: ClusterSpec, machine: MachineSpec): Readonly<Record<string, string>> {
-  const isExternal = spec.etcd.topology === 'external';
-  // With external etcd, any member is used, with the API server's client certificate.
-  const hosts = isExternal ? etcdMachines(spec).map(({ address }) => address) : ['127.0.0.1'];
-  const client = isExternal ? 'apiserver-etcd-client' : 'etcd/healthcheck-client';
-  return {
-    etcd_image: imageReference('etcd', spec.kubernetesVersion),
-    etcd_endpoints: hosts.map((host) => `https://${hostPort(host, ETCD_CLIENT_PORT)}`).join(' '),
-    etcd_cacert: certificatePath('etcd/ca'),
-    etcd_cert: certificatePath(client),
-    etcd_key: keyPath(client),
-    // Relative to the root directory, as in the archive.
-    shared_files: sharedPathsOf(spec, machine)
-      .map((path) => path.slice(1))
-      .join(' '),
-  };
+  return renderScript(script, constants, nodeBackend(spec).library);
 }
 
 function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
@@ -123,7 +92,7 @@ function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
     directory,
     retention_seconds: String(secondsOf(retention)),
     kubernetes_version: spec.kubernetesVersion,
-    ...(isOurs(spec, 'control-plane') ? ownPaths(spec, machine) : {}),
+    ...nodeBackend(spec).backupPaths?.(spec, machine),
     remote: s3 === undefined ? '' : remoteOf(s3),
     remote_authority: s3?.caFile === undefined ? '' : S3_CA_PATH,
   };

@@ -1,13 +1,11 @@
 // Weekly defragmentation frees the space of deleted keys in etcd's database. `quorate etcd defrag` runs it now.
 
-import { isOurs } from '../../spec/owners.ts';
+import { nodeBackend } from '../backend.ts';
 import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/defragment-etcd.sh';
-import ownMember from '../scripts/lib/defragment-member.sh';
-import kubeadmMember from '../scripts/lib/defragment-member-kubeadm.sh';
 import { scaleTimeoutFor } from '../slow-machines.ts';
 
 /**
@@ -38,7 +36,7 @@ export const defragmentation: Component = {
           DEFRAG_MIN_PERCENT,
           DEFRAG_DEADLINE_S: scaleTimeoutFor(spec, DEADLINE_S),
         },
-        { 'defragment-member': isOurs(spec, 'etcd') ? ownMember : kubeadmMember },
+        nodeBackend(spec).library,
       ),
     ),
     textFile(unitPath('quorate-defragment-etcd.service'), service),

@@ -2,27 +2,20 @@
 
 import { hostPort } from '../../core/host-port.ts';
 import { certificatePath } from '../../pki/names.ts';
-import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
+import { apiServerPortOf } from '../../spec/owners.ts';
 import { HAPROXY_METRICS_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
+import { CHECK_HAPROXY_PATHS, nodeBackend } from '../backend.ts';
 import { balancerDropIn, balancerPlacement, boundAddresses, CONNECT_TIMEOUT_MS, maxConnections } from '../balancing.ts';
 import { type Component, dropInPath, type NodeInput } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { failoverTimings } from '../failover.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET, SCRIPTS_DIR } from '../paths.ts';
+import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import checkHaproxy from '../scripts/check-haproxy.sh';
 
-/** Tells whether the local HAProxy works. */
-export const CHECK_HAPROXY_PATH = `${SCRIPTS_DIR}/check-haproxy`;
-const LASTING_CHECK_PATH = '/etc/keepalived/quorate-check-haproxy';
 const UNIT = 'haproxy.service';
-
-/** On the owner's hosts the load balancer outlasts `quorate release`, so it needs none of quorate's directories. */
-export function checkHaproxyPath(spec: ClusterSpec): string {
-  return isOurs(spec, 'host') ? CHECK_HAPROXY_PATH : LASTING_CHECK_PATH;
-}
 
 export const haproxy: Component = {
   id: 'haproxy',
@@ -38,9 +31,9 @@ export const haproxy: Component = {
       { reloads: UNIT, check: ['haproxy', '-c', '-f', '{}'] },
     ),
     textFile(dropInPath(UNIT), balancerDropIn, { restarts: UNIT }),
-    ...[CHECK_HAPROXY_PATH, LASTING_CHECK_PATH].map((path) =>
+    ...CHECK_HAPROXY_PATHS.map((path) =>
       scriptFile(path, ({ spec, machine }: NodeInput) =>
-        path === checkHaproxyPath(spec) ? renderScript(checkHaproxy, { MACHINE: machine.name }) : undefined,
+        path === nodeBackend(spec).checkHaproxyPath ? renderScript(checkHaproxy, { MACHINE: machine.name }) : undefined,
       ),
     ),
   ],
@@ -127,9 +120,8 @@ ${readyzTimeoutMs === undefined ? '' : `    timeout check ${readyzTimeoutMs}ms\n
 }
 
 function backendSection(spec: ClusterSpec, facts: MachineFacts): string {
-  // An owner may have switched off anonymous requests. A response to one then shows only that the server is alive.
-  const status = isOurs(spec, 'control-plane') ? '200' : '200,401';
-  const caFile = isOurs(spec, 'pki') ? certificatePath('ca') : facts.layout.caFile;
+  const { readyStatuses, apiServer } = nodeBackend(spec);
+  const { caFile } = apiServer(facts.layout);
   const servers = controlPlanes(spec).map(
     ({ name, address }) => `    server ${name} ${hostPort(address, apiServerPortOf(spec))}`,
   );
@@ -147,7 +139,7 @@ function backendSection(spec: ClusterSpec, facts: MachineFacts): string {
     # Ready, not merely alive: while a server starts or drains, /readyz says so.
     option httpchk
     http-check send meth GET uri /readyz ver HTTP/1.1 hdr Host kubernetes
-    http-check expect status ${status}
+    http-check expect status ${readyStatuses}
     # ${comment}
     default-server check check-ssl verify required ca-file ${caFile} check-sni kubernetes verifyhost kubernetes inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2${action}
 ${servers.join('\n')}

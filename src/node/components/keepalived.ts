@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { balancerHosts, ownBalancerType } from '../../spec/previous-endpoints.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { nodeBackend } from '../backend.ts';
 import { balancerPlacement, boundAddresses } from '../balancing.ts';
 import { type Component, dropInPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
@@ -9,7 +10,6 @@ import { scriptFile, textFile } from '../file.ts';
 import { KEEPALIVED_CONFIG_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import virtualIpMetrics from '../scripts/virtual-ip-metrics.sh';
-import { checkHaproxyPath } from './haproxy.ts';
 import { CHECK_NGINX_PATH } from './nginx.ts';
 
 /** Seconds. A backup takes over after three missed advertisements, in less than a second. */
@@ -141,7 +141,7 @@ function notifyLine({ monitoring }: ClusterSpec): string {
 }
 
 function checkPath(spec: ClusterSpec): string {
-  return ownBalancerType(spec) === 'nginx' ? CHECK_NGINX_PATH : checkHaproxyPath(spec);
+  return ownBalancerType(spec) === 'nginx' ? CHECK_NGINX_PATH : nodeBackend(spec).checkHaproxyPath;
 }
 
 /** Unicast works in every network. keepalived refuses it without peers. */

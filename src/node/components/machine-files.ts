@@ -1,6 +1,6 @@
 // Control planes cannot read each other's files, so those of a kubeadm cluster keep theirs in etcd (ADR 0012).
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
+import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { BACKUP_STATE_DIR, SCRIPTS_DIR } from '../paths.ts';
@@ -21,7 +21,7 @@ const INTERVAL_MINUTES = 15;
 
 /** The machines whose files a backup holds. None where quorate can render the files again. */
 export function machinesWithOwnFiles(spec: ClusterSpec): readonly MachineSpec[] {
-  return isOurs(spec, 'control-plane') ? [] : [...machinesOf(spec, 'control-plane'), ...machinesOf(spec, 'etcd')];
+  return nodeBackend(spec).rolesWithOwnFiles.flatMap((role) => machinesOf(spec, role));
 }
 
 /** The keys in etcd. */
@@ -36,7 +36,7 @@ export const machineFiles: Component = {
   about: `Every ${INTERVAL_MINUTES} minutes, stores the machine's files in etcd, encrypted with the backup key, so that every backup has them.`,
   runsOn: {
     name: 'control planes and machines of role etcd, in adopted clusters',
-    has: (spec, machine) => !isOurs(spec, 'control-plane') && PLACEMENTS.caHosts.has(spec, machine),
+    has: (spec, { role }) => nodeBackend(spec).rolesWithOwnFiles.includes(role),
   },
   files: [
     scriptFile(SHARE_FILES_PATH, shareScript),

@@ -1,20 +1,14 @@
 // Renewal without quorate: the machines that hold CA keys renew their own certificates before they expire.
 
 import { hostPort } from '../../core/host-port.ts';
-import { expectedCertificates } from '../../pki/expected.ts';
-import { certificatePath, PKI_DIR } from '../../pki/names.ts';
 import { RENEW_BELOW_DAYS, URGENT_BELOW_DAYS } from '../../pki/problems.ts';
-import { servingPorts } from '../../pki/serving.ts';
-import { isOurs } from '../../spec/owners.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../../spec/types.ts';
+import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { KUBEADM_CERTIFICATES, kubeadmPorts } from '../kubeadm-pki.ts';
-import { apiPortOf } from '../layout.ts';
+import { KUBEADM_CERTIFICATES } from '../kubeadm-pki.ts';
 import { RENEWAL_STATE_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
-import ownSite from '../scripts/lib/renewal-site.sh';
 import kubeadmSite from '../scripts/lib/renewal-site-kubeadm.sh';
 import renew from '../scripts/renew-certificates.sh';
 import renewNow from '../scripts/renew-now.sh';
@@ -52,52 +46,43 @@ export const certificateRenewal: Component = {
   change: 'rolled',
 };
 
-const DAYS = { DEFAULT_RENEW_BELOW_DAYS: RENEW_BELOW_DAYS, URGENT_BELOW_DAYS };
-const KUBEADM_CONSTANTS = {
-  ...DAYS,
+/** A script gets only those that it uses. */
+const CONSTANTS = {
+  DEFAULT_RENEW_BELOW_DAYS: RENEW_BELOW_DAYS,
+  URGENT_BELOW_DAYS,
   KUBEADM_CERTIFICATES: KUBEADM_CERTIFICATES.map(({ name, file, issuer }) => `${name} ${file} ${issuer}`).join('\n'),
 };
 
 /** What `quorate certs renew` runs on a kubeadm cluster. It renews as the timer does. */
 export function renewNowScript(): string {
-  return renderScript(renewNow, KUBEADM_CONSTANTS, { 'renewal-site-kubeadm': kubeadmSite });
+  return renderScript(renewNow, CONSTANTS, { 'renewal-site-kubeadm': kubeadmSite });
 }
 
-/** Leaves out kubelet certificates, which kubelets renew themselves. */
 function renewScript({ spec, machine }: NodeInput): string {
-  if (!isOurs(spec, 'pki')) return renderScript(renew, KUBEADM_CONSTANTS, { 'renewal-site': kubeadmSite });
-  const certificates = expectedCertificates(spec, machine).filter(({ kind }) => kind !== 'kubelet');
-  return renderScript(
-    renew,
-    {
-      ...DAYS,
-      CERTIFICATES: certificates.map(({ name, path, issuer }) => `${name} ${path} ${issuer}`).join('\n'),
-    },
-    { 'renewal-site': ownSite },
-  );
+  const { renewalConstants, library } = nodeBackend(spec);
+  return renderScript(renew, { ...CONSTANTS, ...renewalConstants?.(spec, machine) }, library);
 }
 
 /** The machine's ports with the certificate that each must serve, and the API servers that must be ready first. */
 function renewEnvironment({ spec, machine, facts: { layout } }: NodeInput): string {
-  const [served, directory, apiPort] = isOurs(spec, 'pki')
-    ? [servingPorts(spec, machine), PKI_DIR, API_SERVER_PORT]
-    : [kubeadmPorts(machine, layout), layout.pkiDir, apiPortOf(layout)];
-  const ports = served.flatMap(({ target, path }) => (path?.startsWith(directory) ? [`${target}=${path}`] : []));
+  const backend = nodeBackend(spec);
+  const { pkiDir, port } = backend.apiServer(layout);
+  const served = backend.ports(spec, machine, layout);
+  const ports = served.flatMap(({ target, path }) => (path?.startsWith(pkiDir) ? [`${target}=${path}`] : []));
   // Machines of role etcd neither hold the cluster CA nor run an API server.
   const planes = machine.role === 'control-plane' ? sorted(controlPlanes(spec)) : [];
   return `PORTS="${ports.join(' ')}"
-API_SERVERS="${planes.map(({ address }) => hostPort(address, apiPort)).join(' ')}"
+API_SERVERS="${planes.map(({ address }) => hostPort(address, port)).join(' ')}"
 HAS_MEMBER="${PLACEMENTS.members.has(spec, machine) ? 'yes' : ''}"
 `;
 }
 
 /** Each port and program may take a minute to use its new certificate. */
 function renewUnit({ spec }: NodeInput): string {
-  const condition = isOurs(spec, 'pki') ? `ConditionPathExists=${certificatePath('etcd/ca')}\n` : '';
   return `[Unit]
 Description=quorate: renew this machine's certificates that end within ${RENEW_BELOW_DAYS} days
 Documentation=file://${RENEWAL_STATE_PATH}
-${condition}
+${nodeBackend(spec).renewalConditions}
 [Service]
 Type=oneshot
 EnvironmentFile=${RENEW_ENVIRONMENT_PATH}
