@@ -3,7 +3,7 @@ import { isKubeProxy, isPodNetwork } from '../assess/model/clients.ts';
 import { indexCluster } from '../assess/model/cluster.ts';
 import { abbreviateNames } from '../cluster/health/condition.ts';
 import { hostPort } from '../core/host-port.ts';
-import { hasLevel, isOurs } from '../spec/owners.ts';
+import { adoptionLevelOf, isOurs } from '../spec/owners.ts';
 import type { AdoptionLevel, ClusterSpec, Role } from '../spec/types.ts';
 import { endpointOf } from './cluster-file.ts';
 import type { Finding } from './finding.ts';
@@ -58,7 +58,7 @@ const ABILITIES: readonly (readonly [string, string, readonly string[]])[] = [
 
 export function adoptionReport(survey: Survey, spec: ClusterSpec, more: readonly Finding[] = []): AdoptionReport {
   const findings = findingsOf(survey, spec, more);
-  const level = hasLevel(spec, 'manage') ? 'manage' : 'operate';
+  const level = adoptionLevelOf(spec);
   const present = [...findings.map(({ id }) => id), ...(level === 'manage' ? [] : ['level'])];
   const endpoint = endpointOf(survey);
   return {

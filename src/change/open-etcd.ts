@@ -1,3 +1,4 @@
+import { adviceFor } from '../cluster/advice.ts';
 import { readEtcd } from '../cluster/etcd/etcdctl.ts';
 import { findMember, memberName } from '../cluster/etcd/members.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
@@ -51,9 +52,7 @@ async function explainUnreachable(ctx: Context, fleet: Fleet): Promise<QuorateEr
   throwIfAborted(ctx);
   const lines = machines.map(({ machine, said }) => `  ${machine}: ${said}`);
   return new QuorateError('ETCD_UNAVAILABLE', `etcd has no quorum and does not answer\n${lines.join('\n')}`, {
-    hint: isOurs(fleet.spec, 'etcd')
-      ? 'start its machines with quorate machine start or quorate up; if their data is lost, restore a backup'
-      : 'find the cause and its repair: quorate recover',
+    hint: adviceFor(fleet.spec).etcdUnavailable,
     data: { machines },
   });
 }

@@ -6,12 +6,10 @@ import { findByName, memoizeByObject } from '../core/per-object.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT } from '../node/layout.ts';
-import { FORMED_PATH, STAND_IN_DIR } from '../node/paths.ts';
-import { KUBELET_CONF_PATH } from '../pki/names.ts';
-import { isOurs } from '../spec/owners.ts';
-import { type ClusterSpec, etcdMachines, type MachineSpec, machinesOf } from '../spec/types.ts';
+import { STAND_IN_DIR } from '../node/paths.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec } from '../spec/types.ts';
+import { clusterBackend } from './backend.ts';
 import { memberOf } from './etcd/members.ts';
-import { placeMembers } from './etcd/placement.ts';
 import type { ObservedNode } from './kube/types.ts';
 import { countVotes, leaderId, type MemberView, type Quorum, viewMembers } from './members.ts';
 import type { Observed } from './observe/observed.ts';
@@ -82,14 +80,15 @@ const viewsOf = memoizeByObject((observed: Partial<Observed>) =>
 function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
   const { machines: seen = {}, leaving = [], etcd = { members: [], alarms: [] }, kube } = observed;
   const machines = [...spec.machines, ...leaving.filter(({ name }) => findByName(spec.machines, name) === undefined)];
-  const members = viewMembers(placeMembers(spec, etcd, seen), machines);
+  const backend = clusterBackend(spec);
+  const members = viewMembers(backend.placeMembers(spec, etcd, seen), machines);
   const leader = members.find(({ id }) => id === leaderId(etcd));
   const quorum = countVotes(members, etcdMachines(spec).length);
   const unseen = etcdMachines(spec).filter(({ name }) => {
     const machine = seen[name];
     return machine !== undefined && machine.facts === undefined && machine.state !== 'absent';
   });
-  const hasFormed = !isOurs(spec, 'etcd') || hasServed(spec, seen);
+  const hasFormed = backend.hasFormed(spec, seen);
   const hasData = Object.values(seen).some(({ facts }) => facts?.hasEtcdData);
   const life = observed.etcd ? 'running' : hasData || hasFormed ? 'down' : unseen.length > 0 ? 'unknown' : 'new';
 
@@ -163,15 +162,6 @@ function memberStage({ state, facts, member }: Seen, life: ClusterLifecycle, has
 function serverStage({ state, facts }: Seen): Stage {
   if (facts === undefined && state !== 'absent') return 'waiting';
   return facts?.running.includes('kube-apiserver') ? 'running' : 'start';
-}
-
-/** True if a machine has the marker file of a formed cluster, or a worker has joined. */
-function hasServed(spec: ClusterSpec, machines: Observed['machines']): boolean {
-  const has = (path: string, name: string) => machines[name]?.facts?.files[path] !== undefined;
-  return (
-    machinesOf(spec, 'worker').some(({ name }) => has(KUBELET_CONF_PATH, name)) ||
-    Object.keys(machines).some((name) => has(FORMED_PATH, name))
-  );
 }
 
 function bareFacts(machine: MachineSpec): MachineFacts {

@@ -2,12 +2,19 @@
 import type { Note } from '../cluster/policies/notes.ts';
 import { cidrContains, cidrOf, formatCidr, parseIPv4 } from '../spec/cidr.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
-import { isOurs } from '../spec/owners.ts';
+import { appliesIn, type OfPart } from '../spec/owners.ts';
 import { type ClusterSpec, loadBalancers } from '../spec/types.ts';
 import { isLocal } from './host/types.ts';
 
+const NOTES: readonly (OfPart & { readonly note: (spec: ClusterSpec) => Note | undefined })[] = [
+  { note: virtualIpNote },
+  { note: backupNote },
+  // The file of an adopted cluster cannot say what monitors it.
+  { note: monitoringNote, part: 'monitoring' },
+];
+
 export function productionNotes(spec: ClusterSpec): readonly Note[] {
-  return isLocal(spec) ? [] : [virtualIpNote, backupNote, monitoringNote].flatMap((note) => note(spec) ?? []);
+  return isLocal(spec) ? [] : NOTES.filter(appliesIn(spec)).flatMap(({ note }) => note(spec) ?? []);
 }
 
 const USUAL_PREFIX_LENGTH = 24;
@@ -51,8 +58,7 @@ const MONITORING_CHART =
 function monitoringNote(spec: ClusterSpec): Note | undefined {
   const { enabled, alertmanagerConfig } = spec.monitoring;
   const more = 'docs/guides/monitoring.md';
-  // The file of an adopted cluster cannot say what monitors it.
-  if (!isOurs(spec, 'monitoring') || (enabled && alertmanagerConfig !== undefined)) return undefined;
+  if (enabled && alertmanagerConfig !== undefined) return undefined;
   if (enabled) return { id: 'alerts-not-sent', text: 'alerts reach nobody; set monitoring.alertmanagerConfig', more };
   if (spec.addons?.some(({ chart = '' }) => MONITORING_CHART.test(chart))) return undefined;
   const text = 'nothing monitors the cluster; set monitoring.enabled, or use your own Prometheus';

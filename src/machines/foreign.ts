@@ -2,9 +2,6 @@
 
 import type { ForeignData, MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT } from '../node/layout.ts';
-import { ADOPTED_PATH } from '../node/paths.ts';
-import { isOurs } from '../spec/owners.ts';
-import type { ClusterSpec } from '../spec/types.ts';
 
 const CLUSTER_UNITS = ['containerd.service', 'kubelet.service', 'etcd.service'];
 
@@ -30,16 +27,6 @@ export function describeForeign(data: readonly ForeignData[]): string {
   return data.map(({ name, place }) => `${name} (${place})`).join(', ');
 }
 
-/** What to do with hosts of another cluster. `wipe`: the advice that deletes it, which comes last. */
-export function foreignFix(spec: ClusterSpec, hosts: readonly MachineFacts[], wipe: string): string {
-  const [mark] = hosts.flatMap(({ adopted }) => adopted ?? []);
-  if (!isOurs(spec, 'host')) {
-    const compare = `compare spec.adopted with the id ${mark?.id} and the CA in ${ADOPTED_PATH}`;
-    return mark ? compare : 'to reuse a host of another cluster, run kubeadm reset there';
-  }
-  if (mark !== undefined)
-    return `cluster ${mark.name} is adopted: use its file, or write it again: quorate adopt; ${wipe}`;
-  const isKubeadm = ({ foreign = [] }: MachineFacts) =>
-    foreign.some(({ name }) => name === 'Kubernetes') && foreign.every(({ name }) => /^(Kubernetes|etcd)$/.test(name));
-  return hosts.some(isKubeadm) ? `to keep a kubeadm cluster and operate it with quorate: quorate adopt; ${wipe}` : wipe;
+export function isKubeadmData(data: readonly ForeignData[]): boolean {
+  return data.some(({ name }) => name === 'Kubernetes') && data.every(({ name }) => /^(Kubernetes|etcd)$/.test(name));
 }

@@ -6,6 +6,7 @@ import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
+import { appliesIn } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import {
   abbreviateNames,
@@ -184,6 +185,7 @@ function findOnMachines(
   { spec, machines }: CollectedFacts,
   names: readonly string[],
 ): readonly PlacedFinding[] {
+  if (!appliesIn(spec)(control)) return [];
   const asked = spec.machines.filter((machine) => names.includes(machine.name) && control.on(machine, spec));
   return asked.flatMap(({ name }) => {
     const machine = machines.find((candidate) => candidate.name === name);

@@ -1,5 +1,7 @@
 // Types of security controls. Their list (controls/index.ts) feeds `quorate security check`, its JSON and the reference
 // page docs/reference/security.md.
+
+import type { OfPart } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
 import type { ProgramName, SecurityFacts } from './machine.ts';
 import type { ClusterObjects } from './objects.ts';
@@ -34,7 +36,7 @@ interface Described {
 /** Selects the machines that a control applies to. */
 export type MachineSelector = (machine: MachineSpec, spec: ClusterSpec) => boolean;
 
-export interface MachineControl extends Described {
+export interface MachineControl extends Described, OfPart {
   readonly on: MachineSelector;
   /** Undefined: the control does not apply to this machine. */
   check(machine: SecurityFacts, spec: ClusterSpec): ControlFinding | undefined;

@@ -1,6 +1,7 @@
 // Refuses changes of cluster.yaml that a running cluster cannot make, before anything runs.
 
 import { parse } from 'yaml';
+import { adviceFor } from '../../cluster/advice.ts';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { rejoinCommand } from '../../cluster/health/address.ts';
@@ -9,11 +10,11 @@ import { clusterView, standInHost } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
-import { describeForeign, foreignFix } from '../../machines/foreign.ts';
+import { describeForeign } from '../../machines/foreign.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
 import { splitFamilies } from '../../spec/cidr.ts';
 import { parseCidr6, podSubnets, serviceSubnets } from '../../spec/dual-stack.ts';
-import { isOurs } from '../../spec/owners.ts';
+import { appliesIn, isOurs, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.ts';
 import { refuseEndpointChange } from '../endpoint/guard.ts';
@@ -68,7 +69,7 @@ export function refuseForeignMachines(spec: ClusterSpec, observed: Observed, com
   const wipe = `quorate ${command} --wipe-foreign ${foreign.map(({ name }) => name).join(' ')}`;
   const text = `these machines do not belong to cluster ${spec.name}: ${foreign.map(({ what }) => what).join(', ')}`;
   throw new QuorateError('FOREIGN_MACHINE', text, {
-    hint: `check the address in cluster.yaml; ${foreignFix(spec, facts, `to wipe the other cluster from these machines: ${wipe}`)}`,
+    hint: `check the address in cluster.yaml; ${adviceFor(spec).foreignHosts(facts, `to wipe the other cluster from these machines: ${wipe}`)}`,
   });
 }
 
@@ -120,29 +121,38 @@ function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   if (text === undefined) return [];
   const { clusterName, networking: built } = (parse(text) ?? {}) as Built;
   const { networking } = spec;
-  const compare = (field: string, was: string | undefined, is: string, why: string): FieldChange[] =>
-    was === undefined || is === '' || was === is ? [] : [{ field, was, is, why }];
-  return [
-    ...compare(
-      'metadata.name',
-      isOurs(spec, 'pki') ? clusterName : undefined,
-      spec.name,
-      'certificates, kubeconfigs and the etcd token contain it',
-    ),
-    ...compare(
-      'spec.networking.podSubnet',
-      asResolved(built?.podSubnet),
-      podSubnets(networking),
-      'nodes and pods have addresses in this subnet',
-    ),
-    ...compare(
-      'spec.networking.serviceSubnet',
-      asResolved(built?.serviceSubnet),
-      serviceSubnets(networking),
-      'Services and the API server certificate have addresses in this subnet',
-    ),
-    ...compare('spec.networking.dnsDomain', built?.dnsDomain, networking.dnsDomain, 'tokens and pods contain it'),
+  const fields: readonly (Omit<FieldChange, 'was'> & OfPart & { readonly was: string | undefined })[] = [
+    {
+      part: 'pki',
+      field: 'metadata.name',
+      was: clusterName,
+      is: spec.name,
+      why: 'certificates, kubeconfigs and the etcd token contain it',
+    },
+    {
+      field: 'spec.networking.podSubnet',
+      was: asResolved(built?.podSubnet),
+      is: podSubnets(networking),
+      why: 'nodes and pods have addresses in this subnet',
+    },
+    {
+      field: 'spec.networking.serviceSubnet',
+      was: asResolved(built?.serviceSubnet),
+      is: serviceSubnets(networking),
+      why: 'Services and the API server certificate have addresses in this subnet',
+    },
+    {
+      field: 'spec.networking.dnsDomain',
+      was: built?.dnsDomain,
+      is: networking.dnsDomain,
+      why: 'tokens and pods contain it',
+    },
   ];
+  return fields
+    .filter(appliesIn(spec))
+    .flatMap(({ field, was, is, why }) =>
+      was === undefined || is === '' || was === is ? [] : { field, was, is, why },
+    );
 }
 
 /** Refuses a FIPS change: machines would keep their binaries and images, because the versions stay the same. */

@@ -19,7 +19,7 @@ import type { MachineDriver } from '../../machines/machine.ts';
 import { createSshDriver } from '../../machines/ssh/driver.ts';
 import { MAX_CLUSTER_NAME } from '../../spec/defaults.ts';
 import { loadSpec, parseSpec } from '../../spec/load.ts';
-import { hasLevel, identityOf } from '../../spec/owners.ts';
+import { adoptionLevelOf, identityOf } from '../../spec/owners.ts';
 import { LABEL_NAME } from '../../spec/syntax.ts';
 import type { AdoptionLevel, ClusterSpec } from '../../spec/types.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
@@ -176,9 +176,7 @@ function keptSpec(
 ): ClusterSpec | undefined {
   const isSame = spec !== undefined && identityOf(spec)?.id === found.id;
   const agrees =
-    isSame &&
-    (name ?? spec.name) === spec.name &&
-    (level === undefined || hasLevel(spec, 'manage') === (level === 'manage'));
+    isSame && (name ?? spec.name) === spec.name && (level === undefined || level === adoptionLevelOf(spec));
   if (agrees) return spec;
   if (dryRun) return undefined;
   const why =

@@ -5,13 +5,12 @@ import { explainPlan, type PlanReport, planReport } from '../../change/engine/pl
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
 import { UP_PHASES } from '../../change/phases/index.ts';
-import { adoptedNotes } from '../../cluster/health/adopted-notes.ts';
-import { type Note, unsetPodRestrictions } from '../../cluster/policies/notes.ts';
+import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
+import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
 import { QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Result, Session } from '../command.ts';
 import { renderPlan } from '../screens/plan-screen.ts';
@@ -32,7 +31,7 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
   const planned = planOf(spec, observed, UP_PHASES);
   await runPrechecks(ctx, { fleet, observed }, UP_PHASES, planned, options);
   const report = planReport(spec, observed, await explainPlan(ctx, fleet, planned));
-  const notes = [...(isOurs(spec, 'kubelet') ? unsetPodRestrictions(spec) : []), ...adoptedNotes(spec, observed)];
+  const notes = diagnosisFor(spec).planNotes(spec, observed);
   return { ...report, checks: machineProblems({ spec, observed }), notes };
 }
 

@@ -2,7 +2,6 @@
 
 import type { MachineFacts } from '../../node/facts.ts';
 import { flagOf } from '../../node/layout.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isMemberAt } from './members.ts';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
@@ -11,7 +10,6 @@ type Seen = Readonly<Record<string, { readonly facts?: MachineFacts } | undefine
 
 /** Gives each member on a machine of cluster.yaml that machine's name and address. Idempotent. */
 export function placeMembers(spec: ClusterSpec, etcd: ObservedEtcd, seen: Seen = {}): ObservedEtcd {
-  if (isOurs(spec, 'etcd')) return etcd;
   const tests: readonly ((member: ObservedMember, machine: MachineSpec) => boolean)[] = [
     ({ peerURLs }, { name }) => peerURLs.some((url) => seen[name]?.facts?.layout.member?.peerUrls.includes(url)),
     (member, { address }) => isMemberAt(member, address),

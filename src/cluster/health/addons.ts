@@ -2,7 +2,6 @@
 
 import { findByName } from '../../core/per-object.ts';
 import { MONITORING_NAMESPACE } from '../../node/monitoring/names.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import type { ObservedKube } from '../kube/types.ts';
@@ -48,10 +47,11 @@ export const workloadsReady: Condition = {
   id: 'addons',
   needsKubeOnly: true,
   title: 'the pods of all add-ons run',
+  part: 'dns',
+  whyNotOurs: (_, { kube }) => (kube?.workloads.length === 0 ? 'the cluster has none that quorate knows' : undefined),
   check: (spec, observed) => {
     const { kube, kubeError, inspection } = observed;
     if (!kube) return apiUnavailable(kubeError);
-    if (kube.workloads.length === 0 && !isOurs(spec, 'dns')) return skipped('the cluster has none that quorate knows');
     return allReady(
       kube.workloads.filter((workload) => workload.namespace !== MONITORING_NAMESPACE && canRun(spec, kube, workload)),
       inspection,
@@ -79,14 +79,16 @@ export const dnsSpread: Condition = {
   id: 'dns-spread',
   needsKubeOnly: true,
   title: 'CoreDNS is spread over nodes',
+  part: 'dns',
+  // Where kubeadm places the pods, a note says it.
+  whyNotOurs: ({ state, detail }, { kube }) =>
+    kube && state === 'failed' ? `${detail}; quorate does not place these pods` : undefined,
   check: (spec, { kube, kubeError }) => {
     if (!kube) return apiUnavailable(kubeError);
     if (spec.machines.filter(isNode).length < 2) return skipped('there is one node');
     if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return skipped(NEEDS_NETWORK);
     const nodes = new Set(kube.dnsNodes);
     const text = `on ${[...nodes].join(', ') || 'no node'}`;
-    // Where kubeadm places the pods, a note says it.
-    if (nodes.size < 2 && !isOurs(spec, 'dns')) return skipped(`${text}; quorate does not place these pods`);
     return nodes.size >= 2 ? ok(text) : failed(text);
   },
 };

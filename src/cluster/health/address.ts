@@ -4,8 +4,8 @@ import { findByName } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import { differsIn } from '../../spec/local-differences.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { adviceFor, type NextStep } from '../advice.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** The addresses that a machine has instead of its address in cluster.yaml; undefined if that address is present. */
@@ -21,28 +21,25 @@ function isLastOfKind(spec: ClusterSpec, name: string): boolean {
   return [controlPlanes(spec), etcdMachines(spec)].some((all) => all.length === 1 && all[0]?.name === name);
 }
 
-/** The backup of an adopted cluster has certificates and manifests for the old address. */
-const needsOldAddress = (spec: ClusterSpec, name: string): boolean => !isOurs(spec, 'pki') && isLastOfKind(spec, name);
+/** Undefined if the machine needs its old address. */
+function moveStep(spec: ClusterSpec, name: string): NextStep | undefined {
+  if (isLastOfKind(spec, name)) return adviceFor(spec).moveLastMachine;
+  return {
+    command: `quorate machine replace ${name}`,
+    does: 'removes the machine from the cluster and joins it again',
+  };
+}
 
 /** The command that rejoins a machine at its new address in cluster.yaml. */
-export function rejoinCommand(spec: ClusterSpec, { name }: MachineSpec): Pick<Situation, 'command' | 'does'> {
-  if (needsOldAddress(spec, name)) {
-    const does = 'shows its interfaces; give the machine its old address again, in cluster.yaml too';
-    return { command: `quorate machine exec ${name} -- ip -brief address`, does };
-  }
-  return isLastOfKind(spec, name)
-    ? {
-        command: 'quorate restore latest',
-        does: 'restores the newest backup at the new address; later writes are lost',
-      }
-    : { command: `quorate machine replace ${name}`, does: 'removes the machine from the cluster and joins it again' };
+export function rejoinCommand(spec: ClusterSpec, { name }: MachineSpec): NextStep {
+  const does = 'shows its interfaces; give the machine its old address again, in cluster.yaml too';
+  return moveStep(spec, name) ?? { command: `quorate machine exec ${name} -- ip -brief address`, does };
 }
 
 /** For a machine of the cluster that has lost the address in cluster.yaml. */
 export function addressFix(spec: ClusterSpec, machine: MachineSpec, [other = 'the new address']: string[]): string {
-  const { name, address } = machine;
-  if (needsOldAddress(spec, name)) return `give ${name} the address ${address} again`;
-  return `give ${name} the address ${address} again; or write ${other} into cluster.yaml, then: ${rejoinCommand(spec, machine).command}`;
+  const [back, move] = [`give ${machine.name} the address ${machine.address} again`, moveStep(spec, machine.name)];
+  return move === undefined ? back : `${back}; or write ${other} into cluster.yaml, then: ${move.command}`;
 }
 
 export const changedAddresses: SituationRule = (spec, { machines, kube }) =>

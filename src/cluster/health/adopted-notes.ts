@@ -1,5 +1,4 @@
 // Weaknesses of an adopted cluster that are its owner's choice, and so fail no condition.
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, isNode, machinesOf } from '../../spec/types.ts';
 import { peerAddress } from '../etcd/members.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
@@ -62,7 +61,6 @@ const strayManifests: Check = (_spec, { machines }) =>
   );
 
 export function adoptedNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
-  if (isOurs(spec, 'control-plane')) return [];
   return [redundancy, directKubelets, dnsOnOneNode, omitted, strayManifests]
     .flatMap((check) => check(spec, observed))
     .map((found) => ({ ...found, more: 'docs/runbooks/adopted-cluster.md' }));

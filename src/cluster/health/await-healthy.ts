@@ -7,8 +7,8 @@ import { scaled, type Timeout, unscaled } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, pauseFor, withLeavingMachines } from '../../machines/fleet.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
+import { adviceFor } from '../advice.ts';
 import { type KubeClient, overFewConnections } from '../kube/client.ts';
 import { awaitKube } from '../kube/connect.ts';
 import { workloadProblems } from '../kube/pod-trouble.ts';
@@ -183,9 +183,9 @@ export function refuseLostMembers(spec: ClusterSpec, observed: Observed): void {
     const { stage, member, facts } = clusterView(spec, observed).machine(name);
     if (stage !== 'lost' || member === undefined) continue;
     // Without facts, the whole machine is lost, not only its etcd data.
-    const verb = facts === undefined || !isOurs(spec, 'etcd') ? 'machine replace' : 'etcd member replace';
+    const command = facts === undefined ? `quorate machine replace ${name}` : adviceFor(spec).replaceMember(name);
     throw new QuorateError('ETCD_MEMBER_LOST', `${name} is an etcd member (${member.id}), but its data is gone`, {
-      hint: `replace the member: quorate ${verb} ${name}`,
+      hint: `replace the member: ${command}`,
       data: { machine: name, member: member.id },
     });
   }

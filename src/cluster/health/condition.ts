@@ -1,6 +1,7 @@
 // Named conditions, decided from an observation alone.
 
 import type { ErrorData } from '../../core/events.ts';
+import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { InspectionPart } from '../observe/inspect-cluster.ts';
 import type { Observed } from '../observe/observed.ts';
@@ -12,7 +13,7 @@ export interface ConditionResult {
   readonly detail: string;
 }
 
-export interface Condition {
+export interface Condition extends OfPart {
   /** For scripts: etcd-leader. */
   readonly id: string;
   /** Reads after "waiting for": `etcd members agree on the leader`. */
@@ -24,6 +25,8 @@ export interface Condition {
   /** A cluster that it is false for does not list the condition. */
   readonly appliesTo?: (spec: ClusterSpec) => boolean;
   check(spec: ClusterSpec, observed: Observed): ConditionResult;
+  /** Where quorate does not own `part`: why this result is skipped. Undefined: the result counts all the same. */
+  whyNotOurs?(result: ConditionResult, observed: Observed): string | undefined;
 }
 
 export interface CheckedCondition extends ConditionResult {
@@ -85,5 +88,9 @@ export function describeConditions(conditions: readonly CheckedCondition[]): str
 export function evaluate(conditions: readonly Condition[], spec: ClusterSpec, observed: Observed): CheckedCondition[] {
   return conditions
     .filter(({ appliesTo }) => appliesTo?.(spec) ?? true)
-    .map(({ id, title, check }) => ({ id, title, ...check(spec, observed) }));
+    .map((condition) => {
+      const result = condition.check(spec, observed);
+      const why = appliesIn(spec)(condition) ? undefined : condition.whyNotOurs?.(result, observed);
+      return { id: condition.id, title: condition.title, ...(why === undefined ? result : skipped(why)) };
+    });
 }

@@ -6,11 +6,11 @@ import { driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
+import { adviceFor } from '../advice.ts';
 import { listedAddonsRun } from '../charts/condition.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
-import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.ts';
+import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { Observed } from '../observe/observed.ts';
@@ -27,10 +27,10 @@ import {
   skipped,
 } from './condition.ts';
 import { controlPlanePods } from './control-plane-pods.ts';
+import { diagnosisFor } from './diagnosis.ts';
 import { diskSpaceAvailable } from './disks.ts';
 import { noSplitBrain } from './history.ts';
 import { objectsPresent, podsAdmitted } from './objects.ts';
-import { idleOwnersUnits } from './owners-parts.ts';
 import { kubeletsReachable, podsReachable } from './paths.ts';
 import { servicesUsable } from './service-access.ts';
 
@@ -71,10 +71,12 @@ export const MAX_CLOCK_SKEW_MS = 500;
 const machinesAnswer: Condition = {
   id: 'machines',
   title: 'all machines answer',
-  check: (spec, { machines }) => {
+  check: (spec, observed) => {
+    const { machines } = observed;
     const unreachable = spec.machines.filter(({ name }) => machines[name]?.facts === undefined);
     const problems = unreachable.map(({ name }) => `${name} is ${machines[name]?.state ?? 'unknown'}`);
-    const foreign = isOurs(spec, 'host') ? [] : spec.machines.filter(({ name }) => machines[name]?.facts?.foreign);
+    const refused = diagnosisFor(spec).foreignHosts(spec, observed);
+    const foreign = spec.machines.filter(({ name }) => refused.some(({ machine }) => machine === name));
     problems.push(...foreign.map(({ name }) => `${name} belongs to another cluster`));
     return expectNoProblems(problems, `${spec.machines.length} of ${spec.machines.length}`);
   },
@@ -99,8 +101,9 @@ const unitsRun: Condition = {
   id: 'services',
   title: 'every service runs',
   check: (spec, observed) => {
+    const { idleOwnersUnits } = diagnosisFor(spec);
     const owners = Object.values(observed.machines).flatMap(({ name, facts }) =>
-      facts ? idleOwnersUnits(spec, facts).map((unit) => describeUnit(name, unit, facts.units[unit]?.state)) : [],
+      facts ? idleOwnersUnits(facts).map((unit) => describeUnit(name, unit, facts.units[unit]?.state)) : [],
     );
     const problems = [...owners, ...inactiveUnits(spec, observed)];
     return requireAllMachines(spec.machines, observed, expectNoProblems(problems, 'on every machine'));
@@ -127,11 +130,10 @@ function describeUnit(machine: string, unit: string, state = 'not installed'): s
 const rulesLoaded: Condition = {
   id: 'network-rules',
   title: 'firewall, Service rules and kernel settings are applied',
-  check: (spec, observed) => {
-    const problems = runtimeDrift(spec, observed);
-    if (problems.length === 0 && !isOurs(spec, 'firewall')) return skipped('quorate does not manage them');
-    return requireAllMachines(spec.machines, observed, expectNoProblems(problems, 'on every machine'));
-  },
+  part: 'firewall',
+  whyNotOurs: ({ state }) => (state === 'failed' ? undefined : 'quorate does not manage them'),
+  check: (spec, observed) =>
+    requireAllMachines(spec.machines, observed, expectNoProblems(runtimeDrift(spec, observed), 'on every machine')),
 };
 
 /** `w1: nftables has no table inet quorate` */
@@ -291,10 +293,8 @@ const nodesReady: Condition = {
       const isStale = bootId && node.bootId && bootId !== node.bootId;
       return isStale ? [`${name}: the kubelet has not reported since the machine started`] : [];
     });
-    const problems = [
-      ...(waiting.length === 0 ? [] : [`no pod network on ${waiting.join(', ')}: install ${networkToInstall(spec)}`]),
-      ...others,
-    ];
+    const noNetwork = `no pod network on ${waiting.join(', ')}: install ${adviceFor(spec).podNetwork(spec)}`;
+    const problems = [...(waiting.length === 0 ? [] : [noNetwork]), ...others];
     const cordoned = wanted.filter(({ name }) => findByName(kube.nodes, name)?.schedulable === false);
     const guests = manuallyJoinedNodes(spec, observed).map(({ name }) =>
       findByName(kube.nodes, name)?.ready ? name : `${name} (not Ready)`,

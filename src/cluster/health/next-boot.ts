@@ -6,7 +6,7 @@ import { componentsOn, pathsOf } from '../../node/catalogue.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
-import { isOurs } from '../../spec/owners.ts';
+import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { ConfigLine, FstabEntry, Mount, NextBoot } from '../observe/next-boot.ts';
 
@@ -41,7 +41,6 @@ const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = 
 
 /** quorate-network.service sets sysctls last at boot, but a package upgrade can apply all files again. */
 const overriddenSysctls: Check = ({ spec, machine, boot }) => {
-  if (!isOurs(spec, 'host')) return [];
   const last = new Map(
     boot.sysctls.map((line) => {
       const [key = '', value = ''] = line.text.split('=').map((part) => part.trim());
@@ -179,18 +178,18 @@ const transientResolver: Check = ({ machine, facts: { units } }) =>
     ? [{ what: `${RESOLVED} is not enabled, and no pod starts without it`, fix: ['systemctl', 'enable', RESOLVED] }]
     : [];
 
-const CHECKS: readonly Check[] = [
-  transientMounts,
-  pendingMounts,
-  missingDevices,
-  changedFiles,
-  overriddenSysctls,
-  blockedModules,
-  refusedSwap,
-  stoppedFirewalls,
-  transientResolver,
+const CHECKS: readonly (OfPart & { readonly check: Check })[] = [
+  { check: transientMounts },
+  { check: pendingMounts },
+  { check: missingDevices },
+  { check: changedFiles },
+  { check: overriddenSysctls, part: 'host' },
+  { check: blockedModules },
+  { check: refusedSwap },
+  { check: stoppedFirewalls },
+  { check: transientResolver },
 ];
 
 export function bootRisks(machine: BootRiskInput): readonly BootRisk[] {
-  return CHECKS.flatMap((check) => check(machine));
+  return CHECKS.filter(appliesIn(machine.spec)).flatMap(({ check }) => check(machine));
 }

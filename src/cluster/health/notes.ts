@@ -4,14 +4,14 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
 import type { Observed } from '../observe/observed.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
-import { adoptedNotes } from './adopted-notes.ts';
 import { abbreviateNames } from './condition.ts';
+import { diagnosisFor } from './diagnosis.ts';
 import { maintenanceNotes } from './maintenance.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
 
 export function healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
   return [
-    ...adoptedNotes(spec, observed),
+    ...diagnosisFor(spec).healthNotes(spec, observed),
     ...maintenanceNotes(spec, observed),
     ...apiNotes(observed),
     ...bootNotes(spec, observed),

@@ -1,9 +1,9 @@
 // Whether the objects that quorate applied still exist, and whether the API admits new pods.
 
 import { memoizeByObject } from '../../core/per-object.ts';
+import { addonsOf, monitoring } from '../../node/addons/catalogue.ts';
 import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
@@ -12,15 +12,16 @@ import { type Condition, expectNoProblems, failed, ok, skipped, unchecked } from
 
 /** Keys of all objects that a cluster has. Their content does not matter here. */
 const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
-  [...addonObjects(spec, { caCertificate: '' }), ...(spec.monitoring.enabled ? [alertmanagerSecret('')] : [])].map(
-    addonKey,
-  ),
+  [
+    ...addonObjects(spec, { caCertificate: '' }),
+    ...(addonsOf(spec).includes(monitoring) ? [alertmanagerSecret('')] : []),
+  ].map(addonKey),
 );
 
 /** `DaemonSet kube-system/kube-proxy` for each object that was deleted; none while the cluster is being built. */
 export function missingObjects(spec: ClusterSpec, { kube }: Observed): readonly string[] {
   // The record is written once everything has been applied.
-  return kube?.record === undefined || !isOurs(spec, 'cluster-objects') ? [] : absentFrom(kube, spec);
+  return kube?.record === undefined ? [] : absentFrom(kube, spec);
 }
 
 function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
@@ -36,8 +37,9 @@ function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
 export const objectsPresent: Condition = {
   id: 'objects',
   title: 'all objects that quorate applied exist',
+  part: 'cluster-objects',
+  whyNotOurs: () => "the cluster's objects are kubeadm's",
   check: (spec, { kube }) => {
-    if (!isOurs(spec, 'cluster-objects')) return skipped("the cluster's objects are kubeadm's");
     if (kube === undefined) return skipped('not checked');
     const missing = absentFrom(kube, spec);
     return expectNoProblems(

@@ -2,16 +2,14 @@
 import { findByName } from '../../core/per-object.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { hasLevel, isOurs, ownerOf } from '../../spec/owners.ts';
+import { hasLevel, ownerOf } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
+import type { NextStep } from '../advice.ts';
 import type { Observed } from '../observe/observed.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
-type Advice = Pick<Situation, 'does' | 'command'>;
-
 /** The owner's units that should run on a machine, and do not or would not after a boot. In starting order. */
-export function idleOwnersUnits(spec: ClusterSpec, { layout, units, files }: MachineFacts): readonly string[] {
-  if (isOurs(spec, 'kubelet')) return [];
+export function idleOwnersUnits({ layout, units, files }: MachineFacts): readonly string[] {
   const { kubelet, etcd } = layout.components;
   // The packaged kubelet crashes until its machine has joined.
   const hasJoined = files[layout.node?.kubeconfig ?? ''] !== undefined || Object.keys(layout.staticPods).length > 0;
@@ -24,7 +22,7 @@ export function idleOwnersUnits(spec: ClusterSpec, { layout, units, files }: Mac
   ];
 }
 
-function startUnits(machine: string, units: readonly string[]): Advice {
+function startUnits(machine: string, units: readonly string[]): NextStep {
   return {
     does: `enables and starts ${units.join(' and ')}`,
     command: `quorate machine exec ${machine} -- systemctl enable --now ${units.join(' ')}`,
@@ -32,8 +30,8 @@ function startUnits(machine: string, units: readonly string[]): Advice {
 }
 
 /** What starts a machine's etcd member, or shows why it does not start. */
-export function adviseOnMember(spec: ClusterSpec, machine: string, facts: MachineFacts): Advice {
-  const stopped = idleOwnersUnits(spec, facts).filter((unit) => !facts.units[unit]?.active);
+function adviseOnMember(machine: string, facts: MachineFacts): NextStep {
+  const stopped = idleOwnersUnits(facts).filter((unit) => !facts.units[unit]?.active);
   if (stopped.length > 0) return startUnits(machine, stopped);
   const { components, manifestsDir } = facts.layout;
   const exec = `quorate machine exec ${machine} --`;
@@ -49,7 +47,7 @@ export function adviseOnMember(spec: ClusterSpec, machine: string, facts: Machin
 /** Hosts of the file that belong to another cluster. Their empty facts must not count as lost data. */
 export const foreignHosts: SituationRule = (spec, { machines }) =>
   Object.values(machines).flatMap(({ name, facts }): Situation[] => {
-    if (facts?.foreign === undefined || isOurs(spec, 'host')) return [];
+    if (facts?.foreign === undefined) return [];
     const does = 'shows the refusal; correct the address in cluster.yaml, or remove the other cluster from the host';
     const about = { title: `${name} does not belong to ${spec.name}`, found: [describeForeign(facts.foreign)] };
     return [{ id: 'up-refused', ...about, does, command: 'quorate plan', machine: name }];
@@ -60,8 +58,8 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
   spec.machines.flatMap((machine): Situation[] => {
     const { name } = machine;
     const facts = machines[name]?.facts;
-    if (facts === undefined || isOurs(spec, 'kubelet')) return [];
-    const idle = idleOwnersUnits(spec, facts);
+    if (facts === undefined) return [];
+    const idle = idleOwnersUnits(facts);
     const about = { id: 'changed-by-hand', machine: name } as const;
     if (idle.length > 0) {
       const found = idle.map(
@@ -84,21 +82,16 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
 
 /** Replaces advice that works only on a cluster that quorate built, or at a higher level of adoption. */
 export function withOwnersAdvice(spec: ClusterSpec, observed: Observed, situation: Situation): Situation {
-  if (hasLevel(spec, 'built')) return situation;
   const advised = { ...situation, ...insteadOfRendering(spec, observed, situation) };
   return { ...advised, ...withinLevel(spec, advised) };
 }
 
-function insteadOfRendering(spec: ClusterSpec, { machines }: Observed, situation: Situation): Advice | undefined {
+function insteadOfRendering(spec: ClusterSpec, { machines }: Observed, situation: Situation): NextStep | undefined {
   const { id, command, machine } = situation;
   if (command === 'quorate certs rotate-ca') {
     const does = 'shows the CAs; replace them as in "Manual Rotation of CA Certificates" on kubernetes.io';
     return { does, command: 'quorate certs list' };
   }
-  if (id === 'quorum-lost-for-good')
-    return { command, does: situation.does.replace('joins new members', 'prints how to join the others again') };
-  if (id === 'all-control-planes-lost')
-    return { command, does: situation.does.replace('new or old', 'which need their old names and addresses') };
   const [, replaced] = /^quorate etcd member replace (\S+)/.exec(command) ?? [];
   if (replaced !== undefined) {
     const does = 'removes its member and its node, resets the machine with kubeadm, and joins it again';
@@ -115,10 +108,10 @@ function insteadOfRendering(spec: ClusterSpec, { machines }: Observed, situation
       : [];
   });
   const first = holders.find(({ facts }) => facts.layout.components.etcd?.pid === undefined) ?? holders[0];
-  return first && adviseOnMember(spec, first.name, first.facts);
+  return first && adviseOnMember(first.name, first.facts);
 }
 
-function withinLevel(spec: ClusterSpec, { command, does }: Advice): Advice | undefined {
+function withinLevel(spec: ClusterSpec, { command, does }: NextStep): NextStep | undefined {
   const [, kind, target] = /^quorate (machine|etcd member) (?:replace|remove) (\S+)/.exec(command) ?? [];
   if (kind === undefined) return undefined;
   const isOfEtcd = kind === 'etcd member' || findByName(spec.machines, target ?? '')?.role === 'etcd';

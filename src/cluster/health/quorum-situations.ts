@@ -1,7 +1,7 @@
 // Situations in which etcd has no leader, or more than one history.
 import { STAND_IN_DIR } from '../../node/paths.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { adviceFor } from '../advice.ts';
 import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../etcd/split.ts';
 import type { Observed } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
@@ -122,7 +122,6 @@ function permanentQuorumLoss(
   found: readonly string[],
   unresponsive: readonly MachineSpec[],
 ): Situation {
-  const members = isOurs(spec, 'etcd') ? 'joins new members' : 'says how to join new members';
   const wait =
     unresponsive.length === 0
       ? ''
@@ -131,19 +130,18 @@ function permanentQuorumLoss(
     id: 'quorum-lost-for-good',
     title: 'the quorum is lost, and the remaining members are not a majority',
     found,
-    does: `ONLY if ${lost.join(' and ')} will never come back with data: stops what is left of the lost members, makes the survivor a single-member cluster with every write on its disk, and ${members}.${wait}`,
+    does: `ONLY if ${lost.join(' and ')} will never come back with data: stops what is left of the lost members, makes the survivor a single-member cluster with every write on its disk, and ${adviceFor(spec).newMembers}.${wait}`,
     command: `quorate recover quorum --survivor ${survivor} --lost ${lost.join(',')}`,
   };
 }
 
 /** Only backups are left. */
 export function totalLoss(spec: ClusterSpec, found: readonly string[]): Situation {
-  const which = isOurs(spec, 'pki') ? 'new or old' : 'with their old names and addresses';
   return {
     id: 'all-control-planes-lost',
     title: 'no machine has any etcd data left',
     found,
-    does: `restores the newest backup on the machines of cluster.yaml, ${which}; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead`,
+    does: `restores the newest backup on the machines of cluster.yaml, ${adviceFor(spec).restoreTargets}; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead`,
     command: 'quorate restore latest',
   };
 }

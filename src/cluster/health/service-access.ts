@@ -1,6 +1,6 @@
 // Whether workloads can use the cluster: Services and DNS, from every node.
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { adviceFor } from '../advice.ts';
 import type { Observed } from '../observe/observed.ts';
 import { isAttemptSuccessful, type NodeAccess, type ServiceAttempt } from '../observe/service-access.ts';
 import type { PolicyCoverage } from '../policies/reach.ts';
@@ -51,9 +51,8 @@ function explain(
     ];
   if (service !== 'ok')
     return [what, (node) => `next: quorate kubectl get pods -A -o wide --field-selector spec.nodeName=${node}`];
-  if (servers.includes(dnsServiceIP) || !isOurs(spec, 'dns'))
-    return [what, () => 'next: quorate kubectl -n kube-system logs -l k8s-app=kube-dns'];
-  return [what, () => `CoreDNS is at ${dnsServiceIP}: start that DNS server, or remove clusterDNS from cluster.yaml`];
+  const other = servers.includes(dnsServiceIP) ? undefined : adviceFor(spec).otherDnsServer?.(dnsServiceIP);
+  return [what, () => other ?? 'next: quorate kubectl -n kube-system logs -l k8s-app=kube-dns'];
 }
 
 /** One line per kind of failure: `w1, w2: cannot resolve …`. */

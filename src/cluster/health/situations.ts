@@ -2,16 +2,14 @@
 
 import { findByName } from '../../core/per-object.ts';
 import { scaled } from '../../core/time-factor.ts';
-import { inactiveUnitsOn } from '../../node/catalogue.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { adviceFor } from '../advice.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
 import type { Observed } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { changedAddresses } from './address.ts';
-import { foreignHosts, idleOwnersUnits, ownersDrift, withOwnersAdvice } from './owners-parts.ts';
+import { diagnosisFor } from './diagnosis.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import {
   brokenAddons,
@@ -77,7 +75,7 @@ export function situationsOf(
   observed: Observed,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
-  const found = findSituations(spec, observed, known).map((one) => withOwnersAdvice(spec, observed, one));
+  const found = findSituations(spec, observed, known).map((one) => diagnosisFor(spec).advise(spec, observed, one));
   // A stopped unit of the owner is also the reason for a stopped member.
   const isRepeated = ({ command }: Situation, index: number) =>
     command.includes('systemctl enable') && found.findIndex((one) => one.command === command) < index;
@@ -87,6 +85,7 @@ export function situationsOf(
 function findSituations(spec: ClusterSpec, observed: Observed, known: readonly Situation[]): readonly Situation[] {
   const { life, leader } = clusterView(spec, observed);
   if (life === 'new') return [];
+  const { foreignHosts, ownersDrift } = diagnosisFor(spec);
   const apply = (rules: readonly SituationRule[]) => rules.flatMap((rule) => rule(spec, observed));
   const grave = apply([unfinishedRecovery, splitEtcd]);
   if (grave.length > 0) return grave.slice(0, 1);
@@ -130,7 +129,7 @@ const lostMembers: SituationRule = (spec, observed) =>
     const isCorrupt = member.alarms.includes('CORRUPT');
     const isEmpty = !facts.hasEtcdData && member.clientURLs.length > 0;
     if (!isCorrupt && !isEmpty && member.status !== undefined) return [];
-    const isStopped = isMemberStopped(spec, machine, facts);
+    const isStopped = diagnosisFor(spec).isMemberStopped(spec, machine, facts);
     // `up` starts the member, with its existing data or for the first time.
     if (!isCorrupt && !isEmpty && (isStopped || !facts.hasEtcdData)) return [stoppedMember(machine.name)];
     const sinceMs =
@@ -152,15 +151,6 @@ const lostMembers: SituationRule = (spec, observed) =>
       },
     ];
   });
-
-function isMemberStopped(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): boolean {
-  if (!isOurs(spec, 'etcd'))
-    return facts.layout.member === undefined || idleOwnersUnits(spec, facts).some((unit) => !facts.units[unit]?.active);
-  return (
-    inactiveUnitsOn(spec, machine, facts).length > 0 ||
-    (machine.role === 'control-plane' && facts.files[ETCD_MANIFEST] === undefined)
-  );
-}
 
 function stoppedMember(name: string): Situation {
   return {
@@ -184,7 +174,7 @@ const removedMembers: SituationRule = (spec, observed) =>
         title: `${machine.name} is not an etcd member`,
         found: [`${machine.name} has etcd data, but was removed from the member list`],
         does: 'moves the old data aside and joins the machine as a new member',
-        command: isOurs(spec, 'etcd') ? 'quorate up' : `quorate etcd member replace ${machine.name}`,
+        command: adviceFor(spec).rejoinMember(machine.name),
       },
     ];
   });

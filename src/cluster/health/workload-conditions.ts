@@ -6,14 +6,15 @@ import { shellQuote } from '../../core/text.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
 import { daysLeftByPath } from '../../pki/inspect.ts';
-import { isOurs } from '../../spec/owners.ts';
+import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
+import { adviceFor } from '../advice.ts';
 import { admissionWorkaround } from '../kube/admission.ts';
 import { CORDON_MARK } from '../kube/cordon.ts';
 import { describeLabelTaintDrift, labelTaintDrift } from '../kube/nodes.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import type { KubeState } from '../kube/types.ts';
-import { networkToInstall, nodesWithoutNetwork } from '../kube/without-network.ts';
+import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { withPreviousNetwork } from '../observe/former-network.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { ProbedConnection } from '../observe/network.ts';
@@ -22,9 +23,7 @@ import { fullDisks } from './disks.ts';
 import { inactiveUnits, runtimeDrift, staleLeases } from './health.ts';
 import { missingObjects } from './objects.ts';
 import { diagnoseConnectivity, isolatedMachines } from './paths.ts';
-import type { Situation } from './situations.ts';
-
-type Rule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
+import type { Situation, SituationRule } from './situations.ts';
 
 /** CAs are replaced, not renewed. */
 const CA_FILE = /(^|\/)(front-proxy-)?ca\.crt$/;
@@ -32,7 +31,7 @@ const CA_FILE = /(^|\/)(front-proxy-)?ca\.crt$/;
 const SHOWN = 3;
 
 /** After months without power, or when the timer failed. */
-export const expiredCertificates: Rule = (_spec, { machines, takenAtMs }) => {
+export const expiredCertificates: SituationRule = (_spec, { machines, takenAtMs }) => {
   const expired = Object.values(machines).flatMap(({ name, facts }) => {
     const paths = daysLeftByPath(facts?.certificates ?? {}, takenAtMs).filter(({ days }) => days < 0);
     return paths.length === 0 ? [] : [{ name, paths: paths.map(({ path }) => path) }];
@@ -56,7 +55,7 @@ function more(count: number): string {
   return count > SHOWN ? ` and ${count - SHOWN} more` : '';
 }
 
-export const machinesWithFullDisks: Rule = (_spec, observed) =>
+export const machinesWithFullDisks: SituationRule = (_spec, observed) =>
   fullDisks(observed).map(({ machine, cause, found, directory }) => {
     const [about, exec] = [{ id: 'disk-nearly-full', found, machine } as const, `quorate machine exec ${machine} --`];
     if (cause === 'read-only') {
@@ -80,7 +79,7 @@ export const machinesWithFullDisks: Rule = (_spec, observed) =>
  * Without the binding system:public-info-viewer, load balancers may not read /readyz. An API server recreates its
  * default bindings at startup (k8s.io/kubernetes pkg/registry/rbac/rest/storage_rbac.go).
  */
-export const forbiddenHealthProbes: Rule = (_spec, { apiServers }) => {
+export const forbiddenHealthProbes: SituationRule = (_spec, { apiServers }) => {
   const [first] = apiServers;
   if (first === undefined || apiServers.some(({ detail }) => detail !== 'HTTP 403')) return [];
   return [
@@ -95,7 +94,7 @@ export const forbiddenHealthProbes: Rule = (_spec, { apiServers }) => {
 };
 
 /** A component that crashes, or whose RBAC permissions were removed. */
-export const inactiveComponents: Rule = (_spec, observed) => {
+export const inactiveComponents: SituationRule = (_spec, observed) => {
   const [first] = observed.kube === undefined ? [] : Object.entries(staleLeases(observed));
   const server = observed.apiServers.find(({ ready }) => ready);
   if (first === undefined || server === undefined) return [];
@@ -111,7 +110,7 @@ export const inactiveComponents: Rule = (_spec, observed) => {
   ];
 };
 
-export const refusedPods: Rule = (_spec, { inspection }) => {
+export const refusedPods: SituationRule = (_spec, { inspection }) => {
   const { refusal } = inspection ?? {};
   if (!refusal) return [];
   const title = 'the API refuses new pods in kube-system';
@@ -119,7 +118,7 @@ export const refusedPods: Rule = (_spec, { inspection }) => {
 };
 
 /** Nodes behind a firewall, or whose pod network is broken. Their kubelets still report that all is well. */
-export const isolatedNodes: Rule = (spec, observed) =>
+export const isolatedNodes: SituationRule = (spec, observed) =>
   isolatedMachines(observed.inspection?.network ?? []).map((found) => {
     const { machine, other, unanswered } = found;
     const { does, command } = diagnoseConnectivity(withPreviousNetwork(spec, observed), found);
@@ -143,7 +142,6 @@ function pathWords({ from, to, what, answer }: ProbedConnection): string {
 
 /** Nodes that joined by hand, which firewalls and the pod network do not know yet. */
 function newGuests(spec: ClusterSpec, observed: Observed): readonly string[] {
-  if (!isOurs(spec, 'firewall')) return [];
   const guests = manuallyJoinedNodes(spec, observed);
   const wanted = createHash('sha256').update(machineList(spec, guests)).digest('hex');
   const lists = controlPlanes(spec).flatMap(({ name }) => observed.machines[name]?.facts?.files[MACHINES_PATH] ?? []);
@@ -155,12 +153,10 @@ function newGuests(spec: ClusterSpec, observed: Observed): readonly string[] {
 const KEEP_OPEN = '; to keep workloads on control planes, write allowSchedulingOnControlPlanes: true into cluster.yaml';
 
 /** Drift that `quorate up` repairs. Not checked while the cluster is being built. */
-export const drift: Rule = (spec, observed) => {
+export const drift: SituationRule = (spec, observed) => {
   const { kube } = observed;
   if (kube?.record === undefined) return [];
-  const nodes = spec.machines.filter(
-    (machine) => isOurs(spec, 'node-labels') && isNode(machine) && observed.machines[machine.name]?.facts !== undefined,
-  );
+  const nodes = spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts !== undefined);
   const gone = nodes.filter(({ name }) => findByName(kube.nodes, name) === undefined);
   const marks = nodes.flatMap((machine) => {
     const node = findByName(kube.nodes, machine.name);
@@ -172,61 +168,58 @@ export const drift: Rule = (spec, observed) => {
     return role === 'control-plane' && !takesWorkloads && node?.taints.length === 0;
   });
   const cordoned = kube.nodes.filter(({ cordonedFor }) => cordonedFor === CORDON_MARK).map(({ name }) => name);
-  const situations: readonly (readonly [title: string, found: readonly string[], does: string])[] = [
-    [
-      'nodes are missing in Kubernetes',
-      gone.map(({ name }) => `${name} is running, but its Node was deleted`),
-      'registers the nodes again, and replaces pods that lost their addresses',
-    ],
-    [
-      'services do not run',
-      inactiveUnits(spec, observed),
-      'enables and starts the services, and reports why any of them fails',
-    ],
-    ['network rules or kernel settings are not applied', runtimeDrift(spec, observed), 'loads them again'],
-    ['objects of the cluster were deleted', missingObjects(spec, observed), 'applies them again'],
-    [
-      'nodes do not have the labels or taints of their role',
-      marks,
-      `restores the labels and taints; pods that do not tolerate a taint are evicted first${isOpened ? KEEP_OPEN : ''}`,
-    ],
-    [
-      'nodes joined by hand',
-      newGuests(spec, observed),
-      'opens the firewalls of all machines for them, and gives them the pod network and serving certificates',
-    ],
-    [
-      'a change was interrupted',
-      cordoned.map((name) => `${name} is still cordoned`),
-      'resumes the change and uncordons the node',
-    ],
+  const kinds: readonly (Pick<Situation, 'title' | 'found' | 'does'> & OfPart)[] = [
+    {
+      part: 'node-labels',
+      title: 'nodes are missing in Kubernetes',
+      found: gone.map(({ name }) => `${name} is running, but its Node was deleted`),
+      does: 'registers the nodes again, and replaces pods that lost their addresses',
+    },
+    {
+      title: 'services do not run',
+      found: inactiveUnits(spec, observed),
+      does: 'enables and starts the services, and reports why any of them fails',
+    },
+    {
+      title: 'network rules or kernel settings are not applied',
+      found: runtimeDrift(spec, observed),
+      does: 'loads them again',
+    },
+    { title: 'objects of the cluster were deleted', found: missingObjects(spec, observed), does: 'applies them again' },
+    {
+      part: 'node-labels',
+      title: 'nodes do not have the labels or taints of their role',
+      found: marks,
+      does: `restores the labels and taints; pods that do not tolerate a taint are evicted first${isOpened ? KEEP_OPEN : ''}`,
+    },
+    {
+      part: 'firewall',
+      title: 'nodes joined by hand',
+      found: newGuests(spec, observed),
+      does: 'opens the firewalls of all machines for them, and gives them the pod network and serving certificates',
+    },
+    {
+      title: 'a change was interrupted',
+      found: cordoned.map((name) => `${name} is still cordoned`),
+      does: 'resumes the change and uncordons the node',
+    },
   ];
-  return situations
-    .filter(([, found]) => found.length > 0)
-    .map(([title, found, does]) => ({ id: 'changed-by-hand', title, found, does, command: 'quorate up' }));
+  return kinds
+    .filter(appliesIn(spec))
+    .filter(({ found }) => found.length > 0)
+    .map(({ title, found, does }) => ({ id: 'changed-by-hand', title, found, does, command: 'quorate up' }));
 };
 
 /** Applies with `cni: none` until the owner installs a pod network. */
-export const noPodNetwork: Rule = (spec, { kube }) => {
+export const noPodNetwork: SituationRule = (spec, { kube }) => {
   const nodes = nodesWithoutNetwork(spec, kube?.nodes);
-  if (nodes.length === 0) return [];
-  const found = [`${nodes.join(', ')}: no CNI configuration`];
-  const about = { id: 'no-pod-network', title: 'nodes have no pod network', found } as const;
-  if (!isOurs(spec, 'pod-network')) {
-    const command = `quorate kubectl get pods -A -o wide --field-selector spec.nodeName=${nodes[0]}`;
-    return [{ ...about, does: "shows whether the agent of the cluster's pod network runs there", command }];
-  }
-  return [
-    {
-      ...about,
-      does: `installs the pod network of your choice, because cluster.yaml says cni: none: ${networkToInstall(spec)}`,
-      command: 'quorate kubectl apply -f NETWORK.yaml',
-    },
-  ];
+  if (nodes[0] === undefined) return [];
+  const about = { title: 'nodes have no pod network', found: [`${nodes.join(', ')}: no CNI configuration`] };
+  return [{ id: 'no-pod-network', ...about, ...adviceFor(spec).noPodNetwork(spec, nodes[0]) }];
 };
 
 /** Add-ons whose pods do not run although all their objects exist. */
-export const brokenAddons: Rule = (spec, observed) => {
+export const brokenAddons: SituationRule = (spec, observed) => {
   const { kube, inspection } = observed;
   if (nodesWithoutNetwork(spec, kube?.nodes).length > 0) return [];
   if (kube === undefined || missingObjects(spec, observed).length > 0) return [];
@@ -252,17 +245,8 @@ export const brokenAddons: Rule = (spec, observed) => {
     const [edited] = trouble.edited.toSorted(
       (a, b) => Number(b.startsWith('configmap/')) - Number(a.startsWith('configmap/')),
     );
-    if (edited !== undefined && isOurs(spec, 'dns')) {
-      const own = `quorate kubectl -n ${namespace} edit ${edited}`;
-      return [
-        {
-          ...about,
-          found: [...about.found, `${edited} was changed by hand`],
-          does: `restores the version that quorate ships; to keep your own version, correct it: ${own}`,
-          command: `quorate kubectl -n ${namespace} delete ${edited} && quorate up`,
-        },
-      ];
-    }
+    const undo = edited === undefined ? undefined : adviceFor(spec).editedAddon?.(namespace, edited);
+    if (undo !== undefined) return [{ ...about, found: [...about.found, `${edited} was changed by hand`], ...undo }];
     if (trouble.reason.includes('were unschedulable') && cordoned.length > 0)
       return [{ ...about, does: 'uncordons these nodes', command: `quorate node uncordon ${cordoned.join(' ')}` }];
     return [

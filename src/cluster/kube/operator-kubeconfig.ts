@@ -3,12 +3,9 @@ import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { daysLeftByPath, describeExpiry, hasCaHash } from '../../pki/inspect.ts';
-import { identityOf, isOurs } from '../../spec/owners.ts';
+import { identityOf } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-
-/** kubeadm's super-user kubeconfig: it works even when the cluster's RBAC does not. */
-const SUPER_ADMIN = '/etc/kubernetes/super-admin.conf';
-const ADMIN = '/etc/kubernetes/admin.conf';
+import { clusterBackend } from '../backend.ts';
 
 /**
  * Reads the admin kubeconfig from the first reachable control plane whose copy has not expired; each machine renews its
@@ -16,8 +13,7 @@ const ADMIN = '/etc/kubernetes/admin.conf';
  */
 export async function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path?: string): Promise<string> {
   const { spec } = fleet;
-  // kubeadm writes super-admin.conf only on the first control plane, and only since v1.29.
-  const paths = path !== undefined ? [path] : isOurs(spec, 'pki') ? [SUPER_ADMIN] : [SUPER_ADMIN, ADMIN];
+  const paths = path === undefined ? clusterBackend(spec).adminKubeconfigs : [path];
   const reasons: string[] = [];
   for (const machine of fleet.controlPlanes) {
     try {

@@ -1,7 +1,5 @@
 // Nodes of clusters whose owner installs the pod network (networking.cni: none).
 
-import { podSubnets } from '../../spec/dual-stack.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { ObservedNode } from './types.ts';
 
@@ -20,10 +18,4 @@ export function awaitsNetwork({ networking }: ClusterSpec, node: ObservedNode): 
 /** Names of the nodes that are waiting for the owner's pod network. */
 export function nodesWithoutNetwork(spec: ClusterSpec, nodes: readonly ObservedNode[] = []): readonly string[] {
   return nodes.filter((node) => awaitsNetwork(spec, node)).map(({ name }) => name);
-}
-
-/** Describes what the owner has to install, to follow the word "install". */
-export function networkToInstall(spec: ClusterSpec): string {
-  if (!isOurs(spec, 'pod-network')) return "the cluster's pod network there";
-  return `a CNI plugin such as Cilium or Calico, with the pod CIDR ${podSubnets(spec.networking)}`;
 }

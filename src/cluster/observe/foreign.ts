@@ -1,7 +1,7 @@
 // Which hosts belong to the cluster of cluster.yaml, and which to another one.
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { describeForeign, withoutForeignFacts } from '../../machines/foreign.ts';
+import { describeForeign, isKubeadmData, withoutForeignFacts } from '../../machines/foreign.ts';
 import type { ForeignData, MachineFacts } from '../../node/facts.ts';
 import { ADOPTED_PATH, CLUSTER_PATH } from '../../node/paths.ts';
 import { hasCaHash } from '../../pki/inspect.ts';
@@ -78,20 +78,19 @@ export function refuseForeignCluster(spec: ClusterSpec, { machines }: Pick<Obser
   const hasOwn = Object.values(machines).some(isOwn);
   if (found.length === 0 || hasOwn) return;
   const lines = found.map(({ name, foreign }) => `  ${name}: ${describeForeign(foreign)}`);
-  const kinds = found.flatMap(({ foreign }) => foreign.map(({ name }) => name));
+  const data = found.flatMap(({ foreign }) => foreign);
   const what = identityOf(spec)
     ? 'another cluster than spec.adopted describes'
     : 'a cluster that quorate did not build';
   throw new QuorateError('FOREIGN_MACHINE', [`the machines of ${spec.name} have ${what}`, ...lines].join('\n'), {
-    hint: foreignHint(spec, kinds),
+    hint: foreignHint(spec, data),
     data: { machines: found.map(({ name }) => name) },
   });
 }
 
-function foreignHint(spec: ClusterSpec, kinds: readonly string[]): string {
+function foreignHint(spec: ClusterSpec, data: readonly ForeignData[]): string {
   if (identityOf(spec)) return 'check the addresses in cluster.yaml; if the cluster was rebuilt: quorate adopt --help';
-  const isKubeadm = kinds.includes('Kubernetes') && kinds.every((kind) => kind === 'Kubernetes' || kind === 'etcd');
-  return isKubeadm
+  return isKubeadmData(data)
     ? 'to operate this kubeadm cluster with quorate: quorate adopt --kubeconfig FILE'
     : 'check the addresses in cluster.yaml; to audit that cluster: quorate assess --kubeconfig FILE';
 }

@@ -6,7 +6,7 @@ import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
-import { placeMembers } from '../etcd/placement.ts';
+import { clusterBackend } from '../backend.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
 import { dryRunPod, type PodRefusal } from '../kube/admission.ts';
 import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.ts';
@@ -49,7 +49,9 @@ export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
     ctx,
     carriers.map(({ name }) => fleet.machine(name)),
   );
-  return etcd === undefined ? observed : { ...observed, etcd: placeMembers(fleet.spec, etcd, observed.machines) };
+  return etcd === undefined
+    ? observed
+    : { ...observed, etcd: clusterBackend(fleet.spec).placeMembers(fleet.spec, etcd, observed.machines) };
 }
 
 const PARTS: readonly InspectionPart[] = [

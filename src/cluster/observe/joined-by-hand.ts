@@ -2,8 +2,8 @@
 
 import { memoizeByObject } from '../../core/per-object.ts';
 import { parseIPv4 } from '../../spec/cidr.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { clusterBackend } from '../backend.ts';
 import type { Observed } from './observed.ts';
 
 /**
@@ -22,8 +22,7 @@ const guestsOf = memoizeByObject((observed: Membership) =>
 );
 
 function findGuests(spec: ClusterSpec, { kube, leaving }: Membership): readonly MachineSpec[] {
-  // In an adopted cluster, every node that the file omits is one of them.
-  const recorded = isOurs(spec, 'control-plane') ? kube?.record?.machines : [];
+  const recorded = clusterBackend(spec).managedMachines(kube);
   if (kube === undefined || recorded === undefined) return [];
   const known = [...spec.machines, ...leaving, ...recorded];
   const names = new Set(known.map(({ name }) => name));

@@ -9,7 +9,6 @@ export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
   kube: K,
   machines: Observed['machines'] = {},
 ): K {
-  if (isOurs(spec, 'host')) return kube;
   const leases = Object.entries(kube.leases).map(([name, lease]) => [
     name,
     { ...lease, holder: machineOfHost(spec, lease.holder, machines) },

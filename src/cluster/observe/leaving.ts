@@ -1,7 +1,7 @@
 // Machines that are in the cluster and no longer in cluster.yaml.
 
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { clusterBackend } from '../backend.ts';
 import { peerAddress } from '../etcd/members.ts';
 import type { Observed } from './observed.ts';
 
@@ -10,10 +10,9 @@ import type { Observed } from './observed.ts';
  * Nodes that were joined by hand are left alone, and so is every machine of an adopted cluster.
  */
 export function leavingMachines(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
-  if (!isOurs(spec, 'control-plane')) return [];
   const named = new Set(spec.machines.map(({ name }) => name));
-  const record = observed.kube?.record;
-  if (record !== undefined) return record.machines.filter(({ name }) => !named.has(name));
+  const managed = clusterBackend(spec).managedMachines(observed.kube);
+  if (managed !== undefined) return managed.filter(({ name }) => !named.has(name));
   const addresses = new Set(spec.machines.map(({ address }) => address));
   const strangers = (observed.etcd?.members ?? []).flatMap((member) => {
     const address = peerAddress(member);

@@ -12,14 +12,14 @@ import { hasCode, toQuorateError } from '../../core/errors.ts';
 import type { ErrorData } from '../../core/events.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
+import { nodeBackend } from '../../node/backend.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { ADOPTED_PATH, API_SERVER_MANIFEST, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
-import { certificatePath } from '../../pki/names.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
+import { clusterBackend } from '../backend.ts';
 import { observeChartFiles, observeCharts } from '../charts/observe.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
-import { placeMembers } from '../etcd/placement.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { overFewConnections } from '../kube/client.ts';
@@ -89,7 +89,11 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
     parts.includes('etcd') ? observeEtcd(ctx, fleet, machines) : undefined,
     isAsked ? observeApi(ctx, fleet, machines) : { apiServers: notAsked(fleet, machines) },
   ]);
-  return { ...base, ...kube, ...(etcd ? { etcd: placeMembers(fleet.spec, etcd, machines) } : {}) };
+  return {
+    ...base,
+    ...kube,
+    ...(etcd ? { etcd: clusterBackend(fleet.spec).placeMembers(fleet.spec, etcd, machines) } : {}),
+  };
 }
 
 type ApiPart = Pick<Observed, 'apiServers' | 'endpoint' | 'kube' | 'kubeError'>;
@@ -112,10 +116,9 @@ function isInstalled(fleet: Fleet, machines: Record<string, ObservedMachine>): b
 }
 
 /** Where a control plane has the API server's manifest and the CA certificate. */
-function pathsOn(spec: ClusterSpec, facts: MachineFacts | undefined): { manifest: string; ca: string } {
-  const layout = isOurs(spec, 'control-plane') ? undefined : facts?.layout;
-  const manifest = layout?.components['kube-apiserver']?.manifest ?? API_SERVER_MANIFEST;
-  return { manifest, ca: layout?.caFile ?? certificatePath('ca') };
+function pathsOn(spec: ClusterSpec, { layout }: MachineFacts): { manifest: string; ca: string } {
+  const { manifest, caFile } = nodeBackend(spec).apiServer(layout);
+  return { manifest, ca: caFile };
 }
 
 function caOn(spec: ClusterSpec, machine: ObservedMachine | undefined): string | undefined {

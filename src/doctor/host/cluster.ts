@@ -6,13 +6,13 @@ import { listArtifacts } from '../../artifacts/list.ts';
 import { forArchitectures } from '../../artifacts/platform.ts';
 import { upstreamUrls } from '../../artifacts/pull.ts';
 import type { Artifact } from '../../artifacts/types.ts';
+import { adviceFor } from '../../cluster/advice.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes, machinesOf } from '../../spec/types.ts';
 import { failureTolerance, quorum } from '../../spec/voters.ts';
 import type { Host } from './host.ts';
-import { failed, type HostCheck, missingToolsFinding, ok, skipped, warning } from './types.ts';
+import { failed, type HostCheck, missingToolsFinding, ok, warning } from './types.ts';
 
 /** Needed for builds from source, beside Go. */
 const BUILD_PACKAGES = ['gcc', 'libc6-dev', 'libseccomp-dev', 'pkg-config'];
@@ -20,8 +20,8 @@ const BUILD_PACKAGES = ['gcc', 'libc6-dev', 'libseccomp-dev', 'pkg-config'];
 export const sourcesCheck: HostCheck = {
   id: 'sources',
   title: 'all artifacts are available',
+  onlyOurs: { part: 'kubelet', why: 'the machines of an adopted cluster have their own' },
   run: async (ctx, { host, spec, bundle }) => {
-    if (!isOurs(spec, 'kubelet')) return skipped('the machines of an adopted cluster have their own');
     const listed = await listArtifacts(forArchitectures(requiredArtifacts(spec), await knownArchitectures(spec)));
     const uncached = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
     if (uncached.length === 0) return ok('all are in the cache');
@@ -63,13 +63,10 @@ export const votersCheck: HostCheck = {
   run: async (_ctx, { spec }) => {
     const voters = spec.etcd.topology === 'external' ? machinesOf(spec, 'etcd').length : controlPlanes(spec).length;
     const evidence = `${count(voters, 'voter')}: quorum ${quorum(voters)}, ${failureTolerance(voters)} may fail`;
-    const isBuilt = isOurs(spec, 'etcd');
+    const { evenVoters, addControlPlanes } = adviceFor(spec);
     const odd = `use ${voters + 1} voters: an even number tolerates no more failures than ${voters - 1}`;
-    if (voters % 2 === 0) return (isBuilt ? failed : warning)(evidence, odd);
-    const three = isBuilt
-      ? 'quorate init --control-planes 3'
-      : 'add two control planes and an endpoint to cluster.yaml';
-    if (voters === 1) return warning(`${evidence}: any failure stops the cluster`, three);
+    if (voters % 2 === 0) return { state: evenVoters, evidence, fix: odd };
+    if (voters === 1) return warning(`${evidence}: any failure stops the cluster`, addControlPlanes);
     return ok(evidence);
   },
 };

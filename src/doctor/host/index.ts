@@ -3,6 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { throwIfAborted } from '../../core/wait.ts';
+import { appliesIn } from '../../spec/owners.ts';
 import { sourcesCheck, votersCheck } from './cluster.ts';
 import { forwardPolicyCheck, networkServicesCheck } from './conflicts.ts';
 import { diskLatencyCheck } from './disk-latency.ts';
@@ -77,6 +78,7 @@ export async function runHostCheck(ctx: Context, check: HostCheck, question: Hos
 async function answer(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostFinding> {
   if (check.onlyLocal && !isLocal(question.spec)) return skipped('only for local machines');
   if (check.onlyLinux && !question.host.hasProc && !isLocal(question.spec)) return skipped('only on Linux');
+  if (check.onlyOurs && !appliesIn(question.spec)(check.onlyOurs)) return skipped(check.onlyOurs.why);
   try {
     return await check.run(ctx, question);
   } catch (error) {

@@ -1,6 +1,7 @@
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import type { Context } from '../../core/context.ts';
 import { hostInstall } from '../../core/package-hints.ts';
+import type { OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Host } from './host.ts';
 
@@ -34,6 +35,8 @@ export interface HostCheck {
   readonly onlyLocal?: boolean;
   /** The check reads /proc, or runs Linux's tools. */
   readonly onlyLinux?: boolean;
+  /** The check applies only where quorate owns this part. `why`: the evidence elsewhere. */
+  readonly onlyOurs?: OfPart & { readonly why: string };
   run(ctx: Context, question: HostCheckInput): Promise<HostFinding>;
 }
 

@@ -1,6 +1,8 @@
 // Each machine must be a separate host, with its own address.
+
+import { adviceFor } from '../../cluster/advice.ts';
 import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
-import { describeForeign, foreignFix } from '../../machines/foreign.ts';
+import { describeForeign } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { type MachineCheck, type MachineProblem, type ReachableMachine, reachableMachines } from './types.ts';
@@ -82,7 +84,7 @@ export const foreignClusterCheck: MachineCheck = {
         ? `is part of cluster ${facts.cluster}`
         : `has data of ${describeForeign(facts.foreign ?? [])}`;
       const wipe = `to delete that cluster's data there: quorate up --wipe-foreign ${name}`;
-      const fix = `use another host; ${foreignFix(question.spec, [facts], wipe)}`;
+      const fix = `use another host; ${adviceFor(question.spec).foreignHosts([facts], wipe)}`;
       return [{ machine: name, state: 'failed', what, fix }];
     }),
 };

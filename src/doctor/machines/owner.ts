@@ -1,6 +1,8 @@
 // Services and addresses that a machine already uses.
-import { isOurs } from '../../spec/owners.ts';
-import { isNode, loadBalancers } from '../../spec/types.ts';
+
+import { runsThere } from '../../node/component.ts';
+import { containerd } from '../../node/components/containerd.ts';
+import { loadBalancers } from '../../spec/types.ts';
 import { type MachineCheck, type MachineProblem, reachableMachines } from './types.ts';
 
 /** Services that quorate configures, and their directories. */
@@ -19,7 +21,7 @@ export const servicesCheck: MachineCheck = {
       if (!isNew) return [];
       const isBalancer = loadBalancers(spec).some(({ name }) => name === machine.name);
       const ours = [
-        ...(isNode(machine) && isOurs(spec, 'runtime') ? ['containerd.service'] : []),
+        ...(runsThere(containerd, spec, machine) ? ['containerd.service'] : []),
         ...(isBalancer ? ['keepalived.service', `${spec.loadBalancer.type}.service`] : []),
       ];
       const used = ours.filter((unit) => facts.units[unit]?.active);

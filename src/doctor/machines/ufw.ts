@@ -33,10 +33,6 @@ function within(text: string): (network: Cidr) => Match {
 const isBalancer = (spec: ClusterSpec, { name }: MachineSpec): boolean =>
   loadBalancers(spec).some((machine) => machine.name === name);
 
-/** Other pod networks may add rules of their own when they start. */
-const needsRouteRule = (spec: ClusterSpec, machine: MachineSpec): boolean =>
-  isOurs(spec, 'host') && FLANNEL_NODES.has(spec, machine);
-
 const podSubnets = ({ networking }: ClusterSpec): readonly string[] =>
   [networking.podSubnet, networking.podSubnetV6 ?? []].flat();
 
@@ -105,7 +101,8 @@ export function droppedForwarding(spec: ClusterSpec, seen: ReachableMachine): Ma
   if (!dropTestOf(ufwRules)({ chain: 'FORWARD', protocol: 'tcp', isFrom: pods, isTo: pods })) return undefined;
   return {
     machine: machine.name,
-    state: needsRouteRule(spec, machine) ? unlessJoined(seen) : 'warning',
+    // Other pod networks may add rules of their own when they start.
+    state: FLANNEL_NODES.has(spec, machine) ? unlessJoined(seen) : 'warning',
     what: 'drops the forwarded packets of pods (ufw)',
     fix: `on ${machine.name}: ${ufwCommand(spec)}`,
   };
@@ -141,7 +138,7 @@ export const ufwClientsCheck: MachineCheck = {
         ...(serves && drops({ ...tcp(port), chain: 'INPUT', isFrom, isTo })
           ? [warning('the API', `allow ${port}/tcp`)]
           : []),
-        ...(needsRouteRule(spec, machine) && drops(toPods)
+        ...(FLANNEL_NODES.has(spec, machine) && drops(toPods)
           ? [warning('NodePort and LoadBalancer Services', `route allow to ${podSubnet}`)]
           : []),
       ];

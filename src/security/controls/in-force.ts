@@ -1,7 +1,6 @@
 // What the benchmark takes for granted: the firewall is loaded, and components run as their manifests say.
 
 import { MANIFESTS_DIR } from '../../node/paths.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import {
   abbreviateNames,
@@ -23,7 +22,8 @@ const firewall: MachineControl = {
   owner: 'quorate',
   expects: 'the nftables table inet quorate, with its rules',
   fix: RELOAD('NAME'),
-  on: (_machine, spec) => isOurs(spec, 'firewall'),
+  part: 'firewall',
+  on: () => true,
   check: ({ name, firewall: table }) => {
     if (table === undefined) return unknownFinding('nft cannot list the tables');
     if (table === '') return toFinding(false, 'nftables has no table inet quorate', RELOAD(name));

@@ -19,10 +19,15 @@ export function* checkAddonList({ spec }: SpecView): Iterable<Finding> {
       yield invalid([...path, 'name'], `two entries of spec.addons are named ${entry.name}`, 'rename one of them');
     if (entry.name) names.add(entry.name);
     yield* entry.chart === undefined ? checkManifests(entry, path) : checkChart(entry, path);
-    if (entry.podNetwork && spec.adopted === undefined && spec.networking?.cni !== 'none') {
-      const message = `${formatPath(path)} is a pod network, but the cluster has ${spec.networking?.cni ?? 'flannel'}`;
-      yield invalid([...path, 'podNetwork'], message, 'for a new cluster, set spec.networking.cni to none');
-    }
+  }
+}
+
+export function* checkListedPodNetwork({ spec }: SpecView): Iterable<Finding> {
+  for (const [index, entry] of (spec.addons ?? []).entries()) {
+    if (!entry?.podNetwork || spec.networking?.cni === 'none') continue;
+    const path = ['spec', 'addons', index];
+    const message = `${formatPath(path)} is a pod network, but the cluster has ${spec.networking?.cni ?? 'flannel'}`;
+    yield invalid([...path, 'podNetwork'], message, 'for a new cluster, set spec.networking.cni to none');
   }
 }
 

@@ -3,7 +3,7 @@ import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAdopted } from './adopted.ts';
 import { checkApplications } from './applications.ts';
-import { checkAddonList } from './charts.ts';
+import { checkAddonList, checkListedPodNetwork } from './charts.ts';
 import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
@@ -44,6 +44,7 @@ const CHECKS: readonly Check[] = [
   checkRegistries,
   checkProxy,
   checkAddonList,
+  checkListedPodNetwork,
   checkComponents,
   checkApplications,
 ];

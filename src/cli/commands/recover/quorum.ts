@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { recoverQuorum } from '../../../change/recovery/recover-quorum.ts';
-import { isOurs } from '../../../spec/owners.ts';
+import { adviceFor } from '../../../cluster/advice.ts';
 import { changeResult, planSummary } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
@@ -31,17 +31,16 @@ interface QuorumFlags {
 export async function run(session: Session, { options }: Invocation<QuorumFlags>): Promise<Result> {
   const spec = await session.spec();
   const { survivor, lost, confirm: given } = options;
+  const [advice, names] = [adviceFor(spec), lost.join(', ')];
   const report = await recoverQuorum(session.ctx, spec, {
     survivor,
     lost,
     confirm: async (plan) => {
-      const names = lost.join(', ');
-      const what = isOurs(spec, 'host') ? `Everything on ${names} will be deleted` : `${names} will leave the cluster`;
-      const question = `${what}. Type the name of the cluster to continue:`;
+      const question = `${advice.lostMachines(names)}. Type the name of the cluster to continue:`;
       await session.confirmName(question, spec.name, given, planSummary(plan));
     },
   });
-  if (isOurs(spec, 'host')) return changeResult(report);
-  const text = `etcd of ${spec.name} has a quorum again, without ${lost.join(', ')}; see what is left: quorate recover`;
+  const text = advice.quorumRecovered?.(spec.name, names);
+  if (text === undefined) return changeResult(report);
   return changeResult(report, (_report, { style, glyphs }) => `${style.green(glyphs.ok)} ${text}`);
 }

@@ -1,6 +1,7 @@
 import { Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
+import { adviceFor } from '../../../cluster/advice.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { createToken } from '../../../cluster/kube/tokens.ts';
@@ -9,7 +10,6 @@ import { shellJoin } from '../../../core/text.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import { formatBootstrapToken } from '../../../node/bootstrap-token.ts';
 import { caHash } from '../../../pki/inspect.ts';
-import { isOurs } from '../../../spec/owners.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';
@@ -79,9 +79,7 @@ export async function run({ ctx, spec }: Session, { options }: Invocation<Create
   const wanted = { ttlMs: ttl, description };
   const made = await newToken(ctx, cluster, kube, wanted);
   ctx.emit('note', { text: `token ${made.id} expires in ${formatDuration(ttl)}; keep it secret` });
-  if (printJoinCommand && isOurs(cluster, 'firewall'))
-    ctx.emit('note', {
-      text: 'the token is for a worker; after the machine has joined, open the firewalls for it: quorate up',
-    });
+  const { afterManualJoin } = adviceFor(cluster);
+  if (printJoinCommand && afterManualJoin) ctx.emit('note', { text: afterManualJoin });
   return { data: made, text: () => (printJoinCommand ? made.joinCommand : made.token) };
 }

@@ -5,10 +5,11 @@ import { findHealthyVoter, removeEtcdMember } from '../../../../change/machine/h
 import { openEtcd, requireMember } from '../../../../change/open-etcd.ts';
 import { type Phase, SERIAL_LANE } from '../../../../change/step.ts';
 import type { Toolbox } from '../../../../change/toolbox.ts';
+import { adviceFor } from '../../../../cluster/advice.ts';
 import { clusterView, type MemberView } from '../../../../cluster/view.ts';
 import type { Context } from '../../../../core/context.ts';
 import { QuorateError } from '../../../../core/errors.ts';
-import { isOurs, requireLevel } from '../../../../spec/owners.ts';
+import { requireLevel } from '../../../../spec/owners.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { confirmPlan } from '../../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
@@ -57,9 +58,7 @@ export function refuseMemberInUse(spec: ClusterSpec, { id, machine, isLearner }:
   if (machine === undefined || isLearner || !spec.machines.includes(machine)) return;
   const { name } = machine;
   throw new QuorateError('ETCD_MEMBER_IN_USE', `${name} is in cluster.yaml, and cannot serve without its etcd member`, {
-    hint: isOurs(spec, 'control-plane')
-      ? `to replace the member: quorate etcd member replace ${name}; to replace the machine: quorate machine replace ${name}; to remove the machine, delete it from cluster.yaml and run quorate up`
-      : `to join the machine again: quorate machine replace ${name}; to remove it: quorate reset ${name}`,
+    hint: adviceFor(spec).memberInUse(name),
     data: { machine: name, member: id },
   });
 }

@@ -1,0 +1,45 @@
+// What is looked for in a cluster that quorate built, and in one of kubeadm.
+import { inactiveUnitsOn } from '../../node/catalogue.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { ETCD_MANIFEST } from '../../node/paths.ts';
+import { byBackend } from '../../spec/owners.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import type { Observed } from '../observe/observed.ts';
+import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
+import { adoptedNotes } from './adopted-notes.ts';
+import { foreignHosts, idleOwnersUnits, ownersDrift, withOwnersAdvice } from './owners-parts.ts';
+import type { Situation, SituationRule } from './situations.ts';
+
+interface Diagnosis {
+  readonly foreignHosts: SituationRule;
+  readonly ownersDrift: SituationRule;
+  idleOwnersUnits(facts: MachineFacts): readonly string[];
+  isMemberStopped(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): boolean;
+  advise(spec: ClusterSpec, observed: Observed, situation: Situation): Situation;
+  healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[];
+  planNotes(spec: ClusterSpec, observed: Observed): readonly Note[];
+}
+
+export const diagnosisFor = byBackend<Diagnosis>({
+  own: {
+    foreignHosts: () => [],
+    ownersDrift: () => [],
+    idleOwnersUnits: () => [],
+    isMemberStopped: (spec, machine, facts) =>
+      inactiveUnitsOn(spec, machine, facts).length > 0 ||
+      (machine.role === 'control-plane' && facts.files[ETCD_MANIFEST] === undefined),
+    advise: (_spec, _observed, situation) => situation,
+    healthNotes: () => [],
+    planNotes: unsetPodRestrictions,
+  },
+  kubeadm: {
+    foreignHosts,
+    ownersDrift,
+    idleOwnersUnits,
+    isMemberStopped: (_spec, _machine, facts) =>
+      facts.layout.member === undefined || idleOwnersUnits(facts).some((unit) => !facts.units[unit]?.active),
+    advise: withOwnersAdvice,
+    healthNotes: adoptedNotes,
+    planNotes: adoptedNotes,
+  },
+});
