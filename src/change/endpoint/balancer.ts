@@ -11,14 +11,14 @@ import { keepalived } from '../../node/components/keepalived.ts';
 import { HAPROXY_STATS_SOCKET } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import balancerObstacles from '../../node/scripts/balancer-obstacles.sh';
-import { isOurs } from '../../spec/owners.ts';
 import { balancerHosts, servedAddresses } from '../../spec/previous-endpoints.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { removeObsoleteFiles } from '../files/managed-files.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
-import { isBalancerHandedOver, recordedEndpoint, type SeenMachine, seenMachines, servedNow } from './addresses.ts';
+import { isBalancerHandedOver, type SeenMachine, seenMachines } from './addresses.ts';
+import { endpointBackend } from './backend.ts';
 
 /** keepalived's check needs socat. */
 const PACKAGES = ['haproxy', 'keepalived', 'socat'];
@@ -81,11 +81,7 @@ export function removalSteps({ machine: { name }, facts }: SeenMachine, lane: st
 
 /** Virtual IPs that quorate's keepalived does not have yet. */
 export function newVirtualIps(spec: ClusterSpec, observed: Observed): readonly string[] {
-  // In a cluster that quorate built, the endpoint's address is the cluster's own, with any load balancer.
-  const known = [
-    ...servedNow(observed),
-    ...(isOurs(spec, 'host') ? [recordedEndpoint(observed) ?? spec.endpoint.authority] : []),
-  ];
+  const known = endpointBackend(spec).heldAddresses(spec, observed);
   const held = known.map((address) => splitEndpoint(address).host);
   return [...new Set(servedAddresses(spec).map(({ vip }) => vip))].filter((vip) => !held.includes(vip));
 }
@@ -94,7 +90,7 @@ export function newVirtualIps(spec: ClusterSpec, observed: Observed): readonly s
 export async function refuseObstacles(ctx: Context, fleet: Fleet, observed: Observed): Promise<void> {
   const { spec } = fleet;
   const vips = newVirtualIps(spec, observed);
-  const ports = isOurs(spec, 'host') ? [] : servedAddresses(spec).map(({ port }) => port);
+  const ports = endpointBackend(spec).portsToCheck(spec);
   if (vips.length + ports.length === 0) return;
   const found = await mapLimit(seenMachines(observed, balancerHosts(spec)), 8, async ({ machine }) => {
     const argv = ['sh', '-c', OBSTACLES_SCRIPT, 'obstacles', vips.join(' '), [...new Set(ports)].join(' ')];

@@ -13,10 +13,10 @@ import { ENDPOINT_SAVED_DIR } from '../../node/paths.ts';
 import { addNames } from '../../pki/add-names.ts';
 import type { KeyPair } from '../../pki/certificate.ts';
 import { canonicalSan, certificatesIn, isIssuedBy, tryParseCertificate } from '../../pki/inspect.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import { allControlPlanes, type SeenMachine, seenMachines } from './addresses.ts';
+import { endpointBackend } from './backend.ts';
 import { verifyOrRollBack } from './rollback.ts';
 
 /** An API server checks its files once a minute at the latest. */
@@ -35,7 +35,7 @@ const namesOf = ({ endpoint, certSANs }: ClusterSpec): readonly string[] => [end
 
 /** Control planes whose certificate lacks a name, unless prepareMachines issues it. */
 function lacking(spec: ClusterSpec, observed: Observed): readonly SeenMachine[] {
-  const planes = allControlPlanes(spec, observed).filter((one) => !isOurs(spec, 'pki') || !spec.machines.includes(one));
+  const planes = endpointBackend(spec).planesToSign(spec, observed);
   return seenMachines(observed, spec.endpoint.isDirect ? [] : planes).filter(({ facts }) => {
     const pem = apiCertificateOf(facts);
     return pem !== undefined && missingNames(pem, namesOf(spec)).length > 0;

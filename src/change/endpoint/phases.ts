@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { isOurs } from '../../spec/owners.ts';
+import { isOurs, type Part } from '../../spec/owners.ts';
 import { balancerHosts } from '../../spec/previous-endpoints.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
@@ -49,18 +49,26 @@ function hostsOf(spec: ClusterSpec, observed: Observed, state: 'joined' | 'joini
   );
 }
 
-/** In a cluster that quorate built, prepareMachines and rollControlPlanes write certificates and load balancers. */
+type Planner = (spec: ClusterSpec, observed: Observed) => Step[];
+
+/** Where quorate owns the part, prepareMachines, rollControlPlanes and formCluster write it with the new endpoint. */
+function unlessRendered(part: Part, plan: Planner): Planner {
+  return (spec, observed) => (isOurs(spec, part) ? [] : plan(spec, observed));
+}
+
+const configSteps = unlessRendered('cluster-objects', kubeadmConfigSteps);
+const dnsSteps = unlessRendered('dns', markDnsSteps);
+const balancerSteps = unlessRendered('host', (spec, observed) => [
+  ...hostBalancerSteps(spec, observed, hostsOf(spec, observed, 'joined')),
+  ...unusedBalancerSteps(spec, observed),
+]);
+
 export const serveEndpoint: Phase = {
   ...phase('serve-endpoint', 'Serve the endpoint', (spec, observed) => [
     ...endingSteps(spec, observed),
     ...freeAddressSteps(spec, observed),
     ...certificateSteps(spec, observed),
-    ...(isOurs(spec, 'host')
-      ? []
-      : [
-          ...hostBalancerSteps(spec, observed, hostsOf(spec, observed, 'joined')),
-          ...unusedBalancerSteps(spec, observed),
-        ]),
+    ...balancerSteps(spec, observed),
   ]),
   precheck: async (ctx, { fleet }, observed) => {
     await refuseObstacles(ctx, fleet, observed);
@@ -97,9 +105,6 @@ function freeAddressSteps(spec: ClusterSpec, observed: Observed): Step[] {
   ];
 }
 
-const configSteps = (spec: ClusterSpec, observed: Observed): Step[] =>
-  isOurs(spec, 'cluster-objects') ? [] : kubeadmConfigSteps(spec, observed);
-
 /** The first phase that moves clients. `up` lists the remaining clients after a run that had it. */
 export const MOVE_PHASE_ID = 'move-to-endpoint';
 
@@ -113,7 +118,7 @@ export const MOVE_TO_ENDPOINT: readonly Phase[] = [
   phase('move-kubeconfigs', 'Move kubeconfigs to the endpoint', kubeconfigSteps),
   phase('record-endpoint', 'Record the endpoint', (spec, observed) => [
     ...configSteps(spec, observed),
-    ...(isOurs(spec, 'dns') ? [] : markDnsSteps(spec, observed)),
+    ...dnsSteps(spec, observed),
   ]),
 ];
 

@@ -12,11 +12,11 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { wipeMachine } from '../machine/wipe-machine.ts';
 import { openFleet } from '../open-cluster.ts';
 import { PHASES } from '../phases/index.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
-import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
+import { fenceFor } from './fence.ts';
+import { rejoinAdvice } from './fence-kubeadm.ts';
 import { kubeadmStandInSource, type StandInSource } from './stand-in-source.ts';
 import { recoverWithStandIns } from './stand-ins.ts';
 
@@ -169,19 +169,16 @@ function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInS
 
 function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): readonly Step[] {
   const { name } = machine;
-  const { state, facts } = clusterView(spec, observed).machine(name);
-  const isWiped = isOurs(spec, 'host');
-  if (isWiped ? state === 'absent' : facts === undefined) return [];
+  const fence = fenceFor(spec);
+  if (!fence.appliesTo(clusterView(spec, observed).machine(name))) return [];
   return [
     {
       id: `${name}/fence`,
       lane: SERIAL_LANE,
-      title: isWiped
-        ? `wipe the cluster from ${name}, including its disk`
-        : `stop the control plane of ${name}, and move its manifests and data aside`,
+      title: fence.title(name),
       why: 'lost members that return with their data would form a second cluster',
       run: async (ctx, { fleet }) => {
-        await (isWiped ? wipeMachine(ctx, fleet, machine) : fenceKubeadmMachine(ctx, fleet.machine(name)));
+        await fence.run(ctx, fleet, machine);
       },
       machine: name,
     },

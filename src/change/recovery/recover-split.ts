@@ -4,15 +4,11 @@ import type { SplitSide } from '../../cluster/etcd/types.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { API_SERVER_MANIFEST } from '../../node/paths.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { killProgram } from '../machine/apply-change.ts';
-import { stopEtcdMember } from '../machine/stop-member.ts';
 import { openFleet } from '../open-cluster.ts';
 import type { Phase } from '../step.ts';
-import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
+import { fenceFor } from './fence.ts';
 
 export interface SplitOptions extends ChangeOptions {
   /** Machines whose etcd data is given up. */
@@ -50,23 +46,13 @@ function discardPhase(side: SplitSide): Phase {
     plan: (spec) =>
       spec.machines
         .filter(({ name }) => side.machines.includes(name))
-        .map(({ name, role }) => ({
-          id: `${name}/set-aside`,
-          lane: name,
-          machine: name,
-          title: `stop its ${role === 'etcd' ? '' : 'API server and '}etcd member, and move the data aside`,
+        .map((machine) => ({
+          id: `${machine.name}/set-aside`,
+          lane: machine.name,
+          machine: machine.name,
+          title: `stop its ${machine.role === 'etcd' ? '' : 'API server and '}etcd member, and move the data aside`,
           why: describeSide(side),
-          run: async (ctx, { fleet }) => {
-            const host = fleet.machine(name);
-            if (!isOurs(spec, 'control-plane')) {
-              await fenceKubeadmMachine(ctx, host);
-              ctx.emit('warning', { text: rejoinAdvice(spec, { name, role }) });
-              return;
-            }
-            await host.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);
-            await killProgram(ctx, host, 'kube-apiserver');
-            await stopEtcdMember(ctx, host, 'set-aside');
-          },
+          run: (ctx, { fleet }) => fenceFor(spec).setAside(ctx, fleet, machine),
         })),
   };
 }

@@ -30,7 +30,6 @@ const PROBE_BINARY = 'socat';
 
 /** Uses only the cluster file. */
 export function lackOfOwnership({ faults, needs }: Scenario, spec: ClusterSpec): string | undefined {
-  if (isOurs(spec, 'control-plane')) return undefined;
   if ((needs.vip !== undefined || needs.balancer !== undefined) && !isOurs(spec, 'balancer'))
     return `needs quorate's load balancer, the cluster has ${spec.endpoint.isDirect ? 'no endpoint' : 'its own'}`;
   if (needs.podNetwork !== undefined) return `needs quorate's ${needs.podNetwork}, the cluster has its own pod network`;
@@ -47,7 +46,6 @@ export async function lackOnHosts(
   call: FaultCall,
   targets: readonly string[],
 ): Promise<string | undefined> {
-  if (isOurs(fleet.spec, 'host')) return undefined;
   const members = etcdMachines(fleet.spec).map(({ name }) => name);
   for (const { name } of fleet.spec.machines) {
     const layout = machines[name]?.facts?.layout;

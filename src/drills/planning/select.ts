@@ -14,9 +14,9 @@ import {
   machinesOf,
   workloadMachines,
 } from '../../spec/types.ts';
+import { drillBackend } from '../backend.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import { votersLost } from './blast-radius.ts';
-import { lackOfOwnership } from './owners-parts.ts';
 
 /** The selection: everything that is named, minus `exclude`. */
 export interface ScenarioFilter {
@@ -73,7 +73,7 @@ function notFound(what: string, word: string, known: readonly string[]): Quorate
 
 /** The prerequisite that the cluster file lacks for a scenario; undefined if there is none. */
 export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): string | undefined {
-  const unowned = lackOfOwnership(scenario, spec);
+  const unowned = drillBackend(spec).lackOfOwnership?.(scenario, spec);
   if (unowned !== undefined) return unowned;
   const { needs } = scenario;
   const zones = new Set(spec.machines.flatMap(({ zone }) => zone ?? [])).size;

@@ -3,11 +3,11 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
+import { drillBackend } from '../backend.ts';
 import { faultNamed } from '../faults/index.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
 import { faultScope } from './blast-radius.ts';
-import { lackOnHosts } from './owners-parts.ts';
 import { missingPrerequisite } from './select.ts';
 import { chooseAllTargets, createRandom, roleHolders } from './targets.ts';
 
@@ -26,7 +26,7 @@ export async function skipReason(
     const { among } = faultScope(spec, call, named);
     const { fault, options = {} } = call;
     const reason =
-      (await lackOnHosts(ctx, tools.fleet, observed, call, among)) ??
+      (await drillBackend(spec).lackOnHosts?.(ctx, tools.fleet, observed, call, among)) ??
       (await faultNamed(fault).whyNot?.(ctx, tools, machinesNamed(tools, among), options));
     if (reason !== undefined) return reason;
   }

@@ -1,14 +1,13 @@
 // How probes reach the etcd members.
 import tls from 'node:tls';
-import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MemberLayout } from '../../node/layout.ts';
 import { certificatePath, keyPath } from '../../pki/names.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
 import { etcdMachines } from '../../spec/types.ts';
+import { drillBackend } from '../backend.ts';
 
 type MemberAccess = Pick<MemberLayout, 'name' | 'localUrl' | 'caFile' | 'client'>;
 
@@ -29,7 +28,7 @@ const BUILT = {
 export async function readEtcdAccess(ctx: Context, fleet: Fleet): Promise<EtcdAccess> {
   const members = new Map<string, MemberAccess>();
   for (const { name } of etcdMachines(fleet.spec)) {
-    const found = isOurs(fleet.spec, 'etcd') ? undefined : await readMachineFacts(ctx, fleet.machine(name));
+    const found = await drillBackend(fleet.spec).readMemberFacts?.(ctx, fleet.machine(name));
     members.set(name, found?.layout.member ?? { name, ...BUILT });
   }
   for (const [name, { caFile, client }] of members) {

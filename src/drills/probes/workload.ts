@@ -9,8 +9,8 @@ import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { KubeObject } from '../../node/object.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, workloadMachines } from '../../spec/types.ts';
+import { drillBackend } from '../backend.ts';
 import { API_REGISTERS, NAMESPACE } from './api.ts';
 import { removeFromEtcd } from './etcd.ts';
 
@@ -132,7 +132,7 @@ export async function prepareWorkload(ctx: Context, tools: ProbeTools): Promise<
   await waitFor(ctx, options, async () => {
     const kube = await tools.kube(ctx);
     if (!isApplied && (await isBeingRemoved(kube))) return 'the namespace of an earlier drill is still terminating';
-    const objects = isApplied ? [] : workloadObjects(spec, await ownersCoreDnsImage(kube, spec));
+    const objects = isApplied ? [] : workloadObjects(spec, await drillBackend(spec).workloadImage?.(kube));
     for (const object of objects) await applyObject(kube, object);
     isApplied = true;
     const problem = await rolloutProblem(kube, { kind: 'Deployment', namespace: NAMESPACE, name: WORKLOAD });
@@ -141,13 +141,6 @@ export async function prepareWorkload(ctx: Context, tools: ProbeTools): Promise<
     isSpread = true;
     return spreadPods(kube, workloadMachines(spec).length);
   });
-}
-
-/** The nodes of an adopted cluster may have no access to another image. */
-async function ownersCoreDnsImage(kube: KubeClient, spec: ClusterSpec): Promise<string | undefined> {
-  if (isOurs(spec, 'dns')) return undefined;
-  const { items } = await kube.list('Pod', { namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' });
-  return items.flatMap((pod) => pod.spec?.containers ?? []).find(({ name }) => name === 'coredns')?.image;
 }
 
 /** Restarts the pods if they share workers: the scheduler then spreads them. */

@@ -1,0 +1,43 @@
+// How a recovery keeps a machine from forming a second cluster. Nothing is deleted on the owner's hosts.
+import type { MachineView } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { API_SERVER_MANIFEST } from '../../node/paths.ts';
+import { byBackend } from '../../spec/owners.ts';
+import type { MachineSpec } from '../../spec/types.ts';
+import { killProgram } from '../machine/apply-change.ts';
+import { stopEtcdMember } from '../machine/stop-member.ts';
+import { wipeMachine } from '../machine/wipe-machine.ts';
+import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
+
+interface Fence {
+  /** For a machine that is permanently lost: whether it gets a step, and that step. */
+  appliesTo(machine: MachineView): boolean;
+  title(name: string): string;
+  run(ctx: Context, fleet: Fleet, machine: MachineSpec): Promise<unknown>;
+  /** For a machine on the discarded side of a split. */
+  setAside(ctx: Context, fleet: Fleet, machine: MachineSpec): Promise<void>;
+}
+
+export const fenceFor = byBackend<Fence>({
+  own: {
+    appliesTo: ({ state }) => state !== 'absent',
+    title: (name) => `wipe the cluster from ${name}, including its disk`,
+    run: wipeMachine,
+    setAside: async (ctx, fleet, { name }) => {
+      const host = fleet.machine(name);
+      await host.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);
+      await killProgram(ctx, host, 'kube-apiserver');
+      await stopEtcdMember(ctx, host, 'set-aside');
+    },
+  },
+  kubeadm: {
+    appliesTo: ({ facts }) => facts !== undefined,
+    title: (name) => `stop the control plane of ${name}, and move its manifests and data aside`,
+    run: (ctx, fleet, { name }) => fenceKubeadmMachine(ctx, fleet.machine(name)),
+    setAside: async (ctx, fleet, machine) => {
+      await fenceKubeadmMachine(ctx, fleet.machine(machine.name));
+      ctx.emit('warning', { text: rejoinAdvice(fleet.spec, machine) });
+    },
+  },
+});
