@@ -3,7 +3,7 @@ import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAdopted } from './adopted.ts';
 import { checkApplications } from './applications.ts';
-import { checkAddonList } from './charts.ts';
+import { checkAddonList, checkListedPodNetwork } from './charts.ts';
 import { checkCilium } from './cilium.ts';
 import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
@@ -17,7 +17,6 @@ import { checkProxy, checkRegistries } from './registries.ts';
 import { checkControlPlaneCount, checkEtcdMachines, checkLoadBalancers, checkWorkers, checkZones } from './roles.ts';
 import { checkKubernetesVersion, checkRecipients, checkSnapshots } from './support.ts';
 import { type Check, viewOf } from './view.ts';
-import { checkWaitRules } from './wait-rules.ts';
 
 const CHECKS: readonly Check[] = [
   checkNames,
@@ -45,7 +44,7 @@ const CHECKS: readonly Check[] = [
   checkRegistries,
   checkProxy,
   checkAddonList,
-  checkWaitRules,
+  checkListedPodNetwork,
   checkComponents,
   checkApplications,
 ];
