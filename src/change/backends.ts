@@ -1,9 +1,6 @@
-import { backendId } from '../spec/owners.ts';
-import type { ClusterSpec } from '../spec/types.ts';
+import { byBackend } from '../spec/owners.ts';
 import { kubeadmBackend } from './kubeadm/backend.ts';
 import type { Backend } from './lifecycle/backend.ts';
 import { ownBackend } from './own/backend.ts';
 
-export function backendOf(spec: ClusterSpec): Backend {
-  return { own: ownBackend, kubeadm: kubeadmBackend }[backendId(spec)];
-}
+export const backendOf = byBackend<Backend>({ own: ownBackend, kubeadm: kubeadmBackend });

@@ -89,7 +89,7 @@ export const OPERATOR_LOCK_PATH = '/run/quorate/operator.lock';
 /** A copy of each file that quorate has written. One that differs from its copy was changed by hand. */
 export const WRITTEN_DIR = '/var/lib/quorate/written';
 
-/** A machine's previous state, kept until a change is verified (change/machine/rollback-state.ts). */
+/** A machine's previous state, kept until a change is verified (change/own/rollback-state.ts). */
 export const LAST_GOOD_DIR = '/var/lib/quorate/last-good';
 /** Written last. Without this marker the copy is incomplete. */
 export const LAST_GOOD_MARK = `${LAST_GOOD_DIR}/complete`;

@@ -5,7 +5,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { wipeMachine } from '../../src/change/machine/wipe-machine.ts';
+import { wipeMachine } from '../../src/change/own/wipe-machine.ts';
 import { readMachineFacts } from '../../src/cluster/observe/machine-facts.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { createFleet } from '../../src/machines/fleet.ts';

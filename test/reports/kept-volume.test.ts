@@ -1,7 +1,7 @@
 // The kubelet's directory is a link to a data disk that also has a volume with the policy Retain.
 import { expect, it } from 'vitest';
-import { wipeMachine } from '../../src/change/machine/wipe-machine.ts';
 import { openFleet } from '../../src/change/open-cluster.ts';
+import { wipeMachine } from '../../src/change/own/wipe-machine.ts';
 import { silentContext } from '../../src/core/context.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { loadSpec } from '../../src/spec/load.ts';

@@ -3,7 +3,7 @@
 
 import { keyspaceDifferences, readKeyspaceSummary } from '../../backup-archive/content.ts';
 import { type FileGroupInput, fileGroupInput } from '../../change/files/node-groups.ts';
-import { startMemberAlone } from '../../change/machine/start-member.ts';
+import { startMemberAlone } from '../../change/own/start-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';

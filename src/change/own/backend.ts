@@ -7,8 +7,8 @@ import { LAST_GOOD_MARK } from '../../node/paths.ts';
 import { sharedPathsOf } from '../../pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Backend } from '../lifecycle/backend.ts';
-import { wipeMachine } from '../machine/wipe-machine.ts';
 import { pendingChange } from './change.ts';
+import { wipeMachine } from './wipe-machine.ts';
 
 export const ownBackend: Backend = {
   isChanging: (facts) => facts?.files[LAST_GOOD_MARK] !== undefined,

@@ -9,21 +9,21 @@ import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../
 import { explainFiles } from '../files/changed-lines.ts';
 import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Attempt, Change } from '../lifecycle/backend.ts';
-import { applyChange, stoppedComponents } from '../machine/apply-change.ts';
 import { type HealthyState, waitUntilHealthy } from '../machine/await-node.ts';
 import { hasEtcdVersionSkew, prepareEtcdVersion } from '../machine/etcd-version.ts';
-import { explainFailure } from '../machine/explain-failure.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
-import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from '../machine/kubelet-state.ts';
-import { type MachineChange, machineChange, requiresDrain, stopsControlPlane } from '../machine/machine-change.ts';
-import { explainRefusals } from '../machine/refused-pods.ts';
-import { discardRollbackState, restoreRollbackState, saveRollbackState } from '../machine/rollback-state.ts';
-import { validateApiServerConfig } from '../machine/try-api-server.ts';
 import { incompletePlan } from '../machine/warn-of.ts';
 import { SERIAL_LANE, type StepDetail } from '../step.ts';
 import { hasJoined } from '../steps/join-worker.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { applyChange, stoppedComponents } from './apply-change.ts';
+import { explainFailure } from './explain-failure.ts';
+import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from './kubelet-state.ts';
+import { type MachineChange, machineChange, requiresDrain, stopsControlPlane } from './machine-change.ts';
+import { explainRefusals } from './refused-pods.ts';
+import { discardRollbackState, restoreRollbackState, saveRollbackState } from './rollback-state.ts';
+import { validateApiServerConfig } from './try-api-server.ts';
 
 /** Machines that are starting or joining get their files from other phases. Pure. */
 export function pendingChange(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Change | undefined {

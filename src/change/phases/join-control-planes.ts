@@ -14,10 +14,10 @@ import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { joinSteps } from '../lifecycle/join.ts';
 import { waitUntilHealthy } from '../machine/await-node.ts';
-import { allowFirstStart, initialClusterValue } from '../machine/first-start.ts';
 import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
-import { startMemberAlone } from '../machine/start-member.ts';
-import { stopEtcdMember } from '../machine/stop-member.ts';
+import { allowFirstStart, initialClusterValue } from '../own/first-start.ts';
+import { startMemberAlone } from '../own/start-member.ts';
+import { stopEtcdMember } from '../own/stop-member.ts';
 import type { Phase } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 

@@ -9,7 +9,7 @@ import { leaveEtcd } from '../lifecycle/retire.ts';
 import { stopApi } from '../lifecycle/stop-api.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
 import { findHealthyVoter } from '../machine/healthy-member.ts';
-import { stopEtcdMember } from '../machine/stop-member.ts';
+import { stopEtcdMember } from '../own/stop-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 

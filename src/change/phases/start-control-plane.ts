@@ -5,7 +5,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
-import { firstStartStep } from '../machine/first-start.ts';
+import { firstStartStep } from '../own/first-start.ts';
 import type { Phase, Step } from '../step.ts';
 import { balancerSteps, isLoadBalancerReady } from '../steps/load-balancers.ts';
 

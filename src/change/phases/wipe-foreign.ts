@@ -1,6 +1,6 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { describeForeign } from '../../machines/foreign.ts';
-import { wipeMachine } from '../machine/wipe-machine.ts';
+import { wipeMachine } from '../own/wipe-machine.ts';
 import type { Phase } from '../step.ts';
 
 /** Deletes other clusters from the machines that --wipe-foreign names. */

@@ -6,8 +6,11 @@ import { API_SERVER_MANIFEST } from '../../node/paths.ts';
 import { byBackend } from '../../spec/owners.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { killProgram } from '../machine/processes.ts';
-import { stopEtcdMember } from '../machine/stop-member.ts';
-import { wipeMachine } from '../machine/wipe-machine.ts';
+import { stopEtcdMember } from '../own/stop-member.ts';
+import { wipeMachine } from '../own/wipe-machine.ts';
+import type { StepDetail } from '../step.ts';
+import { affected, volumeDetail } from '../volumes/affected.ts';
+import { findDirectories } from '../volumes/removal.ts';
 import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
 
 interface Fence {
@@ -15,6 +18,7 @@ interface Fence {
   appliesTo(machine: MachineView): boolean;
   title(name: string): string;
   run(ctx: Context, fleet: Fleet, machine: MachineSpec): Promise<unknown>;
+  explain?(ctx: Context, fleet: Fleet, name: string): Promise<readonly StepDetail[]>;
   /** For a machine on the discarded side of a split. */
   setAside(ctx: Context, fleet: Fleet, machine: MachineSpec): Promise<void>;
 }
@@ -24,6 +28,13 @@ export const fenceFor = byBackend<Fence>({
     appliesTo: ({ state }) => state !== 'absent',
     title: (name) => `wipe the cluster from ${name}, including its disk`,
     run: wipeMachine,
+    explain: async (ctx, fleet, name) => {
+      // Only a local machine loses its disk. The API is down, so the machine itself is asked.
+      if (fleet.provider === undefined) return [];
+      const { volumes, unseen } = await findDirectories(ctx, fleet, [name]);
+      const warnings = unseen.map(() => ({ warning: `any volumes on ${name} are deleted with its disk` }));
+      return [...volumes.map((volume) => volumeDetail(affected(volume, name, 'deleted'))), ...warnings];
+    },
     setAside: async (ctx, fleet, { name }) => {
       const host = fleet.machine(name);
       await host.exec(ctx, ['rm', '-f', API_SERVER_MANIFEST]);

@@ -176,6 +176,7 @@ function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
       id: `${name}/fence`,
       lane: SERIAL_LANE,
       title: fence.title(name),
+      explain: async (ctx, { fleet }) => (await fence.explain?.(ctx, fleet, name)) ?? [],
       why: 'lost members that return with their data would form a second cluster',
       run: async (ctx, { fleet }) => {
         await fence.run(ctx, fleet, machine);

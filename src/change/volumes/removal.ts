@@ -88,8 +88,8 @@ export function machineOf({ spec }: Fleet, volume: ClaimedVolume): string | unde
 export async function findDirectories(
   ctx: Context,
   fleet: Fleet,
+  names: readonly string[] = fleet.spec.machines.filter(isNode).map(({ name }) => name),
 ): Promise<{ readonly volumes: readonly PlacedVolume[]; readonly unseen: readonly string[] }> {
-  const names = fleet.spec.machines.filter(isNode).map(({ name }) => name);
   const argv = ['sh', '-c', renderScript(listVolumes), 'list-volumes'];
   const results = await mapLimit(names, PARALLEL, (name) =>
     fleet

@@ -2,9 +2,9 @@
 
 import { changeCluster } from '../../change/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guard.ts';
-import { wipeMachine } from '../../change/machine/wipe-machine.ts';
 import { type FleetOptions, openFleet } from '../../change/open-cluster.ts';
 import { ownBackend } from '../../change/own/backend.ts';
+import { wipeMachine } from '../../change/own/wipe-machine.ts';
 import { type AffectedVolume, affected } from '../../change/volumes/affected.ts';
 import { findAllVolumes, isDeleted } from '../../change/volumes/removal.ts';
 import { observe } from '../../cluster/observe/observe.ts';

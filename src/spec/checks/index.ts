@@ -17,6 +17,7 @@ import { checkProxy, checkRegistries } from './registries.ts';
 import { checkControlPlaneCount, checkEtcdMachines, checkLoadBalancers, checkWorkers, checkZones } from './roles.ts';
 import { checkKubernetesVersion, checkRecipients, checkSnapshots } from './support.ts';
 import { type Check, viewOf } from './view.ts';
+import { checkWaitRules } from './wait-rules.ts';
 
 const CHECKS: readonly Check[] = [
   checkNames,
@@ -44,6 +45,7 @@ const CHECKS: readonly Check[] = [
   checkRegistries,
   checkProxy,
   checkAddonList,
+  checkWaitRules,
   checkListedPodNetwork,
   checkComponents,
   checkApplications,

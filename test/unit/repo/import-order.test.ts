@@ -85,6 +85,15 @@ describe('the folders of src/', () => {
     expect(taken).toEqual([]);
   });
 
+  it("of a machine's lifecycle know no backend", () => {
+    const shared = SOURCES.filter(({ path }) => /^src\/change\/(lifecycle|applications|volumes)\//.test(path));
+    const ofBackend = /\/(own|kubeadm)\/|\/(owners|backends)\.ts$/;
+    const found = shared.flatMap((file) =>
+      importsOf(file).flatMap(({ specifier, line }) => (ofBackend.test(specifier) ? `${file.path}:${line}` : [])),
+    );
+    expect([shared.length > 10, found]).toEqual([true, []]);
+  });
+
   it('have no command that imports another command', () => {
     const commands = SOURCES.filter(
       ({ path, text }) => path.startsWith('src/cli/') && /^export const command\b/m.test(text),

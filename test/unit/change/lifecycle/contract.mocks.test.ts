@@ -54,7 +54,7 @@ vi.mock('../../../../src/change/machine/etcd-version.ts', () => ({
   hasEtcdVersionSkew: () => false,
   prepareEtcdVersion: async () => {},
 }));
-vi.mock('../../../../src/change/machine/try-api-server.ts', () => ({
+vi.mock('../../../../src/change/own/try-api-server.ts', () => ({
   validateApiServerConfig: async () => {},
   parseFailureReason: () => '',
 }));

@@ -1,8 +1,8 @@
 // What an error says about a component that did not take its new settings.
 import { expect, it } from 'vitest';
-import { explainFailure } from '../../../../src/change/machine/explain-failure.ts';
-import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
-import { parseFailureReason } from '../../../../src/change/machine/try-api-server.ts';
+import { explainFailure } from '../../../../src/change/own/explain-failure.ts';
+import type { MachineChange } from '../../../../src/change/own/machine-change.ts';
+import { parseFailureReason } from '../../../../src/change/own/try-api-server.ts';
 import { staticPods } from '../../../../src/node/components/static-pods.ts';
 import { rootFile } from '../../../../src/node/file.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';

@@ -2,9 +2,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { handOverRoles, isBroken } from '../../../../src/change/lifecycle/out-of-service.ts';
-import { applyChange, stoppedComponents } from '../../../../src/change/machine/apply-change.ts';
 import { handOverLeases } from '../../../../src/change/machine/hand-over.ts';
-import { machineChange } from '../../../../src/change/machine/machine-change.ts';
+import { applyChange, stoppedComponents } from '../../../../src/change/own/apply-change.ts';
+import { machineChange } from '../../../../src/change/own/machine-change.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { recordingContext } from '../../../helpers/context.ts';

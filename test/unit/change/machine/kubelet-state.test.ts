@@ -1,8 +1,8 @@
 // Settings of the kubelet that need a drain, or the removal of its state files.
 import { describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import { kubeletReset } from '../../../../src/change/machine/kubelet-state.ts';
-import { machineChange } from '../../../../src/change/machine/machine-change.ts';
+import { kubeletReset } from '../../../../src/change/own/kubelet-state.ts';
+import { machineChange } from '../../../../src/change/own/machine-change.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';

@@ -1,7 +1,7 @@
 // Whether pods leave a machine that changes. On the only node they stay: nothing else could take them.
 import { expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
+import type { MachineChange } from '../../../../src/change/own/machine-change.ts';
 import { smallApi } from '../../../helpers/assess/small-api.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { startApi } from '../../../helpers/kube-server.ts';

@@ -10,7 +10,7 @@ import {
   discardRollbackState,
   restoreRollbackState,
   saveRollbackState,
-} from '../../../../src/change/machine/rollback-state.ts';
+} from '../../../../src/change/own/rollback-state.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';

@@ -1,7 +1,7 @@
 // A change that does not work out: the machine is put back, and the error begins with what was wrong.
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import type { MachineChange } from '../../../../src/change/machine/machine-change.ts';
+import type { MachineChange } from '../../../../src/change/own/machine-change.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { QuorateError } from '../../../../src/core/errors.ts';
 import { recordingContext } from '../../../helpers/context.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { OPERATOR_STATE_ENTRIES } from '../../../../src/change/machine/wipe-machine.ts';
+import { OPERATOR_STATE_ENTRIES } from '../../../../src/change/own/wipe-machine.ts';
 import { sourcesBelow } from '../../repo/sources.ts';
 
 describe('a wipe of the host that quorate runs on', () => {

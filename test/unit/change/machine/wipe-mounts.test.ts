@@ -1,6 +1,6 @@
 // The wipe on machines with links, disks and volumes, with real mounts.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { wipeMachine } from '../../../../src/change/machine/wipe-machine.ts';
+import { wipeMachine } from '../../../../src/change/own/wipe-machine.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { deleteCommand } from '../../../../src/node/delete.ts';

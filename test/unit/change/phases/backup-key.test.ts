@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import { machineChange, requiresDrain, stopsControlPlane } from '../../../../src/change/machine/machine-change.ts';
+import { machineChange, requiresDrain, stopsControlPlane } from '../../../../src/change/own/machine-change.ts';
 import { backupKeySteps } from '../../../../src/change/steps/backup-key.ts';
 import { credentialSteps } from '../../../../src/change/steps/bucket-credentials.ts';
 import type { Observed } from '../../../../src/cluster/observe/observed.ts';

@@ -1,6 +1,6 @@
 // Which running pods a Pod Security level would refuse.
 import { afterEach, describe, expect, it } from 'vitest';
-import { explainRefusals } from '../../../../src/change/machine/refused-pods.ts';
+import { explainRefusals } from '../../../../src/change/own/refused-pods.ts';
 import { planWarnings } from '../../../../src/cli/screens/plan-screen.ts';
 import { parseWarningHeader, refusedPods } from '../../../../src/cluster/policies/pod-security.ts';
 import { silentContext } from '../../../../src/core/context.ts';

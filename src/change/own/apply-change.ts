@@ -18,12 +18,12 @@ import { parseVersion } from '../../spec/versions.ts';
 import { applyFileGroupDiff, type FileGroupDiff } from '../files/managed-files.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
+import { letFinish } from '../machine/external-balancer.ts';
+import { awaitStopped, findPids, isRunning, stopProgram } from '../machine/processes.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { letFinish } from './external-balancer.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { awaitStopped, findPids, isRunning, stopProgram } from './processes.ts';
 
 /** Applies a change. The caller rolls back on failure. */
 export async function applyChange(

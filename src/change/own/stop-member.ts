@@ -4,7 +4,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { deleteCommand } from '../../node/delete.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST, FIRST_START_PATH } from '../../node/paths.ts';
 import setAside from '../../node/scripts/set-aside-member.sh';
-import { awaitStopped } from './processes.ts';
+import { awaitStopped } from '../machine/processes.ts';
 
 /** Works for static pods and units, whether they run or not. Arguments: the files that would start it. */
 const STOP_MEMBER_SCRIPT = 'systemctl disable --now etcd 2>/dev/null; rm -f "$@"; pkill -x etcd; true';

@@ -10,8 +10,8 @@ import { renderScript } from '../../node/script.ts';
 import keep from '../../node/scripts/keep-last-good.sh';
 import restore from '../../node/scripts/restore-last-good.sh';
 import { writtenCopyPath } from '../files/written.ts';
-import type { HealthyState } from './await-node.ts';
-import { runningApiServer } from './processes.ts';
+import type { HealthyState } from '../machine/await-node.ts';
+import { runningApiServer } from '../machine/processes.ts';
 
 const WRITTEN = ROLLING_UPDATE_COMPONENTS.flatMap(pathsOf);
 const KEEP_SCRIPT = renderScript(keep, {

@@ -4,9 +4,9 @@ import { enforcedLevel, refusedPods } from '../../cluster/policies/pod-security.
 import type { Context } from '../../core/context.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { planWarning } from '../machine/warn-of.ts';
 import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { planWarning } from './warn-of.ts';
 
 /** Cached, because the result is the same for every control plane. */
 const asked = memoizeByObject((kube: KubeClient) => memoizeByObject((spec: ClusterSpec) => refusedPods(kube, spec)));
