@@ -62,13 +62,9 @@ export function appliesIn(spec: ClusterSpec): (item: OfPart) => boolean {
 /** What writes the files of a machine's Kubernetes: quorate itself, or kubeadm. */
 export type BackendId = 'own' | 'kubeadm';
 
-export function backendId({ adopted }: ClusterSpec): BackendId {
-  return adopted === undefined ? 'own' : 'kubeadm';
-}
-
 /** The function that gives a cluster its implementation of `T`. Callers use `T`, and do not learn which one it is. */
 export function byBackend<T>(backends: Readonly<Record<BackendId, T>>): (spec: ClusterSpec) => T {
-  return (spec) => backends[backendId(spec)];
+  return (spec) => backends[spec.adopted === undefined ? 'own' : 'kubeadm'];
 }
 
 /** What identifies an adopted cluster, for marks and guards. Undefined for a cluster that quorate built. */
