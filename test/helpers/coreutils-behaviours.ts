@@ -100,5 +100,6 @@ export const BEHAVIOURS: readonly (readonly [script: string, output: string])[] 
   ],
   ['{ timeout -s KILL 0.1 sleep infinity || timeout --kill-after=5 0.1 sleep infinity; } 2> e || echo $?', '124'],
   ['printf "a\\0b-c:\\n" | tr "\\0\\n" "\\n " | tr -d ":-"; echo a-b | tr - _', 'a bc a_b'],
+  ['[ "$(stat -c %W d)" -le "$(date +%s)" ] && echo seconds', 'seconds'],
   ['truncate -s 3M g; stat -c "%s %b" g', '3145728 0'],
 ];

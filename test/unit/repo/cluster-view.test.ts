@@ -36,6 +36,9 @@ const RULES: readonly {
       'src/cli/commands/validate.ts',
       'src/drills/planning/',
       'src/change/recovery/stand-ins.ts',
+      // These count the pods of a StatefulSet.
+      'src/assess/drains.ts',
+      'src/change/applications/replicas.ts',
     ],
     instead: 'clusterView(spec, observed).quorum',
   },

@@ -9,6 +9,7 @@ import { healthyCluster } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { rollStep } from '../../../helpers/roll-step.ts';
+import { mergePatch } from '../../../helpers/simulated-api.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 skipPauses();
@@ -57,7 +58,9 @@ describe('cpuManagerPolicy: static for a running node', () => {
       if (argv[3] === 'keep') return argv[4] ?? '';
       return isBack ? 'ActiveState=active\nNRestarts=0\n' : 'ActiveState=activating\nNRestarts=10\n';
     });
-    const api = await startApi(ctx, ({ method, path }) => {
+    const api = await startApi(ctx, ({ method, path, body }) => {
+      if (path.includes('/configmaps/')) return undefined;
+      if (method === 'PATCH') mergePatch(node, body as Record<string, unknown>);
       if (method === 'PATCH' && log.at(-1) !== 'cordon or uncordon') log.push('cordon or uncordon');
       if (path === '/version') return { body: { gitVersion: spec.kubernetesVersion } };
       if (path.includes('/leases/')) return { body: { metadata: {}, spec: { renewTime: '2026-12-20T12:00:00Z' } } };
