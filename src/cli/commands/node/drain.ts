@@ -63,7 +63,7 @@ export interface NodeDrainReport {
   readonly durationMs: number;
 }
 
-/** The nodes stay cordoned. Throws NODE_NOT_FOUND, LOCKED, DRAIN_BLOCKED, APPLICATIONS_NOT_READY, API_UNREACHABLE, KUBE_FAILED. */
+/** The nodes stay cordoned. Throws NODE_NOT_FOUND, LOCKED, and the errors of takeOut and awaitApplications. */
 export async function drainNodes(
   ctx: Context,
   tools: DrainTools,
