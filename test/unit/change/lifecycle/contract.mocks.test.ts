@@ -199,7 +199,8 @@ describe.each(['own', 'kubeadm'] as const)('the backend %s', { timeout: 600_000 
       const after = `killed after ${world.api.log.at(-1)}`;
       await rest(world).catch((error: Error) => expect.fail(`${after}: ${error.message}\n${world.api.log.join('\n')}`));
       const left = Object.entries(world.hosts).flatMap(([name, { saved, marks, isInBalancer, api }]) => [
-        ...(saved ? [`${name}: saved state`] : Object.keys(marks)),
+        // On a kubeadm host, an archive without its mark is only staged, like the new programs beside it.
+        ...(saved && backend === 'own' ? [`${name}: saved state`] : Object.keys(marks)),
         ...(world.api.nodes[name]?.spec?.unschedulable ? [`${name}: cordon`] : []),
         ...(isInBalancer && api !== 'aside' ? [] : [`${name}: gets no requests`]),
       ]);
