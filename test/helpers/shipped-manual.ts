@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { codeInText, linksOf, PAGES, shellLines } from './pages.ts';
 
 /** Paths below src/, test/ and scripts/ are left out: docs/get-started/install.md says that they need a clone. */
-const SHIPPED_PATH = /\b(?:deploy\/aws|docs\/|schema\/)[\w./-]*/g;
+const SHIPPED_PATH = /(?<!\b(?:src|test|scripts)\/)\b(?:deploy\/aws|docs\/|schema\/)[\w./-]*/g;
 
 /** Pages, link targets, pictures and paths that the manual or the program names, and that are not below `root`. */
 export function missingFromManual(root: string): readonly string[] {
